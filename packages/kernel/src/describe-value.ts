@@ -12,7 +12,7 @@ const unprintable = /[\p{C}\p{Zl}\p{Zp}\\"]/gu;
 export function describeValue(value: unknown): string {
   switch (typeof value) {
     case 'string':
-      return shownString(value);
+      return describeText(value, shownCharactersMax);
     case 'number':
     case 'boolean':
     case 'undefined':
@@ -26,9 +26,10 @@ export function describeValue(value: unknown): string {
   }
 }
 
-function shownString(text: string): string {
+/** Quotes and escapes a text as {@link describeValue} does, and shows as many characters of it as the caller wants. */
+export function describeText(text: string, charactersMax: number): string {
   // Twice as many code units always contain the wanted number of code points, so no surrogate pair is cut in two.
-  const start = [...text.slice(0, 2 * shownCharactersMax)].slice(0, shownCharactersMax).join('');
+  const start = [...text.slice(0, 2 * charactersMax)].slice(0, charactersMax).join('');
   const quoted = `"${start.replace(unprintable, escaped)}"`;
   return start.length === text.length ? quoted : `${quoted}… (${text.length} characters)`;
 }
@@ -45,5 +46,5 @@ function shownBigint(value: bigint): string {
 
 function shownObject(value: object): string {
   const kind: unknown = 'kind' in value ? value.kind : undefined;
-  return typeof kind === 'string' ? `an object of kind ${shownString(kind)}` : 'an object';
+  return typeof kind === 'string' ? `an object of kind ${describeValue(kind)}` : 'an object';
 }

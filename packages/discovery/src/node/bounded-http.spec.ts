@@ -120,7 +120,7 @@ test('an error message contains neither the query string nor control characters 
     `registry: GET ${server.url}/path was answered with status 500: "bad\\u{1b}[31m\\u{a}news"`,
   );
   expect(() => parseJson(call, 'x'.repeat(1_000))).toThrow(
-    /1000 characters that are not JSON: "x{40}"… \(1000 characters\)$/,
+    /1000 characters that are not JSON: "x{120}"… \(1000 characters\)$/,
   );
 });
 

@@ -1,6 +1,9 @@
 import { request as requestPlain, type Agent, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { request as requestSecure, type RequestOptions } from 'node:https';
-import { EngramError, describeValue } from '@engram/kernel';
+import { EngramError, describeText } from '@engram/kernel';
+
+/** Enough for the sentence in which a server gives its reason. */
+const excerptCharactersMax = 120;
 
 /** Maximum size of one answer, and of one line of a stream: 8 MiB. */
 export const answerBytesMax = 8 * 1_024 * 1_024;
@@ -128,7 +131,7 @@ function placeOf(url: URL): string {
 }
 
 function excerpt(call: HttpCall, text: string): string {
-  return describeValue(withoutSecrets(text, call.secrets ?? []));
+  return describeText(withoutSecrets(text, call.secrets ?? []), excerptCharactersMax);
 }
 
 /** Replaces each secret in a text. Servers and libraries may include parts of the request in their errors. */
@@ -234,7 +237,7 @@ function causeOf(code: string, error: Error | undefined): string {
     case 'EAI_AGAIN':
       return `the name does not resolve (${code})`;
     default:
-      return describeValue(error?.message ?? 'unknown');
+      return describeText(error?.message ?? 'unknown', excerptCharactersMax);
   }
 }
 

@@ -207,7 +207,6 @@ export class EtcdClient {
   #refused(call: HttpCall, status: number, text: string): EngramError {
     const reason = refusalOf(safely(text));
     const hint = hintFor(reason, this.#options.credentials !== undefined);
-    // Messages show only the beginning of a reason.
     return refused(call, status, reason === 'no reason given' ? text : reason.replace(/^etcdserver: /, ''), {
       404: gatewayHint,
       ...(hint === undefined ? {} : { [status]: hint }),
