@@ -11,7 +11,7 @@ export const clusterOverview: Dashboard = {
       title: 'Is it healthy?',
       panels: [
         {
-          title: 'Nodes that do not answer',
+          title: 'Nodes down',
           description: 'Nodes that Prometheus cannot reach, or that have failed. Runbook: node-does-not-acknowledge.md',
           kind: 'value',
           unit: 'none',
@@ -28,16 +28,17 @@ export const clusterOverview: Dashboard = {
           words: { 0: 'whole', 1: 'split' },
         },
         {
-          title: 'Nodes without a majority',
-          description: 'They take no writes. Runbook: no-quorum.md',
+          title: 'Nodes cut off',
+          description: 'They reach no majority, and take no writes. Runbook: no-quorum.md',
           kind: 'value',
           unit: 'none',
           queries: [{ expr: 'count(engram_cluster_joined == 1 and engram_cluster_quorum == 0) or vector(0)' }],
           limit: 1,
         },
         {
-          title: 'Partitions that lack copies',
-          description: 'Copies are made again five minutes after a node was lost. Runbook: change-a-cluster.md',
+          title: 'Copies missing',
+          description:
+            'Partitions that lack a copy. Copies are made again five minutes after a node was lost. Runbook: change-a-cluster.md',
           kind: 'value',
           unit: 'none',
           queries: [{ expr: 'max(engram_cluster_under_replicated_partitions)' }],
@@ -60,7 +61,7 @@ export const clusterOverview: Dashboard = {
           limit: 0.2,
         },
         {
-          title: 'Availability, three days',
+          title: 'Availability, 3 d',
           description: 'Share of operations without an error of a node. The objective is 99.9 %.',
           kind: 'value',
           unit: 'percentunit',
@@ -87,7 +88,7 @@ export const clusterOverview: Dashboard = {
       panels: [
         {
           title: 'Operations per second',
-          description: 'Answered requests of all nodes, also those with an error.',
+          description: 'Answered requests of all clients, also those with an error.',
           kind: 'lines',
           unit: 'ops',
           queries: [
@@ -109,13 +110,18 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Slowest answer in a hundred, by node',
-          description: 'One line above the others: look at that node. All of them: look at the load.',
+          description:
+            'A slow node makes all nodes slow for clients, and only itself for other nodes. If all are slow, look at the load.',
           kind: 'lines',
           unit: 's',
           queries: [
             {
+              expr: 'histogram_quantile(0.99, sum by (instance, le) (rate(engram_forwarded_duration_seconds_bucket[$__rate_interval])))',
+              legend: '{{instance}} for nodes',
+            },
+            {
               expr: 'histogram_quantile(0.99, sum by (instance, le) (rate(engram_memory_operation_duration_seconds_bucket[$__rate_interval])))',
-              legend: '{{instance}}',
+              legend: '{{instance}} for clients',
             },
           ],
           limit: 0.1,

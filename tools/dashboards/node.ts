@@ -92,7 +92,7 @@ export const node: Dashboard = {
       panels: [
         {
           title: 'Operations per second',
-          description: 'Answered by this node, also those with an error.',
+          description: 'Of the clients that ask this node, also those with an error.',
           kind: 'lines',
           unit: 'ops',
           queries: [{ expr: rate('engram_operations_total'), legend: '{{operation}}' }],
@@ -122,7 +122,8 @@ export const node: Dashboard = {
         },
         {
           title: 'Who answers',
-          description: 'This node, the primary elsewhere, a copy in its place, or nobody.',
+          description:
+            'Requests of clients and of other nodes: this node, the primary elsewhere, a copy in its place, or nobody.',
           kind: 'lines',
           unit: 'ops',
           queries: [{ expr: `sum by (route) (${rate('engram_router_requests_total')})`, legend: '{{route}}' }],
@@ -179,7 +180,8 @@ export const node: Dashboard = {
       panels: [
         {
           title: 'Processors',
-          description: 'All threads, and the share of the main thread. Near 1, requests wait for each other.',
+          description:
+            'Processors that all threads use, and the share of the time in which the main thread works or waits for a processor. Near 1, requests wait for each other.',
           kind: 'lines',
           unit: 'none',
           queries: [

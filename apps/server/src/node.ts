@@ -276,7 +276,7 @@ function replicatedOptions(
     partitionOf: (space) => partitions.of(space),
     onMapChanged: ({ version: epoch }, changes) => {
       const news = summarizeMapChanges(changes);
-      log.info({ epoch, news }, 'space assignment changed');
+      log.info({ epoch, ...(news !== '' && { news }) }, 'space assignment changed');
       note('assignment-changed', `epoch ${epoch}${news === '' ? '' : `: ${news}`}`);
     },
     onLeaseChanged: (held) => {

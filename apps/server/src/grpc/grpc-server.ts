@@ -143,12 +143,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     messageBytesMax: limits.maxMessageBytes,
     newRequestId: requestIds(ports?.requestIdPrefix),
     node: engine.nodeId,
-    onFinished: isVerbose(log)
-      ? (finished) => {
-          logCall(finished, log);
-          observe(finished, log, metrics);
-        }
-      : (finished) => observe(finished, log, metrics),
+    onFinished: observing((finished) => countCall(finished, metrics), log),
     ...(ports ? { time: ports } : { turns: () => new LongWork() }),
   };
   const { definition, implementation } = toGrpcService(MemoryDefinition, handlers, serviceOptions);
@@ -195,7 +190,10 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   server.addService(definition, implementation);
   const forwarded = memoryCalls({ ...calls, operationsFor: forwardedFor, areForwarded: true });
   options.peers?.answerForwarded({
-    answer: toCallHandler(MemoryDefinition, tracing?.followCalls(forwarded) ?? forwarded, serviceOptions),
+    answer: toCallHandler(MemoryDefinition, tracing?.followCalls(forwarded) ?? forwarded, {
+      ...serviceOptions,
+      onFinished: observing(({ method, seconds }) => metrics?.answeredForwarded(operationOf[method]!, seconds), log),
+    }),
     stopping: stopping.signal,
   });
   const port = await listen(server, bind);
@@ -256,22 +254,26 @@ function codeOf(error: unknown): ErrorCode {
   return error instanceof EngramError ? error.code : 'internal';
 }
 
-/** Counts a call, and logs an internal error with the request id that the client received. */
-function observe({ method, call, seconds, error }: FinishedCall, log: GrpcLog, metrics: GrpcMetrics | undefined): void {
+function countCall({ method, seconds, error }: FinishedCall, metrics: GrpcMetrics | undefined): void {
   const operation = operationOf[method]!;
-  if (error === undefined) {
-    // For a stream, each batch is an operation and was counted when it was answered.
-    if (method !== 'StoreStream') metrics?.succeeded(operation, seconds);
-    return;
-  }
-  const code = codeOf(error);
-  metrics?.failed(operation, code);
-  if (code === 'internal' || code === 'assertion_failed') {
+  if (error !== undefined) metrics?.failed(operation, codeOf(error));
+  // For a stream, each batch is an operation and was counted when it was answered.
+  else if (method !== 'StoreStream') metrics?.succeeded(operation, seconds);
+}
+
+/** Counts each call, and logs an internal error with the request id that the client received. */
+function observing(count: (finished: FinishedCall) => void, log: GrpcLog): (finished: FinishedCall) => void {
+  const logsAll = isVerbose(log);
+  return (finished) => {
+    const { method, call, error } = finished;
+    if (logsAll) logCall(finished, log);
+    count(finished);
+    if (error === undefined || !['internal', 'assertion_failed'].includes(codeOf(error))) return;
     log.error(
       { err: error, method, requestId: call.requestId, peer: call.peer },
       'gRPC call failed with an unexpected error',
     );
-  }
+  };
 }
 
 /** Generates request ids. The random prefix makes them unique across restarts. */

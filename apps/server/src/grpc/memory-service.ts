@@ -22,7 +22,7 @@ import type { Tracing } from '../tracing/tracing.js';
 import { untilStopping } from './until-stopping.js';
 
 /** The part of the metrics that gRPC needs. */
-export type GrpcMetrics = Pick<ServerMetrics, 'succeeded' | 'failed' | 'batchItems'>;
+export type GrpcMetrics = Pick<ServerMetrics, 'succeeded' | 'failed' | 'answeredForwarded' | 'batchItems'>;
 
 export interface MemoryServiceOptions {
   readonly operationsFor: OperationsFor;

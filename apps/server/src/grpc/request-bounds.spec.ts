@@ -27,6 +27,7 @@ async function start(limits: GrpcLimits, admission = new Admission(10, 100_000))
   const metrics = {
     succeeded: () => undefined,
     batchItems: () => undefined,
+    answeredForwarded: () => undefined,
     failed: (operation: string, code: string) => void failures.push(`${operation} ${code}`),
   };
   const server = await startGrpcServer({

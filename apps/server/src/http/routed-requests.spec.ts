@@ -27,11 +27,10 @@ const draft = (space: SpaceId, content: string, more: Partial<MemoryDraft> = {})
 });
 const id = parseMemoryId;
 
-/** Number of requests that a node has answered, from clients and from other nodes. */
+/** Number of requests that a node has answered for other nodes. */
 async function answered(node: RoutedNode, operation: string): Promise<number> {
-  return Number(
-    new RegExp(`engram_operations_total\\{operation="${operation}"\\} (\\d+)`).exec(await node.metrics.render())![1],
-  );
+  const count = new RegExp(`engram_forwarded_duration_seconds_count\\{operation="${operation}"\\} (\\d+)`);
+  return Number(count.exec(await node.metrics.render())?.[1] ?? 0);
 }
 
 async function routes(node: RoutedNode, operation: string): Promise<Record<string, number>> {
@@ -168,6 +167,23 @@ test('a policy is set on the primary, and a refusal of the primary is returned u
     status: 400,
     body: { error: { code: 'invalid_argument', message: expect.stringContaining('ttl') } },
   });
+});
+
+test('a forwarded request and its error count once, on the node that the client asked', async () => {
+  const { place, get } = bound(await start(['n1', 'n2']));
+  const notes = place('notes', 'n2');
+
+  const { status } = await fetch(`${get('n1').url}/api/v1/memory/unknown?space=${notes}`);
+
+  const counted = async (name: string): Promise<string[]> =>
+    (await get(name).metrics.render()).match(/^engram_operation(s|_errors)_total\{operation="get".*/gm) ?? [];
+  expect(status).toBe(404);
+  expect(await counted('n1')).toEqual([
+    'engram_operations_total{operation="get"} 1',
+    'engram_operation_errors_total{operation="get",error_type="space_not_found"} 1',
+  ]);
+  expect(await counted('n2')).toEqual(['engram_operations_total{operation="get"} 0']);
+  expect(await answered(get('n2'), 'get')).toBe(1);
 });
 
 test('the requested level is forwarded to the primary, which checks it', async () => {

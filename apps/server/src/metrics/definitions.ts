@@ -29,6 +29,8 @@ export const refusedKeys = ['missing', 'malformed', 'unknown', 'expired', 'outda
 
 const sourceLabel = { source: 'static, dns, consul, etcd, kubernetes, aws, multicast' };
 const operationLabel = { operation: operationNames.join(', ') };
+/** In seconds. */
+export const operationBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 /**
  * Every metric that Engram exports, except those of the process. The registry and the reference are built from this
@@ -62,19 +64,25 @@ export const metricDefinitions = {
 
   engram_operations_total: {
     type: 'counter',
-    help: 'Operations answered, whether they succeeded or not.',
+    help: 'Operations of clients that were answered, whether they succeeded or not. Each counts once, on the node that the client asked.',
     labels: operationLabel,
   },
   engram_operation_errors_total: {
     type: 'counter',
-    help: 'Operations answered with an error, by its code.',
+    help: 'Operations of clients that were answered with an error, by its code.',
     labels: { ...operationLabel, error_type: 'the error codes, such as invalid_argument' },
   },
   engram_memory_operation_duration_seconds: {
     type: 'histogram',
-    help: 'Time from a checked request to its answer. For a store this includes the wait for the disk.',
+    help: 'Time from a checked request of a client to its answer. For a store this includes the wait for the disk.',
     labels: operationLabel,
-    buckets: [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+    buckets: operationBuckets,
+  },
+  engram_forwarded_duration_seconds: {
+    type: 'histogram',
+    help: 'Time that this node took for operations that other nodes forwarded to it, whether they succeeded or not.',
+    labels: operationLabel,
+    buckets: operationBuckets,
   },
   engram_batch_items_total: {
     type: 'counter',

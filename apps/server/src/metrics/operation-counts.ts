@@ -6,7 +6,7 @@ import type { RequestRoute } from '@engram/engine/node';
  */
 export class OperationCounts {
   failed = 0;
-  /** How many succeeded. */
+  /** How many were timed. */
   count = 0;
   /** The seconds that those took. */
   sum = 0;
@@ -20,7 +20,7 @@ export class OperationCounts {
     this.#within = bounds.map(() => 0);
   }
 
-  succeeded(seconds: number): void {
+  took(seconds: number): void {
     this.count += 1;
     this.sum += seconds;
     for (let at = this.#bounds.length - 1; at >= 0 && seconds <= this.#bounds[at]!; at--) this.#within[at]! += 1;

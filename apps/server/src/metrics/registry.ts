@@ -18,6 +18,7 @@ import type { CertificateState } from '../tls/node-certificates.js';
 import { within } from '../within.js';
 import {
   metricDefinitions,
+  operationBuckets,
   spanOutcomes,
   walStates,
   type BatchOutcome,
@@ -74,12 +75,8 @@ export class ServerMetrics {
     NamesOf<'histogram'>,
     Histogram
   >;
-  readonly #byOperation = Object.fromEntries(
-    operationNames.map((operation) => [
-      operation,
-      new OperationCounts(metricDefinitions.engram_memory_operation_duration_seconds.buckets),
-    ]),
-  ) as Readonly<Record<OperationName, OperationCounts>>;
+  readonly #byOperation = countsByOperation();
+  readonly #forwarded = countsByOperation();
   #sources: Partial<MetricSources> = {};
   #utilization = performance.eventLoopUtilization();
   #swim: SwimMetrics | undefined;
@@ -98,11 +95,8 @@ export class ServerMetrics {
         this.#registry.removeSingleMetric(name);
     this.#gauges.engram_build_info.set({ version }, 1);
     this.#gauges.engram_up.set(0);
-    readHistogram(this.#registry, 'engram_memory_operation_duration_seconds', () =>
-      operationNames
-        .map((operation) => ({ labels: { operation }, histogram: this.#byOperation[operation] }))
-        .filter(({ histogram }) => histogram.count > 0),
-    );
+    readHistogram(this.#registry, 'engram_memory_operation_duration_seconds', () => timed(this.#byOperation));
+    readHistogram(this.#registry, 'engram_forwarded_duration_seconds', () => timed(this.#forwarded));
     readHistogram(this.#registry, 'engram_swim_probe_rtt_seconds', () => [
       { labels: {}, histogram: this.#swim?.rttSeconds },
     ]);
@@ -120,7 +114,12 @@ export class ServerMetrics {
   }
 
   succeeded(operation: OperationName, seconds: number): void {
-    this.#byOperation[operation].succeeded(seconds);
+    this.#byOperation[operation].took(seconds);
+  }
+
+  /** The node that was asked counts the operation. A second count would make every share of errors look smaller. */
+  answeredForwarded(operation: OperationName, seconds: number): void {
+    this.#forwarded[operation].took(seconds);
   }
 
   /** Counts a refused or failed operation. It is not timed, because fast refusals would distort the histogram. */
@@ -392,6 +391,20 @@ interface KeptHistogram {
   readonly buckets: readonly { readonly le: number; readonly count: number }[];
   readonly count: number;
   readonly sum: number;
+}
+
+type CountsByOperation = Readonly<Record<OperationName, OperationCounts>>;
+
+function countsByOperation(): CountsByOperation {
+  const entries = operationNames.map((operation) => [operation, new OperationCounts(operationBuckets)]);
+  return Object.fromEntries(entries) as CountsByOperation;
+}
+
+/** The histograms of the operations that were timed at least once. */
+function timed(counts: CountsByOperation): { labels: Record<string, string>; histogram: KeptHistogram }[] {
+  return operationNames
+    .map((operation) => ({ labels: { operation }, histogram: counts[operation] }))
+    .filter(({ histogram }) => histogram.count > 0);
 }
 
 /**

@@ -22,6 +22,7 @@ const noMetrics = {
   succeeded: () => undefined,
   failed: () => undefined,
   batchItems: () => undefined,
+  answeredForwarded: () => undefined,
 };
 
 /** The prefix of the trace line for a node that cannot start. */
