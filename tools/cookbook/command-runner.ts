@@ -3,10 +3,10 @@
  * command line as a process.
  */
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Agent, request } from 'undici';
 import { engramCommand } from '../harness/server-process.js';
+import type { Typed } from './nodes.js';
 import type { Script } from './script.js';
 import { curlLine, shellLine, type HttpRequest } from './shell-lines.js';
 
@@ -77,11 +77,9 @@ export class CommandRunner {
   }
 
   /** Shows the last matching lines. */
-  grep(words: string, file: string): readonly string[] {
-    this.script.typed(shellLine(['grep', words, file]));
-    const found = readFileSync(file, 'utf8')
-      .split('\n')
-      .filter((line) => line.includes(words));
+  grep(words: string, { line, text }: Typed): readonly string[] {
+    this.script.typed(`${line} | ${shellLine(['grep', words])}`);
+    const found = text.split('\n').filter((each) => each.includes(words));
     this.script.answered(`${found.length > 1 ? `… ${found.length - 1} more, then\n` : ''}${found.at(-1) ?? ''}`);
     return found;
   }

@@ -11,8 +11,10 @@ export interface Scenario {
   readonly run: (operator: CommandRunner, nodes: CookbookNodes) => Promise<void>;
 }
 
+export const start: Scenario = { title: 'three nodes, started', run: startAll };
+
+/** What is tried on the nodes once they run, in this order. */
 export const scenarios: readonly Scenario[] = [
-  { title: 'three nodes, started', run: start },
   { title: 'each sees the two others', run: membership },
   { title: 'what one stores, all answer', run: replication },
   { title: 'one stops, and comes back', run: failureAndRecovery },
@@ -53,19 +55,18 @@ async function until(limitMs: number, holds: () => Promise<boolean>): Promise<bo
   }
 }
 
-async function start(operator: CommandRunner, nodes: CookbookNodes): Promise<void> {
+async function startAll(operator: CommandRunner, nodes: CookbookNodes): Promise<void> {
   const { script } = operator;
   const limitMs = 30_000 * operator.slack;
-  for (const [name, value] of Object.entries(nodes.environment)) script.typed(`export ${name}=${value}`);
+  await nodes.startAll();
   const from = performance.now();
-  for (const line of await Promise.all(nodes.all.map((node) => nodes.start(node)))) script.typed(line);
   const ready = async ({ url }: CookbookNode): Promise<boolean> =>
     (await operator.send({ url: `${url}/readyz` })).status === 200;
   const met = await until(limitMs, async () => (await Promise.all(nodes.all.map(ready))).every(Boolean));
   script.expect(
     `all are ready within ${seconds(limitMs)} (${seconds(performance.now() - from)})`,
     met,
-    nodes.all.map(({ process }) => process?.output()).join('\n'),
+    met || (await Promise.all(nodes.all.map((node) => nodes.log(node)))).map(({ text }) => text).join('\n'),
   );
 }
 
@@ -89,11 +90,11 @@ async function expectStatus(
   );
 }
 
-async function membership(operator: CommandRunner, { all }: CookbookNodes): Promise<void> {
-  for (const node of all) await expectStatus(operator, node, [2, 0], 15_000);
-  for (const { name, logFile } of all) {
-    const lines = operator.grep('joined cluster', logFile);
-    operator.script.expect(`${name} says in its log that it joined`, lines.length > 0, lines);
+async function membership(operator: CommandRunner, nodes: CookbookNodes): Promise<void> {
+  for (const node of nodes.all) await expectStatus(operator, node, [2, 0], 15_000);
+  for (const node of nodes.all) {
+    const lines = operator.grep('joined cluster', await nodes.log(node));
+    operator.script.expect(`${node.name} says in its log that it joined`, lines.length > 0, lines);
   }
 }
 
@@ -120,16 +121,15 @@ async function replication(operator: CommandRunner, { all }: CookbookNodes): Pro
 
 async function failureAndRecovery(operator: CommandRunner, nodes: CookbookNodes): Promise<void> {
   const { script } = operator;
-  const [first, second] = nodes.all as [CookbookNode, CookbookNode];
-  script.typed(`kill ${second.process!.pid}   # ${second.name}`);
-  const code = await nodes.stop(second);
-  script.expect(`${second.name} stops in order`, code === 0, { code });
+  const [first, last] = [nodes.all[0]!, nodes.all.at(-1)!];
+  const code = await nodes.stopLast();
+  script.expect(`${last.name} stops in order`, code === 0, { code });
   await expectStatus(operator, first, [1, 1], 3_000);
-  script.typed(await nodes.start(second));
+  await nodes.startLast();
   await expectStatus(operator, first, [2, 0], 10_000);
-  const list = await operator.curl(listing(second, 'default'));
+  const list = await operator.curl(listing(last, 'default'));
   script.expect(
-    `${second.name} answers with the memory from before`,
+    `${last.name} answers with the memory from before`,
     list.status === 200 && parsed<Memory[]>(list).length === 1,
     list,
   );
@@ -137,8 +137,9 @@ async function failureAndRecovery(operator: CommandRunner, nodes: CookbookNodes)
 
 const spaceNames = Array.from({ length: 10 }, (_, at) => `room-${at + 1}`);
 
-async function spaces(operator: CommandRunner, { all }: CookbookNodes): Promise<void> {
+async function spaces(operator: CommandRunner, nodes: CookbookNodes): Promise<void> {
   const { script } = operator;
+  const { all } = nodes;
   const [first] = all as [CookbookNode];
   script.typed(
     `seq ${spaceNames.length} | xargs -I{} ${curlLine(storing(first, 'room-{}', 'A note for room {}', ['cookbook']))}`,
@@ -162,9 +163,9 @@ async function spaces(operator: CommandRunner, { all }: CookbookNodes): Promise<
     sum === spaceNames.length && led.every(({ spaces: count }) => count < sum),
     placed,
   );
-  for (const { name, logFile } of all) {
-    const lines = operator.grep('space assignment', logFile);
-    script.expect(`${name} says in its log how spaces are assigned`, lines.length > 0, lines);
+  for (const node of all) {
+    const lines = operator.grep('space assignment', await nodes.log(node));
+    script.expect(`${node.name} says in its log how spaces are assigned`, lines.length > 0, lines);
   }
 }
 
