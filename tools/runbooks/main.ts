@@ -10,12 +10,15 @@ import { parseArgs } from 'node:util';
 import { complaintAboutBuild } from '../bench/build-check.js';
 import { Script } from '../cookbook/script.js';
 import { idsInstead, isAsPrinted } from './compare.js';
+import { prepare, whyNot } from './machines.js';
 import { stepsOf, withOutput, type Command, type Output, type Step } from './page.js';
 import { missingWorld, World, type Outcome } from './world.js';
 
 const root = resolve(import.meta.dirname, '../..');
 /** The longest that one block may take. */
-const limitMs = 180_000;
+const limitMs = 600_000;
+/** The longest that Docker, Kubernetes and the like may take to start. */
+const setUpMs = 240_000;
 
 const { values, positionals } = parseArgs({
   options: { update: { type: 'boolean', default: false } },
@@ -53,14 +56,13 @@ console.log(`${notRun.length} blocks not run. The program was that of the ${from
 async function runPage(page: string): Promise<void> {
   let steps: readonly Step[];
   try {
-    steps = stepsOf(readFileSync(page, 'utf8'));
+    steps = stepsOf(readFileSync(page, 'utf8'), whyNot);
   } catch (error) {
     return script.expect(`${relative(root, page)} can be read`, false, (error as Error).message);
   }
   const where = (line: number): string => `${relative(root, page)}:${line}`;
   for (const step of steps) if (step.kind === 'not run') notRun.push(`${where(step.line)}  ${step.reason}`);
-  const commands = steps.filter((step) => step.kind === 'command');
-  if (!commands.some(({ shown }) => shown)) return;
+  if (!steps.some((step) => step.kind === 'command' && step.shown)) return;
   script.heading(relative(root, page));
   const world = new World(from);
   const updates: [Output, string][] = [];
@@ -68,7 +70,9 @@ async function runPage(page: string): Promise<void> {
   let isRight = false;
   try {
     await world.open();
-    for (const command of commands) {
+    for (const command of steps) {
+      if (command.kind === 'need') await world.setUp(prepare(command.name, world.directory), setUpMs);
+      if (command.kind !== 'command') continue;
       const answer = await runCommand(world, {
         ...command,
         script: withIds(command.script, ids),
@@ -89,6 +93,7 @@ async function runPage(page: string): Promise<void> {
           answer.output,
         ].join('\n'),
       );
+      if (isRight && !command.shown && command.script.includes('nothing_is_lost')) script.answered(answer.output);
       // What follows relies on this step.
       if (!isRight) break;
     }

@@ -45,11 +45,19 @@ test('the blocks of a page are steps, with what the page prints below them', () 
   ]);
 });
 
-test('the rest of a page can be left out, with one reason', () => {
-  expect(stepsOf(`<!-- not run from here: needs Docker -->\n${page}`).map(({ kind }) => kind)).toEqual([
-    'not run',
-    'not run',
-    'not run',
+test('what a page needs is started before its commands', () => {
+  expect(stepsOf(`<!-- needs: docker -->\n${page}`).slice(0, 2)).toMatchObject([
+    { kind: 'need', name: 'docker', line: 1 },
+    { kind: 'command', script: 'nodes one' },
+  ]);
+});
+
+test('where that cannot be had, the rest of the page is not run, and the reason is given', () => {
+  const steps = stepsOf(`<!-- needs: docker -->\n${page}`, (need) => `no ${need}`);
+  expect(steps.map((step) => step.kind === 'not run' && step.reason)).toEqual([
+    'no docker',
+    'no docker',
+    'needs a bucket',
   ]);
 });
 

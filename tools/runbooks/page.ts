@@ -5,7 +5,8 @@
  * - `<!-- run: COMMANDS -->`, on one or several lines, runs commands that the page does not show: what must be true
  *   before its first step, or the failure that it is about.
  * - `<!-- repeat -->` runs the next block again until its output is the printed one, as a reader would who waits.
- * - `<!-- not run: REASON -->` leaves the next block out, and `<!-- not run from here: REASON -->` all that follow.
+ * - `<!-- needs: NAME -->` starts Docker, Kubernetes or another of machines.ts. Where that cannot be had, the rest is not run.
+ * - `<!-- not run: REASON -->` leaves the next block out.
  *
  * A command that should fail says so in its own comment: `engram status   # exits with 3`.
  */
@@ -38,7 +39,13 @@ export interface NotRun {
   readonly reason: string;
 }
 
-export type Step = Command | NotRun;
+export interface Need {
+  readonly kind: 'need';
+  readonly line: number;
+  readonly name: string;
+}
+
+export type Step = Command | Need | NotRun;
 
 interface Fence {
   readonly language: string;
@@ -51,20 +58,26 @@ interface Fence {
 
 const shells = ['bash', 'console', 'shell'];
 
-/** @throws Error with the line, if a comment cannot be understood or a block is not closed */
-export function stepsOf(page: string): readonly Step[] {
+/**
+ * @param whyNot why something that the page needs cannot be had; undefined if it can
+ * @throws Error with the line, if a comment cannot be understood or a block is not closed
+ */
+export function stepsOf(page: string, whyNot: (need: string) => string | undefined = () => undefined): readonly Step[] {
   const lines = page.split('\n');
   const steps: Step[] = [];
   let [repeat, notRun, restNotRun]: [boolean, string | undefined, string | undefined] = [false, undefined, undefined];
   for (let at = 0; at < lines.length; at += 1) {
     const comment = commentAt(lines, at);
     if (comment !== undefined) {
-      const [, instruction, text] = /^(run:|repeat$|not run from here:|not run:)\s*([^]*)$/.exec(comment.text) ?? [];
-      if (instruction?.startsWith('not run') && text === '') throw new Error(`line ${at + 1}: say why it is not run`);
+      const [, instruction, text] = /^(run:|repeat$|needs:|not run:)\s*([^]*)$/.exec(comment.text) ?? [];
+      if (instruction === 'not run:' && text === '') throw new Error(`line ${at + 1}: say why it is not run`);
       if (instruction === 'run:' && restNotRun === undefined) steps.push(hidden(text!, comment.textFrom));
       else if (instruction === 'repeat') repeat = true;
       else if (instruction === 'not run:') notRun = text;
-      else if (instruction === 'not run from here:') restNotRun = text;
+      else if (instruction === 'needs:') {
+        restNotRun ??= whyNot(text!);
+        if (restNotRun === undefined) steps.push({ kind: 'need', line: at + 1, name: text! });
+      }
       at = comment.to - 1;
       continue;
     }

@@ -93,6 +93,35 @@ wait_for() {
   done
 }
 
+# keep_writing URL [OPTION OF CURL...]: a client stores memories in eight spaces, and notes those that were acknowledged.
+keep_writing() {
+  writing=("${@:2}" "$1/api/v1/memory")
+  : >"$WORLD/acknowledged"
+  rm -f "$WORLD/enough"
+  for ((count = 1; count <= 5000; count++)); do
+    [ ! -e "$WORLD/enough" ] || break
+    if curl -sf -m 10 -o /dev/null -H 'content-type: application/json' "${writing[@]}" \
+      -d "{\"id\":\"m$count\",\"content\":\"Memory $count\",\"memory_space\":\"shop-$((count % 8))\"}"; then
+      echo "m$count" >>"$WORLD/acknowledged"
+    fi
+    sleep 0.2
+  done >/dev/null 2>&1 &
+  disown
+}
+
+# nothing_is_lost: ends that client. Fails if an acknowledged memory is missing, or if there were hardly any.
+nothing_is_lost() {
+  local space lost
+  touch "$WORLD/enough"
+  sort "$WORLD/acknowledged" >"$WORLD/wanted"
+  for space in shop-{0..7}; do
+    curl -sf --retry 20 --retry-all-errors --retry-delay 1 --get -d "space=$space" -d limit=1000 "${writing[@]}" | jq -r '.[].id'
+  done | sort >"$WORLD/found"
+  lost=$(comm -23 "$WORLD/wanted" "$WORLD/found")
+  echo "$(wc -l <"$WORLD/wanted") acknowledged, lost: ${lost:-none}"
+  [ -z "$lost" ] && [ "$(wc -l <"$WORLD/wanted")" -ge 20 ]
+}
+
 # crash NAME..., stop NAME...: end nodes, without a word or in order.
 crash() { end KILL "$@"; }
 stop() { end TERM "$@"; }

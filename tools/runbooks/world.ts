@@ -3,9 +3,9 @@
  * are those of the page, and nothing outside is changed. Everything that runs in it ends with it.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { shellLine } from '../cookbook/shell-lines.js';
@@ -40,7 +40,8 @@ export class World {
     writeFileSync(join(commands, 'engram'), `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
     // The reader stands in a clone, and what the commands write does not land in this one.
     for (const name of readdirSync(root))
-      if (!['.git', 'data'].includes(name)) symlinkSync(join(root, name), join(clone, name));
+      if (name === 'deployments') cpSync(join(root, name), join(clone, name), { recursive: true });
+      else if (!['.git', 'data'].includes(name)) symlinkSync(join(root, name), join(clone, name));
     this.#shell = spawn('unshare', [...namespaces, 'bash', '--noprofile', '--norc'], {
       cwd: clone,
       stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
@@ -59,8 +60,13 @@ export class World {
 
   /** Resolves when the machine can be used. */
   async open(): Promise<void> {
-    const { output, failed } = await this.run(readFileSync(join(import.meta.dirname, 'world.sh'), 'utf8'), 1, 10_000);
-    if (failed.size > 0) throw new Error(`the machine for the commands could not be made:\n${output}`);
+    await this.setUp(join(import.meta.dirname, 'world.sh'), 10_000);
+  }
+
+  /** Runs a file of commands of which none may fail. */
+  async setUp(file: string, limitMs: number): Promise<void> {
+    const { output, failed } = await this.run(readFileSync(file, 'utf8'), 1, limitMs);
+    if (failed.size > 0) throw new Error(`line ${[...failed.keys()].join(', ')} of ${file} failed:\n${output}`);
   }
 
   /**
@@ -95,6 +101,8 @@ export class World {
   async close(): Promise<void> {
     this.#shell.kill('SIGKILL');
     await this.#ended;
+    // Containers have control groups below one with the name of this machine.
+    spawnSync('find', ['/sys/fs/cgroup', '-depth', '-type', 'd', '-path', `*/${basename(this.directory)}*`, '-delete']);
   }
 
   remove(): void {

@@ -1,5 +1,5 @@
 # Three nodes that form one cluster, each with its data in a volume, reachable from this machine only. Run in this directory:
-#   docker compose up --build --detach --wait
+#   docker compose up --detach --wait
 #   docker compose --profile monitoring up --detach     adds Prometheus (port 9090) and Grafana (port 3000)
 # How to go on, with keys and TLS, is in docs/operations/containers.md.
 name: engram
