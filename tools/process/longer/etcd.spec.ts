@@ -220,6 +220,10 @@ describe.skipIf(etcdMissing !== undefined)('a cluster that is coordinated by etc
       code: 4,
       out: expect.stringMatching(/coordinator: etcd does not answer/),
     });
+    expect(engram('cluster', 'partition', '--url', node.process.url)).toMatchObject({
+      code: 4,
+      out: expect.stringMatching(/coordinator: etcd does not answer/),
+    });
     // The last lease was granted before the majority was gone, and lasts for two seconds.
     const late = load.acknowledged.filter(({ beganAt }) => beganAt > lostAt + 2_000);
     expect(late).toEqual([]);

@@ -9,7 +9,7 @@ import type { PartitionSplit } from './wire-types.js';
 export function splitCommands(cluster: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(cluster.command('partition'))
     .description(
-      'show whether the network is split, as a node sees it, and what happens to writes there; exits 0 when all is well, 3 when nodes are not heard from or minority mode is on, 4 without a majority',
+      'show whether the network is split, as a node sees it, and what happens to writes there; exits 0 when all is well, 3 when nodes are not heard from, minority mode is on or etcd makes no changes, 4 without a majority or etcd',
     )
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await showPartition(cli, client, options))),
@@ -26,6 +26,7 @@ export async function showPartition(cli: Cli, client: ApiClient, { json }: Remot
   const split = await client.getCluster<PartitionSplit>('partition/status');
   print(cli.stdout, json === true ? jsonText(split) : describe(split));
   if (!split.is_majority) return exitCodes.noQuorum;
+  if (split.coordinator?.problem !== undefined) return exitCodes.degraded;
   return split.partitioned || split.minority_mode || split.partitions_total > 0 ? exitCodes.degraded : exitCodes.ok;
 }
 
@@ -54,16 +55,24 @@ const reasonWords = {
 
 function describe(split: PartitionSplit): string {
   const { node, is_majority, minority_mode, unheard_nodes, provisional_writes, partitions, partitions_total } = split;
+  const { name = 'builtin', problem } = split.coordinator ?? {};
+  const words = name === 'builtin' ? reasonWords : { ...reasonWords, no_majority: `${name} grants no lease` };
   const rows = partitions.map(({ partition, spaces, primary, mode, reason }) => [
     String(partition),
     oneLine(spaces.join(', ') || '-', 40),
     primary,
     mode,
-    reason === undefined ? '-' : reasonWords[reason],
+    reason === undefined ? '-' : words[reason],
   ]);
-  const reach = is_majority ? 'reaches a majority of the cluster' : 'does not reach a majority of the cluster';
+  const reach =
+    name === 'builtin'
+      ? `${is_majority ? 'reaches' : 'does not reach'} a majority of the cluster`
+      : `${is_majority ? 'reaches' : 'has no lease from'} ${name}, which coordinates the cluster`;
   return [
     `${node} ${reach}; ${minority_mode ? 'it takes no writes itself' : modeWords[split.mode]}`,
+    ...(problem === undefined
+      ? []
+      : [`coordinator: ${problem}`, `repair ${name} or the connection to it; the nodes go on by themselves then`]),
     ...(minority_mode ? ['minority mode is on; `engram cluster minority-mode off` ends it'] : []),
     ...(unheard_nodes.length > 0 ? [`not heard from: ${unheard_nodes.join(', ')}`] : []),
     ...(provisional_writes > 0 ? [`provisional writes to hand over: ${provisional_writes}`] : []),

@@ -219,6 +219,7 @@ export interface PartitionSplit {
   readonly node: string;
   readonly partitioned: boolean;
   readonly is_majority: boolean;
+  readonly coordinator?: ClusterHealth['coordinator'];
   readonly mode: WriteMode;
   readonly minority_mode: boolean;
   readonly unheard_nodes: readonly string[];

@@ -11,7 +11,7 @@ import {
   type PlacementPlan,
   type PlacementStrategy,
 } from '@engram/placement';
-import { MoveProgress, type ClusterAdmin } from '@engram/cluster/node';
+import { MoveProgress, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
 import { isAliveIn, isLostIn, type Membership } from './membership.js';
 
 /** The admin interface of a node that runs alone: there is no cluster to change. */
@@ -59,16 +59,25 @@ export function movesLeft(map: ClusterMap, strategy: PlacementStrategy, membersh
   return { plan, preview, underWay, left: preview.replicas.length + preview.primaries.length + marked };
 }
 
+/** Why the map cannot be changed now. An external coordinator is named, because that is what an operator has to repair. */
+export function mapBlockers(placement: PlacementView): string[] {
+  const { name = 'builtin', problem } = placement.coordinator ?? {};
+  if (problem === undefined && placement.hasQuorum()) return [];
+  if (name === 'builtin') return ['this node does not reach a majority of the voters, and without one nothing moves'];
+  const why = problem ?? `${name} grants this node no lease`;
+  return [`${why}; repair ${name} or the connection to it, and moves go on by themselves`];
+}
+
 /** Reasons why moves make no progress, as sentences. Empty if nothing blocks them. */
 export function moveBlockers(
   map: ClusterMap,
   { preview }: MovesLeft,
-  hasQuorum: boolean,
+  placement: PlacementView,
   isAlive: (node: NodeId) => boolean,
 ): string[] {
   const blocked: string[] = [];
   if (map.movesPaused) blocked.push('moves are paused; POST /api/v1/cluster/rebalance/resume lets them go on');
-  if (!hasQuorum) blocked.push('this node does not reach a majority of the voters, and without one nothing moves');
+  blocked.push(...mapBlockers(placement));
   const away = [...new Set(preview.replicas.flatMap(({ partition, to }) => [to, map.table[partition]!.primary]))]
     .filter((id) => !isAlive(id))
     .sort();

@@ -23,6 +23,7 @@ export {
   type NodeHealth,
 } from './node-health.js';
 export {
+  mapBlockers,
   moveBlockers,
   nodeRolesOf,
   rosterStateOf,

@@ -87,7 +87,7 @@ export function clusterSummaryFields(membership: Membership, placement: Placemen
   };
 }
 
-function coordinatorFields({ coordinator }: PlacementView): Pick<Static<typeof ClusterSummary>, 'coordinator'> {
+export function coordinatorFields({ coordinator }: PlacementView): Pick<Static<typeof ClusterSummary>, 'coordinator'> {
   if (coordinator === undefined) return {};
   const { name, problem } = coordinator;
   return { coordinator: { name, ...(problem !== undefined && { problem }) } };

@@ -5,6 +5,7 @@ import type { ClusterMap } from '@engram/placement';
 import { balanceOf, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
 import type { Static } from 'typebox';
 import {
+  mapBlockers,
   moveBlockers,
   nodeRolesOf,
   isAliveIn,
@@ -43,16 +44,11 @@ export function dutyFields(
   const left = isLeaving ? copies : state === 'draining' ? primaries : 0;
   const blocked = isLeaving
     ? [
-        ...moveBlockers(
-          map,
-          movesLeft(map, operator.strategy, membership),
-          placement.hasQuorum(),
-          isAliveIn(membership),
-        ),
+        ...moveBlockers(map, movesLeft(map, operator.strategy, membership), placement, isAliveIn(membership)),
         ...decommissionBlockers(map),
       ]
     : state === 'draining'
-      ? drainBlockers(map, node, isAliveIn(membership))
+      ? [...(primaries > 0 ? mapBlockers(placement) : []), ...drainBlockers(map, node, isAliveIn(membership))]
       : [];
   const status =
     state === 'removed' ? 'done' : state === 'active' ? 'active' : isLeaving || primaries > 0 ? 'draining' : 'drained';
@@ -94,7 +90,7 @@ export function rebalanceStatusFields(
     };
   const moves = movesLeft(map, operator.strategy, membership);
   const { moved, failed, perSecond, idleMs } = operator.moves.burst(systemClock.now());
-  const blocked = moveBlockers(map, moves, placement.hasQuorum(), isAliveIn(membership));
+  const blocked = moveBlockers(map, moves, placement, isAliveIn(membership));
   const isCutOff = !placement.hasQuorum();
   const state = isCutOff
     ? 'stuck'
@@ -166,12 +162,7 @@ export function repairFields(
     blocked_by:
       short.size === 0
         ? []
-        : moveBlockers(
-            map,
-            movesLeft(map, operator.strategy, membership),
-            placement.hasQuorum(),
-            isAliveIn(membership),
-          ),
+        : moveBlockers(map, movesLeft(map, operator.strategy, membership), placement, isAliveIn(membership)),
   };
 }
 

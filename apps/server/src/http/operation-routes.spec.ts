@@ -75,7 +75,7 @@ beforeAll(async () => {
 afterAll(() => node.close());
 beforeEach(() => {
   membership.peers = { 'node-2': 'alive', 'node-3': 'alive', 'node-4': 'alive' };
-  Object.assign(placement, { known: grown(), quorum: true });
+  Object.assign(placement, { known: grown(), quorum: true, coordinator: { name: 'builtin', problem: undefined } });
   Object.assign(operator, {
     asked: [],
     refusal: undefined,
@@ -155,6 +155,20 @@ describe('a node is', () => {
       status: 'done',
       state: 'removed',
     });
+  });
+
+  test.each([
+    ['draining', false, 'etcd does not answer'],
+    ['decommissioning', false, 'etcd does not answer'],
+    ['draining', true, 'etcd answers, but makes no changes'],
+  ] as const)('blocked in %s by an etcd that fails, which is named (quorum: %s)', async (state, quorum, problem) => {
+    const coordinator = { name: 'etcd', problem };
+    const roster = grown().roster.map((each) => (each.id === one ? { ...each, state } : each));
+    Object.assign(placement, { known: grown({ roster }), quorum, coordinator });
+    expect((await ask('GET', '/cluster/nodes/node-1/drain/status')).body).toMatchObject({
+      blocked_by: [expect.stringContaining(`${problem}; repair etcd`)],
+    });
+    expect((await ask('GET', '/cluster/partition/status')).body).toMatchObject({ coordinator });
   });
 
   test('stopped only by its own id', async () => {

@@ -435,6 +435,16 @@ export const SpacesAnswer = Type.Object(
   { $id: 'Spaces', description: 'The spaces of the cluster, by id, and whether these are all.' },
 );
 
+export const Coordinator = Type.Object(
+  {
+    name: Type.String({
+      description: '`builtin`: nodes of the cluster vote. Otherwise the engine that keeps the map.',
+    }),
+    problem: Type.Optional(Type.String({ description: 'Why the node cannot rely on it now. Absent if it can.' })),
+  },
+  { description: 'Who keeps the map of the cluster. Absent on a node that runs alone.' },
+);
+
 export const clusterHealthFields = {
   cluster: Type.Optional(Type.String({ description: 'Name of the cluster; a node that runs alone has none.' })),
   cluster_id: Type.Optional(
@@ -454,17 +464,7 @@ export const clusterHealthFields = {
   quorum: Type.Boolean({
     description: 'Whether the node that answers reaches a majority of the cluster. Without it there are no writes.',
   }),
-  coordinator: Type.Optional(
-    Type.Object(
-      {
-        name: Type.String({
-          description: '`builtin`: nodes of the cluster vote. Otherwise the engine that keeps the map.',
-        }),
-        problem: Type.Optional(Type.String({ description: 'Why the node cannot rely on it now. Absent if it can.' })),
-      },
-      { description: 'Who keeps the map of the cluster. Absent on a node that runs alone.' },
-    ),
-  ),
+  coordinator: Type.Optional(Coordinator),
   under_replicated: Type.Integer({ description: 'Partitions with fewer copies than the cluster wants.' }),
   total_nodes: Type.Integer({
     description:

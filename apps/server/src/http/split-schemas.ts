@@ -1,6 +1,6 @@
 /** The JSON schemas of the routes about a split network. */
 import { Type } from 'typebox';
-import { oneOf } from './schemas.js';
+import { Coordinator, oneOf } from './schemas.js';
 
 const Node = Type.String({ description: 'A node id.' });
 const modes = ['read_write', 'provisional', 'read_only'] as const;
@@ -12,7 +12,10 @@ export const PartitionSplit = Type.Object(
       description:
         'Whether it does not hear from all nodes of its cluster, except those that said goodbye. A node that has crashed looks the same from here.',
     }),
-    is_majority: Type.Boolean({ description: 'Whether a majority of the voters answers it.' }),
+    is_majority: Type.Boolean({
+      description: 'Whether a majority of the voters answers it, or the engine that keeps the map.',
+    }),
+    coordinator: Type.Optional(Coordinator),
     mode: oneOf(
       modes,
       'What happens to writes here. `provisional`: spaces with the policy `available` accept them, and they are replicated later. `read_only`: the node takes none.',

@@ -17,6 +17,8 @@ interface QueuedCommand {
 const waitingMax = 16;
 /** How long the voters may take to agree. */
 const patienceMs = 10_000;
+/** How the refusal of a command that has waited too long begins. */
+export const votersDidNotAgree = 'a majority of the voters did not agree';
 
 /**
  * Admin commands that wait for their change of the map, one at a time. After each attempt the command is compared
@@ -59,7 +61,7 @@ export class AdminCommandQueue {
       this.#answer(request, {
         kind: 'refused',
         code: 'unavailable',
-        message: `a majority of the voters did not agree within ${patienceMs / 1_000} s${changed || isProposed ? '; it may still be carried out' : ', so nothing was changed'}`,
+        message: `${votersDidNotAgree} within ${patienceMs / 1_000} s${changed || isProposed ? '; it may still be carried out' : ', so nothing was changed'}`,
         hint: 'GET /api/v1/cluster/replication/status names the voters. Asking again is safe.',
       });
     }

@@ -75,6 +75,7 @@ import {
   type WriteRefusal,
 } from '@engram/replication/core';
 import type { PeerKeys } from '@engram/rpc';
+import { adminError } from './admin-error.js';
 import type { CoordinatorStatus, ExternalEngine } from './external-engine.js';
 import { ExternalRequests } from './external-requests.js';
 import { ReplicaComparer, type ComparisonReport } from './replica-comparer.js';
@@ -630,7 +631,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#dispatch({ kind: 'admin-command', request, verb });
     const answer = await answered;
     if (answer.kind === 'done') return answer;
-    throw new EngramError(answer.code, answer.message, { hint: answer.hint });
+    throw adminError(answer, this.coordinator);
   }
 
   #checkRunning(): void {

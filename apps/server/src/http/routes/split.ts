@@ -1,5 +1,6 @@
 import type { SplitFacts } from '@engram/cluster';
 import type { Static } from 'typebox';
+import { coordinatorFields } from '../cluster-fields.js';
 import type { HttpServer, RouteContext } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { ref } from '../schemas.js';
@@ -67,6 +68,7 @@ function splitFields(context: RouteContext): Static<typeof schemas.PartitionSpli
     node: engine.nodeId,
     partitioned: isPartitioned,
     is_majority: isMajority,
+    ...coordinatorFields(placement),
     mode,
     minority_mode: isInMinorityMode,
     unheard_nodes: [...unheard],
