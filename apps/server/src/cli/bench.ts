@@ -7,7 +7,15 @@ import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { Progress } from './progress.js';
-import { readCount, readDuration, readFraction, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
+import {
+  readCount,
+  readDuration,
+  readFraction,
+  withClient,
+  withDefault,
+  withRemoteOptions,
+  type RemoteOptions,
+} from './remote.js';
 import { renderTable } from './tables.js';
 
 interface BenchOptions extends RemoteOptions {
@@ -29,7 +37,7 @@ export function benchCommand(program: Command, cli: Cli, exit: (code: number) =>
   withRemoteOptions(program.command('bench'))
     .description('store and recall at a fixed rate, and say how long the answers took; exits 3 if some were refused')
     .option('--rate <count>', 'requests per second', readCount, 200)
-    .option('--duration <duration>', 'how long, such as 30s', readLength, 10_000)
+    .addOption(withDefault('--duration <duration>', 'how long, such as 30s', readLength, '10s'))
     .option('--recalls <share>', 'share of recalls, from 0 to 1; the others are stores', readFraction, 0.5)
     .option('--connections <count>', 'the most connections to a node', readCount, 64)
     .option('--space <space>', 'space for the memories', 'engram-bench')

@@ -5,7 +5,14 @@ import { gigabytes, measured, planCapacity, slownessOf, type Needs, type Plan } 
 import { parseSize } from '../config/sizes.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
-import { readDuration, readFraction, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
+import {
+  readDuration,
+  readFraction,
+  withClient,
+  withDefault,
+  withRemoteOptions,
+  type RemoteOptions,
+} from './remote.js';
 import { renderTable } from './tables.js';
 
 interface CapacityOptions extends RemoteOptions {
@@ -21,7 +28,7 @@ interface CapacityOptions extends RemoteOptions {
   readonly ram: number;
   readonly disk: number;
   readonly backups: number;
-  readonly archive: number;
+  readonly archive?: number;
   readonly observe: number;
   readonly measured?: string;
 }
@@ -40,11 +47,11 @@ export function capacityCommand(program: Command, cli: Cli, exit: (code: number)
     .option('--spaces <count>', 'that share memories and requests equally (default: 1)', readAmount)
     .option('--failures <count>', 'nodes that may be away (default: 1, or 0 with fewer than 3 copies)', readAmount)
     .option('--headroom <share>', 'of processor and RAM that stays free, from 0 to 1', readFraction, 0.3)
-    .option('--ram <size>', 'RAM of a node', readSize, 16 * 2 ** 30)
-    .option('--disk <size>', 'disk of a node', readSize, 256 * 2 ** 30)
+    .addOption(withDefault('--ram <size>', 'RAM of a node', readSize, '16GiB'))
+    .addOption(withDefault('--disk <size>', 'disk of a node', readSize, '256GiB'))
     .option('--backups <count>', 'complete backups to keep', readAmount, 0)
-    .option('--archive <duration>', 'how far back the archived log reaches, such as 7d', readDuration, 0)
-    .option('--observe <duration>', 'with --url: how long requests are counted', readDuration, 10_000)
+    .option('--archive <duration>', 'how far back the archived log reaches, such as 7d (default: none)', readDuration)
+    .addOption(withDefault('--observe <duration>', 'with --url: how long requests are counted', readDuration, '10s'))
     .option('--measured <file>', 'costs on your machine, from `engram bench --recalls 0 --json`')
     .action(async (options: CapacityOptions) => exit(await capacity(cli, options)));
 }
@@ -69,7 +76,7 @@ async function capacity(cli: Cli, options: CapacityOptions): Promise<number> {
 
 /** What the user says goes before what the cluster shows. */
 function needsOf(options: CapacityOptions, found: Partial<Needs>, slowness: number): Needs {
-  const { headroom, ram, disk, backups, archive } = options;
+  const { headroom, ram, disk, backups, archive = 0 } = options;
   const memories = options.memories ?? found.memories;
   if (memories === undefined)
     throw new UsageError(

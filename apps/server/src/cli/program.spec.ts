@@ -1,5 +1,7 @@
+import type { Command, Option } from 'commander';
 import { describe, expect, test } from 'vitest';
-import { run } from './fake-cli.js';
+import { fakeCli, run } from './fake-cli.js';
+import { buildProgram } from './program.js';
 
 const commands = [
   'start',
@@ -44,6 +46,15 @@ describe('help', () => {
       'help',
     ]);
     expect(out).toContain('Exit codes: 0 done, 1 failed, 2 called wrongly');
+  });
+
+  test('shows each default duration and size with its unit', () => {
+    const optionsOf = (command: Command): Option[] => [...command.options, ...command.commands.flatMap(optionsOf)];
+    const shown = optionsOf(buildProgram(fakeCli(), {} as never, () => undefined))
+      .filter(({ flags, defaultValue }) => /duration|size/.test(flags) && defaultValue !== undefined)
+      .map(({ long, defaultValue, defaultValueDescription }) => `${long} ${defaultValueDescription ?? defaultValue}`);
+    expect(shown).toContain('--ram 16GiB');
+    expect(shown.filter((each) => /\d$/.test(each))).toEqual([]);
   });
 
   test.each(commands)('of %s reads as it did', async (command) => {

@@ -27,9 +27,7 @@ export function withRemoteOptions(command: Command): Command {
     )
     .option('--ca <file>', 'authority that issued its certificate (default: ENGRAM_CA)')
     .addOption(
-      new Option('--timeout <duration>', 'how long one request may take, such as 500ms or 2m')
-        .argParser(readDuration)
-        .default(30_000, '30s'),
+      withDefault('--timeout <duration>', 'how long one request may take, such as 500ms or 2m', readDuration, '30s'),
     )
     .option('--json', 'print JSON for scripts');
 }
@@ -86,6 +84,11 @@ async function withCertificate({
   certificate_file: file,
 }: LocalAccess): Promise<Pick<ApiClientOptions, 'url' | 'key' | 'certificate'>> {
   return { url, key, ...(file !== undefined && { certificate: await readFile(file, 'utf8') }) };
+}
+
+/** An option whose default is given, and shown in the help, as a user would type it. */
+export function withDefault(flags: string, description: string, read: (text: string) => number, typed: string): Option {
+  return new Option(flags, description).argParser(read).default(read(typed), typed);
 }
 
 /** Collects the values of an option that may be repeated. */
