@@ -52,24 +52,24 @@ export interface Plan {
   readonly problems: readonly string[];
 }
 
-/** Measured on the machine that docs/benchmarks.md describes. */
+/** Measured by `npm run bench -- aims` on the machine that docs/benchmarks.md describes. */
 export const measured = {
   machine: 'two shared cores of a virtual machine, Node 20.20',
   /** Processor milliseconds of a write on a node that runs alone, and with three copies on all nodes together. */
-  writeAloneMs: 0.06,
-  writeThreeCopiesMs: 0.81,
-  /** Of a recall by words from a space with so many memories. The second is an upper bound. */
+  writeAloneMs: 0.11,
+  writeThreeCopiesMs: 0.6,
+  /** Of a recall by words from a space with so many memories: the mean time of one at a time, as its client sees it. */
   recalls: [
-    { memories: 100_000, ms: 1.6 },
-    { memories: 1_000_000, ms: 10 },
+    { memories: 100_000, ms: 1.3 },
+    { memories: 1_000_000, ms: 6.1 },
   ],
   /** What a cue with an embedding adds, which is compared with every vector. */
-  vectorRecall: { memories: 100_000, dimensions: 384, ms: 15.9 },
+  vectorRecall: { memories: 100_000, dimensions: 384, ms: 12.4 },
   /** The largest cluster of real processes. */
   nodesMax: 9,
   /** RAM of a process without memories, and of a memory without its embedding, in a store of a million. */
   processBytes: 150e6,
-  memoryBytes: 370,
+  memoryBytes: 364,
   /** Size of the store and of the log ÷ size of the memories as JSON. */
   storeRatio: 1.1,
   logRatio: 1.2,

@@ -45,6 +45,20 @@ describe('docs/operations/capacity.md', () => {
     },
   );
 
+  test('calculates with the figures of docs/benchmarks.md', () => {
+    const benchmarks = readFileSync(join(pageFile, '../../benchmarks.md'), 'utf8');
+    const [, three, alone] = /a write costs (\d+) µs on all of them together, and (\d+) µs/.exec(benchmarks)!;
+    expect(measured.writeThreeCopiesMs).toBeCloseTo(Number(three) / 1_000, 2);
+    expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
+    const { recalls, memoryBytes, vectorRecall } = measured;
+    for (const figure of [
+      `${recalls[0].ms} and ${recalls[1].ms} ms`,
+      `**${memoryBytes}**`,
+      `**${vectorRecall.ms} ms**`,
+    ])
+      expect(benchmarks.includes(figure), figure).toBe(true);
+  });
+
   test('names the figures that the command uses', () => {
     const { writeAloneMs, writeThreeCopiesMs, memoryBytes, storeRatio, logRatio, recalls } = measured;
     for (const figure of [
@@ -103,7 +117,11 @@ test('a plan with more nodes than were ever measured says that it is a projectio
 
 test('a file of `engram bench` replaces the speed of the measured machine', async () => {
   const file = join(directory, 'measured.json');
-  const bench = { stores: { answered: 100 }, recalls: { answered: 0 }, processor: { ms_per_request: 1.62, copies: 3 } };
+  const bench = {
+    stores: { answered: 100 },
+    recalls: { answered: 0 },
+    processor: { ms_per_request: 2 * measured.writeThreeCopiesMs, copies: 3 },
+  };
   writeFileSync(file, JSON.stringify(bench));
   const load = ['--memories', '1M', '--spaces', '100', '--writes', '5k'];
   const nodesFor = ({ limits }: Planned): number => limits.find(({ limit }) => limit === 'processor')!.nodes - 1;
