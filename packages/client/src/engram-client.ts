@@ -174,8 +174,11 @@ export class EngramClient {
     try {
       const { headers, body } = await this.#requests.send({ method: 'GET', path, space, timeoutMs, signal });
       const next = /[?&]cursor=([^&>]+)[^,]*rel="next"/.exec(headers.get('link') ?? '')?.[1];
+      const listed = body as readonly (WireMemory & { readonly superseded?: boolean })[];
+      const superseded = listed.filter((memory) => memory.superseded).map(({ id }) => id);
       return {
-        memories: (body as readonly WireMemory[]).map(memoryOf),
+        memories: listed.map(memoryOf),
+        ...(superseded.length > 0 && { superseded }),
         ...(next !== undefined && { next: decodeURIComponent(next) }),
         partial: headers.has('x-engram-partial'),
       };

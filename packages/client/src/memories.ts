@@ -156,6 +156,8 @@ export interface ListFrom extends InSpace, WithinTime, MemoryFilter {
 /** A page of a space, ordered by id. */
 export interface Page {
   readonly memories: readonly Memory[];
+  /** The ids of those of them that another memory supersedes, on whichever page that is. Absent if there are none. */
+  readonly superseded?: readonly string[];
   /** Where the next page begins. Absent on the last page. */
   readonly next?: string;
   /** True if a replica answered for the primary, and the latest writes may be missing. */

@@ -82,8 +82,8 @@ describe('the session of a client', () => {
 
   test('is sent with all reads, and with nothing else', async () => {
     const sent: (string | undefined)[] = [];
-    const read = (_request: unknown, call: CallContext): { memories: []; memory: undefined } => (
-      sent.push(call.header(sessionHeader)), { memories: [], memory: undefined }
+    const read = (_request: unknown, call: CallContext): { memories: []; superseded: []; memory: undefined } => (
+      sent.push(call.header(sessionHeader)), { memories: [], superseded: [], memory: undefined }
     );
     const write = (session: string) => (_request: unknown, call: CallContext) => {
       sent.push(call.header(sessionHeader));
@@ -179,7 +179,7 @@ test('a message over the limit of the server is payload_too_large', async () => 
 
 test('an answer over the limit of the client is payload_too_large', async () => {
   const client = await clientOf(
-    { list: () => ({ memories: [], next: 'x'.repeat(3_000) }) },
+    { list: () => ({ memories: [], superseded: [], next: 'x'.repeat(3_000) }) },
     { messageBytesMax: 1_000 },
   );
 

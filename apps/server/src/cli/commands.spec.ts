@@ -312,6 +312,15 @@ describe('remind', () => {
 });
 
 describe('list and forget', () => {
+  test('a list marks a memory that another one supersedes, and an export does not', async () => {
+    await json(['store', 'In Porto', '--space', 'towns', '--id', 'a']);
+    await json(['store', 'In Faro', '--space', 'towns', '--id', 'b', '--supersedes', 'a']);
+    expect((await engram(['list', '--space', 'towns'])).out).toMatch(/│ \(superseded\) In Porto .*\n.*│ In Faro /);
+    const { out } = await engram(['export', '--space', 'towns']);
+    expect(out).toContain('In Porto');
+    expect(out).not.toContain('superseded');
+  });
+
   test('pages through a space', async () => {
     for (const id of ['p1', 'p2', 'p3']) await json(['store', `page ${id}`, '--space', 'pages', '--id', id]);
     const first = await json<{ memories: { id: string }[]; next: string }>([

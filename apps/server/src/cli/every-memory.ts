@@ -111,7 +111,8 @@ async function* readRest(client: ApiClient, reading: Reading, mayStandIn: boolea
     });
     if (partial !== undefined && !mayStandIn) throw new EngramError('unavailable', partial);
     doubt ??= partial;
-    yield* memories;
+    // The mark is no part of a memory, and a node would refuse it in an import.
+    for (const { superseded: _mark, ...memory } of memories) yield memory;
     if (next === undefined) break;
     reading.cursor = next;
   }

@@ -86,7 +86,9 @@ describe('a line', () => {
   });
 
   test('of an export loses the fields that the server added', () => {
-    expect(draftOf('{"id":"a","content":"one","stored_at":"2024-01-01T00:00:00Z","durability":{}}')).toEqual({
+    expect(
+      draftOf('{"id":"a","content":"one","stored_at":"2024-01-01T00:00:00Z","durability":{},"superseded":true}'),
+    ).toEqual({
       id: 'a',
       content: 'one',
     });

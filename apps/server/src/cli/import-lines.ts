@@ -116,7 +116,7 @@ export function draftOf(
   space: string | undefined,
 ): DraftLine {
   // An export contains fields that the server adds to a memory. The server sets them again.
-  const { stored_at: _storedAt, durability: _durability, ...draft } = said;
+  const { stored_at: _storedAt, durability: _durability, superseded: _mark, ...draft } = said;
   const id = draft['id'] ?? idOf(draft);
   return {
     kind: 'draft',

@@ -43,12 +43,12 @@ export async function list(cli: Cli, client: ApiClient, options: ListOptions): P
 function printPage(cli: Cli, { memories, next }: ListPage): void {
   if (memories.length === 0)
     return print(cli.stdout, next === undefined ? 'no memories' : `none so far; more: --cursor ${next}`);
-  const rows = memories.map(({ id, when, tags, content }) => {
+  const rows = memories.map(({ id, when, tags, content, superseded }) => {
     const cells = [id, when.slice(0, 16).replace('T', ' '), oneLine(tags.join(', '), 30)];
     return [
       ...cells,
       oneLine(
-        content,
+        superseded === true ? `(superseded) ${content}` : content,
         widthLeft(
           cli,
           cells.reduce((width, cell) => width + cell.length + 3, 6),

@@ -78,7 +78,7 @@ export interface History {
 }
 
 export interface ListPage {
-  readonly memories: readonly WireMemory[];
+  readonly memories: readonly (WireMemory & { readonly superseded?: boolean })[];
   readonly next?: string;
   /** Why the latest memories may be missing. Absent when the page is complete. */
   readonly partial?: string;

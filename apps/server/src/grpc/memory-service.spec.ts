@@ -227,7 +227,7 @@ describe('invalid input is reported as an error of the caller and changes nothin
     await expect(client.list({ memorySpace: 'nowhere' })).rejects.toMatchObject(unknown);
     await expect(client.forget({ memorySpace: 'nowhere', id: 'a' })).rejects.toMatchObject(unknown);
     await expect(client.recall({ spaces: ['nowhere'], cue: { text: 'x' } })).rejects.toMatchObject(unknown);
-    expect(await client.list({})).toEqual({ memories: [], next: undefined });
+    expect(await client.list({})).toEqual({ memories: [], superseded: [], next: undefined });
   });
 
   test('a vector of another dimension than the first of its space', async () => {

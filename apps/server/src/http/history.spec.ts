@@ -64,8 +64,11 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     expect(await recalled(true)).toHaveLength(4);
     for (const id of [porto, lisbon, faro])
       expect(idsOf(await memory.history(id))).toEqual([porto, lisbon, faro, braga]);
+    expect((await memory.list({ tag: name })).superseded).toEqual([lisbon, porto]);
+    expect(await memory.list({ tag: name, after: lisbon })).toMatchObject({ superseded: [porto] });
 
     await memory.forget(lisbon);
+    expect(await memory.list({ tag: name })).not.toHaveProperty('superseded');
     expect(await recalled()).toEqual([braga, faro, porto]);
     expect(await memory.history(faro)).toMatchObject({
       memories: [{ id: faro }, { id: braga }],

@@ -52,6 +52,9 @@ test('an agent corrects a memory: others recall the correction, and see what it 
   expect((await call(two, 'recall', { query: 'ferry' })).fields).toMatchObject({
     memories: [{ id: ten, tags: ['trip'], expires: '2099-01-01T00:00:00.000Z' }],
   });
+  expect((await call(two, 'list_memories', {})).fields).toMatchObject({
+    memories: [{ id: nine, superseded: true }, expect.not.objectContaining({ superseded: true })],
+  });
   expect((await call(two, 'memory_history', { id: ten })).fields).toMatchObject({
     memories: [
       { id: nine, source: 'timetable.pdf' },

@@ -107,6 +107,19 @@ export const Memory = Type.Object(memoryFields, {
   description: 'A memory as it is kept. It never changes once stored.',
 });
 
+export const ListedMemory = Type.Object(
+  {
+    ...memoryFields,
+    superseded: Type.Optional(
+      Type.Boolean({
+        description:
+          'True if another memory supersedes it, so that recalls leave it out. Its history says which one. Otherwise absent.',
+      }),
+    ),
+  },
+  { $id: 'ListedMemory', description: 'A memory in a list.' },
+);
+
 export const StoredMemory = Type.Object(
   { ...memoryFields, durability: ref(Durability) },
   { $id: 'StoredMemory', description: 'A memory as it was stored, and how safely.' },
@@ -555,6 +568,7 @@ export const sharedSchemas = [
   Durability,
   MemoryDraft,
   Memory,
+  ListedMemory,
   StoredMemory,
   History,
   ErrorAnswer,

@@ -50,6 +50,7 @@ const memory = z.object({
   expires: z.string().optional(),
 });
 const filters = { after: time.optional(), before: time.optional(), written_by: z.string().optional() };
+const listed = memory.extend({ superseded: z.boolean().optional() });
 const recalled = memory.extend({ confidence: z.number() });
 
 /**
@@ -178,7 +179,7 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
         cursor: z.string().optional().describe('`next` of the page before'),
         space,
       }),
-      outputSchema: z.object({ memories: z.array(memory), next: z.string().optional() }),
+      outputSchema: z.object({ memories: z.array(listed), next: z.string().optional() }),
       annotations: { readOnlyHint: true, openWorldHint: false },
     },
     ({ id, tag, limit, cursor, space, ...filter }) =>
@@ -195,7 +196,10 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
           ...(space !== undefined && { space }),
         });
         return {
-          memories: page.memories.map((each) => fields(each)),
+          memories: page.memories.map((each) => ({
+            ...fields(each),
+            ...(page.superseded?.includes(each.id) && { superseded: true }),
+          })),
           ...(page.next !== undefined && { next: page.next }),
         };
       }),

@@ -49,6 +49,11 @@ export class SpaceIndex {
     return this.#table.has(id);
   }
 
+  /** Whether a memory in the index supersedes the one with this id. */
+  isSuperseded(id: MemoryId): boolean {
+    return this.#table.superseded.hasId(id);
+  }
+
   /**
    * Throws EngramError `embedding_dimension_mismatch` if the vector has another dimension than those in the index.
    * The store checks this before it logs a memory, so that every logged memory can be added.

@@ -25,6 +25,10 @@ export class Superseded {
     return ordinal < this.#flags.length && this.#flags[ordinal] === 1;
   }
 
+  hasId(id: MemoryId): boolean {
+    return this.#counts.has(id);
+  }
+
   /** @param older The memory that the added one supersedes. */
   added(ordinal: number, id: MemoryId, older: MemoryId | undefined): void {
     if (!this.areNone && this.#counts.has(id)) this.#flag(ordinal, 1);

@@ -32,6 +32,8 @@ export interface ListOptions extends MemoryFilter {
 export interface ListPage {
   /** By id ascending, which for ULIDs is the order in which they were stored. */
   readonly memories: readonly Memory[];
+  /** The ids of those of them that another memory supersedes, on whichever page that is. Absent if there are none. */
+  readonly superseded?: readonly MemoryId[];
   /**
    * The `after` of the next page; absent on the last page. A page can have fewer than `limit` memories, or none, and
    * still have a next page: it ends after `listScanMax` records were read (with a rare tag), or

@@ -86,7 +86,7 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         querystring: schemas.ListQuery,
         response: {
           200: {
-            ...Type.Array(ref(schemas.Memory), { description: 'One page of memories.' }),
+            ...Type.Array(ref(schemas.ListedMemory), { description: 'One page of memories.' }),
             ...schemas.tellsPartial,
           },
         },
@@ -98,7 +98,7 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         const { tag, after, before, metadata, limit = 100, cursor, include } = query;
         const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
         const memory = memoryFor(request);
-        const { memories, next } = await memory.list(space, {
+        const { memories, superseded, next } = await memory.list(space, {
           limit,
           embeddings: include === 'embedding',
           ...filterOf(filterIn(query)),
@@ -108,7 +108,11 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         tellDoubt(reply, memory);
         if (next !== undefined)
           reply.header('link', nextPage({ space, limit, tag, after, before, metadata, include, cursor: next }));
-        return memories.map((memory) => memoryFields(memory, include));
+        const marked = new Set(superseded);
+        return memories.map((memory) => {
+          const fields = memoryFields(memory, include);
+          return marked.has(memory.id) ? { ...fields, superseded: true } : fields;
+        });
       }),
   );
 

@@ -32,6 +32,7 @@ import {
   spaceOfOperation,
   type Conflict,
   type LoggedOperation,
+  type ListPage,
   type Memory,
   type MemoryDraft,
   type MemoryStore,
@@ -427,7 +428,7 @@ export class Engine {
   }
 
   /** One page of a space in id order. @throws EngramError `space_not_found`, `shutting_down`. */
-  list(space: SpaceId, request: ListRequest): { readonly memories: readonly Memory[]; readonly next?: MemoryId } {
+  list(space: SpaceId, request: ListRequest): ListPage {
     this.#checkReadable();
     this.#checkSpace(space);
     return this.#store.list(space, request);

@@ -217,13 +217,19 @@ async function list(
     ...(after === undefined ? {} : { after: parseMemoryId(after) }),
   });
   tellDoubt(call, operations);
+  const { superseded = [] } = page;
   const memories = fitting(
     page.memories,
     (memory) => memoryMessage(memory, includeEmbeddings ? 'embedding' : undefined),
     StoredMemory,
-    messageBytesMax,
+    messageBytesMax - superseded.reduce((bytes, id) => bytes + id.length + itemBytesBeside, 0),
   );
-  return { memories, next: memories.length < page.memories.length ? memories.at(-1)!.id : page.next };
+  const sent = new Set(memories.map(({ id }) => id));
+  return {
+    memories,
+    superseded: superseded.filter((id) => sent.has(id)),
+    next: memories.length < page.memories.length ? memories.at(-1)!.id : page.next,
+  };
 }
 
 async function listSpaces(

@@ -248,13 +248,17 @@ export class RoutedOperations implements MemoryOperations {
         remote: async (node, deadlineMs, staleReason) => {
           checkFilter(request);
           const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
-          const { memories, next } = await requests.forward(
+          const { memories, superseded, next } = await requests.forward(
             node,
             'list',
             { memorySpace: space, tag, limit, after, includeEmbeddings: embeddings, whenAfter, whenBefore, metadata },
             this.#reading(deadlineMs, this.#asked(staleReason, consistency)),
           );
-          return { memories: memories.map(memoryOf), ...(next === undefined ? {} : { next: next as MemoryId }) };
+          return {
+            memories: memories.map(memoryOf),
+            ...(superseded.length > 0 && { superseded: superseded as MemoryId[] }),
+            ...(next === undefined ? {} : { next: next as MemoryId }),
+          };
         },
       },
     );

@@ -317,7 +317,11 @@ export interface ListResponse {
   /** The memories, in ascending order of id. A page may hold fewer than the limit because a message has a size limit. */
   memories: StoredMemory[];
   /** Where the next page begins: pass it as `after`. Absent when this page is the last. */
-  next?: string | undefined;
+  next?:
+    | string
+    | undefined;
+  /** The ids of the memories of this page that another one supersedes, by the key `engram.supersedes` of its metadata. */
+  superseded: string[];
 }
 
 /** ListSpacesRequest asks for a page of the spaces. */
@@ -2234,7 +2238,7 @@ export const ListRequest_MetadataEntry: MessageFns<ListRequest_MetadataEntry> = 
 };
 
 function createBaseListResponse(): ListResponse {
-  return { memories: [], next: undefined };
+  return { memories: [], next: undefined, superseded: [] };
 }
 
 export const ListResponse: MessageFns<ListResponse> = {
@@ -2244,6 +2248,9 @@ export const ListResponse: MessageFns<ListResponse> = {
     }
     if (message.next !== undefined) {
       writer.uint32(18).string(message.next);
+    }
+    for (const v of message.superseded) {
+      writer.uint32(26).string(v!);
     }
     return writer;
   },
@@ -2277,6 +2284,14 @@ export const ListResponse: MessageFns<ListResponse> = {
             message.next = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.superseded.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2296,6 +2311,7 @@ export const ListResponse: MessageFns<ListResponse> = {
     const message = createBaseListResponse();
     message.memories = object.memories?.map((e) => StoredMemory.fromPartial(e)) || [];
     message.next = object.next ?? undefined;
+    message.superseded = object.superseded?.map((e) => e) || [];
     return message;
   },
 };
