@@ -411,6 +411,7 @@ describe('import and export', () => {
       lines: 1300,
       stored: 0,
       already_stored: 1300,
+      expired: 0,
       failed: 0,
     });
   });
@@ -421,6 +422,7 @@ describe('import and export', () => {
       lines: 100,
       stored: 60,
       already_stored: 40,
+      expired: 0,
       failed: 0,
     });
   });
@@ -440,6 +442,42 @@ describe('import and export', () => {
       'line 6: is not',
       '',
     ]);
+  });
+
+  const jsonLines = (...memories: object[]): string =>
+    memories.map((memory) => `${JSON.stringify({ content: 'x', ...memory })}\n`).join('');
+
+  test('a dry run refuses the reserved keys of metadata that the import refuses, in the same words', async () => {
+    const stdin = jsonLines(
+      { metadata: { 'engram.expires': 'soon' } },
+      { metadata: { 'engram.expires_at': '2099-01-01T00:00:00Z' } },
+      { metadata: { 'engram.expires_at': 'soon' } },
+      { id: 'self', metadata: { 'engram.supersedes': 'self' } },
+    );
+    const dry = await engram(['import', '-', '--dry-run'], { stdin });
+    expect(dry.out).toMatch(/^[^\n]*2099[^\n]*\n4 lines as engram has them: 1 to store, 3 failed\n$/);
+    expect(await engram(['import', '-', '--space', 'reserved'], { stdin })).toMatchObject({ code: 1, err: dry.err });
+    expect(dry.code).toBe(1);
+  });
+
+  test('a forgotten memory whose time has come counts as expired, and any other one fails', async () => {
+    const [past, metadata] = ['2001-01-01T00:00:00Z', { 'engram.expires_at': '2001-01-01T00:00:00Z' }];
+    const expired = jsonLines({ id: 'own', metadata }, { id: 'old', stored_at: past });
+    const others = jsonLines(
+      { id: 'pin', tags: ['pinned'], metadata },
+      { id: 'young', stored_at: new Date().toISOString(), metadata: { 'engram.expires_at': '2099-01-01T00:00:00Z' } },
+    );
+    const imported = (stdin: string) => engram(['import', '-', '--space', 'brief'], { stdin });
+    await imported(expired + others);
+    await json(['spaces', 'set', 'brief', '--ttl', '1d']);
+    for (const id of ['own', 'old', 'pin', 'young']) await engram(['forget', id, '--space', 'brief']);
+
+    expect(await imported(expired)).toEqual({
+      code: 0,
+      out: '2 lines: 0 stored, 0 stored before, 2 expired, 0 failed\n',
+      err: '',
+    });
+    expect(await imported(others)).toMatchObject({ code: 1, out: '2 lines: 0 stored, 0 stored before, 2 failed\n' });
   });
 
   test('prints a limited number of invalid lines', async () => {

@@ -17,7 +17,13 @@ export interface ChunkBounds {
 
 /** A line that can be sent, or the reason why it cannot. */
 export type DraftLine =
-  | { readonly kind: 'draft'; readonly number: number; readonly json: string }
+  | {
+      readonly kind: 'draft';
+      readonly number: number;
+      readonly json: string;
+      /** When it was stored before it was exported. */
+      readonly storedAt?: string;
+    }
   | { readonly kind: 'bad'; readonly number: number; readonly reason: string };
 
 export interface Chunk {
@@ -116,12 +122,13 @@ export function draftOf(
   space: string | undefined,
 ): DraftLine {
   // An export contains fields that the server adds to a memory. The server sets them again.
-  const { stored_at: _storedAt, durability: _durability, superseded: _mark, ...draft } = said;
+  const { stored_at: storedAt, durability: _durability, superseded: _mark, ...draft } = said;
   const id = draft['id'] ?? idOf(draft);
   return {
     kind: 'draft',
     number,
     json: JSON.stringify({ ...draft, id, ...(space === undefined ? {} : { memory_space: space }) }),
+    ...(typeof storedAt === 'string' && { storedAt }),
   };
 }
 

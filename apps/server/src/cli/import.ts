@@ -6,6 +6,7 @@ import pRetry from 'p-retry';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
+import type { ExpiredLines } from './import-checks.js';
 import { importFormats, openFormat, type ImportFormat } from './import-formats.js';
 import { chunkDrafts, type Chunk } from './import-lines.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
@@ -35,6 +36,8 @@ interface Tally {
   lines: number;
   stored: number;
   alreadyStored: number;
+  /** Stored before, and forgotten since because their time had come. */
+  expired: number;
   failed: number;
 }
 
@@ -51,7 +54,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('--dry-run', 'store nothing; say what would be stored, and show the first memories')
     .addHelpText(
       'after',
-      '\nA line without an id gets one made from what it says. Importing a file again, or the rest of it after an\ninterruption, is therefore harmless: what is stored already is recognised. Bad lines are reported and left out.',
+      '\nA line without an id gets one made from what it says. Importing a file again, or the rest of it after an\ninterruption, is therefore harmless: what is stored already, or has expired since, is recognised.\nBad lines are reported and left out.',
     )
     .action((file: string, options: ImportOptions) =>
       withClient(cli, options, async (client) => exit(await importFile(cli, client, file, options))),
@@ -76,12 +79,13 @@ export async function importFile(
   if (dryRun === true) return describeOnly(cli, chunks, format, json === true);
   // Fails at once when the node is unreachable, instead of after all retries.
   await client.status();
-  const tally: Tally = { lines: 0, stored: 0, alreadyStored: 0, failed: 0 };
+  const tally: Tally = { lines: 0, stored: 0, alreadyStored: 0, expired: 0, failed: 0 };
+  const expired = new (await import('./import-checks.js')).ExpiredLines(client);
   const { Progress } = await import('./progress.js');
   const progress = new Progress(cli, { label: 'importing', total, format: readableBytes });
   try {
     for await (const chunk of chunks) {
-      await storeChunk(cli, client, chunk, tally);
+      await storeChunk(cli, client, chunk, expired, tally);
       progress.update(chunk.end, describe(tally));
       cli.interrupted.throwIfAborted();
     }
@@ -99,6 +103,7 @@ export async function importFile(
           lines: tally.lines,
           stored: tally.stored,
           already_stored: tally.alreadyStored,
+          expired: tally.expired,
           failed: tally.failed,
         })
       : describe(tally),
@@ -115,12 +120,17 @@ async function describeOnly(
   format: ImportFormat,
   asJson: boolean,
 ): Promise<number> {
-  const tally: Tally = { lines: 0, stored: 0, alreadyStored: 0, failed: 0 };
+  const tally: Tally = { lines: 0, stored: 0, alreadyStored: 0, expired: 0, failed: 0 };
+  const { metadataFault } = await import('./import-checks.js');
   for await (const { drafts, bad } of chunks) {
-    for (const { json } of drafts.slice(0, asJson ? 0 : Math.max(0, shownMax - tally.lines)))
-      print(cli.stdout, oneLine(json, 300));
     tally.lines += drafts.length + bad.length;
-    for (const { number, reason } of bad) fail(cli, tally, number, reason);
+    const failures = bad.map(({ number, reason }) => ({ number, reason }));
+    for (const draft of drafts) {
+      const reason = metadataFault(draft);
+      if (reason !== undefined) failures.push({ number: draft.number, reason });
+      else if (++tally.stored <= shownMax && !asJson) print(cli.stdout, oneLine(draft.json, 300));
+    }
+    for (const { number, reason } of failures.sort((a, b) => a.number - b.number)) fail(cli, tally, number, reason);
     cli.interrupted.throwIfAborted();
   }
   const { lines, failed } = tally;
@@ -145,7 +155,13 @@ async function open(
 }
 
 /** Stores a chunk. Lines that the node refuses with a retryable error are sent again, until the retries are used up. */
-async function storeChunk(cli: Cli, client: ApiClient, { drafts, bad }: Chunk, tally: Tally): Promise<void> {
+async function storeChunk(
+  cli: Cli,
+  client: ApiClient,
+  { drafts, bad }: Chunk,
+  expired: ExpiredLines,
+  tally: Tally,
+): Promise<void> {
   tally.lines += drafts.length + bad.length;
   const failures = bad.map(({ number, reason }) => ({ number, reason }));
   let open = drafts;
@@ -158,6 +174,7 @@ async function storeChunk(cli: Cli, client: ApiClient, { drafts, bad }: Chunk, t
       const draft = open[line - 1]!;
       if (outcome === 'stored') tally.stored += 1;
       else if (outcome === 'already_stored') tally.alreadyStored += 1;
+      else if (error?.code === 'id_forgotten' && (await expired.has(draft, Date.now()))) tally.expired += 1;
       else if (error?.retryable === true) [refusal] = [error, again.push(draft)];
       else
         failures.push({
@@ -205,6 +222,7 @@ function fail(cli: Cli, tally: Tally, number: number, reason: string): void {
   if (tally.failed <= badLinesShown) print(cli.stderr, `line ${number}: ${oneLine(reason, 300)}`);
 }
 
-function describe({ lines, stored, alreadyStored, failed }: Tally): string {
-  return `${counted(lines, 'line')}: ${stored} stored, ${alreadyStored} stored before, ${failed} failed`;
+function describe({ lines, stored, alreadyStored, expired, failed }: Tally): string {
+  const gone = expired > 0 ? `${expired} expired, ` : '';
+  return `${counted(lines, 'line')}: ${stored} stored, ${alreadyStored} stored before, ${gone}${failed} failed`;
 }

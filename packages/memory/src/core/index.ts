@@ -13,7 +13,7 @@ export {
   type Memory,
 } from './memory.js';
 export { pinnedTag } from './reserved-names.js';
-export { expiryOf, metadataFilterLimits, supersededBy, type MetadataFilter } from './metadata.js';
+export { checkMetadataKeys, expiryOf, metadataFilterLimits, supersededBy, type MetadataFilter } from './metadata.js';
 export {
   checkCue,
   checkFilter,

@@ -74,7 +74,7 @@ export function expiryOf({ metadata }: Pick<Memory, 'metadata'>): number | undef
 }
 
 /** Throws EngramError `invalid_argument` for a key that begins with `engram.` and would have no effect. */
-export function checkMetadataKeys(memory: Memory): void {
+export function checkMetadataKeys(memory: Pick<Memory, 'id' | 'metadata'>): void {
   const { supersedes, expiresAt } = metadataKeys;
   for (const [key, value] of Object.entries(memory.metadata ?? {})) {
     if (!key.startsWith('engram.')) continue;
