@@ -312,6 +312,23 @@ describe('remind', () => {
 });
 
 describe('list and forget', () => {
+  test.each([['list'], ['recall', 'ferry']])(
+    'a plain date in a filter is its beginning in UTC: %s',
+    async (...argv) => {
+      const times = { eve: '2026-11-30T23:59:59Z', day: '2026-12-01T00:00:00Z', next: '2026-12-02T00:00:00Z' };
+      for (const [id, when] of Object.entries(times))
+        await json(['store', 'A ferry', '--space', 'days', '--id', id, '--when', when]);
+      expect(await json([...argv, '--space', 'days', '--after', '2026-12-01', '--before', '2026-12-02'])).toMatchObject(
+        {
+          memories: [{ id: 'day' }],
+        },
+      );
+      expect((await engram([...argv, '--space', 'days', '--after', '2026-02-30'])).err).toContain(
+        'after must be a time',
+      );
+    },
+  );
+
   test('a list marks a memory that another one supersedes, and an export does not', async () => {
     await json(['store', 'In Porto', '--space', 'towns', '--id', 'a']);
     await json(['store', 'In Faro', '--space', 'towns', '--id', 'b', '--supersedes', 'a']);

@@ -1,6 +1,7 @@
 /** The options by which `list` and `recall` select memories. */
 import { metadataKeys } from '@engram/memory/choices';
 import type { Command } from 'commander';
+import { dateAsTimestamp } from '../http/rfc3339.js';
 import { collect } from './remote.js';
 
 export interface FilterOptions {
@@ -12,8 +13,8 @@ export interface FilterOptions {
 
 export function withFilterOptions(command: Command): Command {
   return command
-    .option('--after <time>', 'only memories of this time or later, RFC 3339')
-    .option('--before <time>', 'only memories before this time, RFC 3339')
+    .option('--after <time>', 'only memories of this time or later: 2026-12-01 (UTC), or RFC 3339', dateAsTimestamp)
+    .option('--before <time>', 'only memories before this time: 2026-12-01 (UTC), or RFC 3339', dateAsTimestamp)
     .option('--author <name>', 'only memories whose metadata has this written_by')
     .option('--where <key=value>', 'only memories whose metadata has this value; may be repeated', collect);
 }

@@ -32,6 +32,11 @@ export function parseTimestamp(field: string, text: string): number {
   return ms;
 }
 
+/** Turns a date such as 2026-12-01 into the time at which that day begins in UTC. Any other text stays as it is. */
+export function dateAsTimestamp(text: string): string {
+  return /^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : text;
+}
+
 let formattedMs = NaN;
 let formattedText = '';
 

@@ -4,7 +4,7 @@ import { describeValue, EngramError } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { McpServer, type CallToolResult } from '@modelcontextprotocol/server';
 import { z } from 'zod';
-import { parseTimestamp } from '../http/rfc3339.js';
+import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
 import { version } from '../version.js';
 
 /** What the tools call. */
@@ -236,7 +236,7 @@ function filterOf({ after, before, written_by }: z.infer<z.ZodObject<typeof filt
 
 /** A day begins in UTC. Nothing else is guessed: `Date.parse` takes "December 31" for a day of 2001. */
 function msOf(field: string, text: string): number {
-  return parseTimestamp(field, /^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : text);
+  return parseTimestamp(field, dateAsTimestamp(text));
 }
 
 /** Refuses a time that would delete the memory at once, or would have no effect. */
