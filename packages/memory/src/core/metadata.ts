@@ -1,5 +1,5 @@
 /** What Engram reads in the metadata of a memory: values to filter by, and two keys that have an effect. */
-import { describeValue, EngramError, isMemoryId, isWellFormed, type MemoryId } from '@engram/kernel';
+import { describeValue, EngramError, isMemoryId, isWellFormed, parseRfc3339, type MemoryId } from '@engram/kernel';
 import { metadataKeys } from './reserved-names.js';
 import type { Memory } from './memory.js';
 
@@ -59,18 +59,16 @@ export function supersededBy({ metadata }: Pick<Memory, 'metadata'>): MemoryId |
   return isMemoryId(id) ? id : undefined;
 }
 
-/** A time names its zone, so that all nodes read it in the same way. */
-const rfc3339 = /^([1-9]\d{3})-(\d\d)-(\d\d)T(?:[01]\d|2[0-3]):\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/i;
+/**
+ * A time of expiry has a `T`, no leap second, and a year from 1000 on. This must not be widened: a memory that was stored
+ * before the key had a meaning would begin to expire, and nodes of an earlier release would refuse new ones.
+ */
+const expirySpelling = /^[1-9].{9}T.{6}[0-5]/i;
 
 /** When the memory expires, in milliseconds since 1970. Undefined if it names no such time. */
 export function expiryOf({ metadata }: Pick<Memory, 'metadata'>): number | undefined {
   const text = metadata?.[metadataKeys.expiresAt];
-  const found = typeof text === 'string' ? rfc3339.exec(text) : null;
-  if (found === null) return undefined;
-  const [year, month, day] = found.slice(1).map(Number) as [number, number, number];
-  // `Date.parse` would take 30 February for a day in March.
-  const ms = Date.UTC(year, month - 1, day) < Date.UTC(year, month) ? Date.parse(found[0].toUpperCase()) : NaN;
-  return Number.isNaN(ms) ? undefined : ms;
+  return typeof text === 'string' && expirySpelling.test(text) ? parseRfc3339(text) : undefined;
 }
 
 /** Throws EngramError `invalid_argument` for a key that begins with `engram.` and would have no effect. */
