@@ -1,8 +1,10 @@
 import { EngramClient } from '@engram/client';
 import type { Reranker } from '@engram/embedder';
-import { operationsAlone } from '@engram/engine/node';
-import { afterAll, beforeEach, expect, test } from 'vitest';
+import { operationsAlone, type Engine } from '@engram/engine/node';
+import { createMemoryClient } from '@engram/rpc';
+import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { httpNode } from '../../test/http-node.js';
+import { startGrpcServer } from '../grpc/grpc-server.js';
 import { withReranker } from './reranked-operations.js';
 
 /** The model is replaced by a rule. */
@@ -12,14 +14,9 @@ beforeEach(() => void (relevance = likesNine));
 
 const warnings: string[] = [];
 const log = { warn: (_: object, message: string) => void warnings.push(message) };
-const node = await httpNode({}, {}, (engine) => ({
-  operationsFor: withReranker(
-    operationsAlone(engine),
-    { relevance: (...given) => relevance(...given) },
-    200,
-    log as never,
-  ),
-}));
+const reranking = (engine: Engine) =>
+  withReranker(operationsAlone(engine), { relevance: (...given) => relevance(...given) }, 200, log as never);
+const node = await httpNode({}, {}, (engine) => ({ operationsFor: reranking(engine) }));
 afterAll(() => node.close());
 const client = new EngramClient(await node.server.listen({ host: '127.0.0.1', port: 0 }));
 const [first, second] = ['Ferry, ferry', 'The old ferry to Bergen leaves at nine'];
@@ -68,4 +65,27 @@ test('a cue without text, and one without hits, need no model', async () => {
   relevance = () => Promise.reject(new Error('asked'));
   expect(await client.recall({ tags: ['travel'] })).not.toHaveProperty('rerankSkipped');
   expect(await client.recall('zebra')).not.toHaveProperty('rerankSkipped');
+});
+
+test('over gRPC, an answer has what the model added, or why it was not used', async () => {
+  const { engine } = node;
+  const server = await startGrpcServer({
+    bind: '127.0.0.1:0',
+    engine,
+    operationsFor: reranking(engine),
+    log: { error: () => undefined },
+  });
+  const grpc = createMemoryClient({ address: server.address });
+  onTestFinished(() => (grpc.close(), server.close(1_000)));
+  const recall = () => grpc.recall({ cue: { text: 'ferry' }, limit: 1, explain: true });
+
+  const ranked = await recall();
+  expect(ranked.memories[0]!.memory!.content).toBe(second);
+  expect(ranked.memories[0]!.parts!.reranker).toBeGreaterThan(0);
+  expect(ranked.rerankSkipped).toBeUndefined();
+
+  relevance = () => Promise.reject(new Error('gone'));
+  const skipped = await recall();
+  expect(skipped.memories[0]!.parts!.reranker).toBeUndefined();
+  expect(skipped.rerankSkipped).toBe('the reranker is not ready, or has too much to do');
 });
