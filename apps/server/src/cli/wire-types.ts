@@ -78,7 +78,7 @@ export interface History {
 }
 
 export interface ListPage {
-  readonly memories: readonly WireMemory[];
+  readonly memories: readonly (WireMemory & { readonly superseded?: boolean })[];
   readonly next?: string;
   /** Why the latest memories may be missing. Absent when the page is complete. */
   readonly partial?: string;
@@ -219,6 +219,7 @@ export interface PartitionSplit {
   readonly node: string;
   readonly partitioned: boolean;
   readonly is_majority: boolean;
+  readonly coordinator?: ClusterHealth['coordinator'];
   readonly mode: WriteMode;
   readonly minority_mode: boolean;
   readonly unheard_nodes: readonly string[];

@@ -4,7 +4,7 @@ import { describeValue, EngramError } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { McpServer, type CallToolResult } from '@modelcontextprotocol/server';
 import { z } from 'zod';
-import { parseTimestamp } from '../http/rfc3339.js';
+import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
 import { version } from '../version.js';
 
 /** What the tools call. */
@@ -50,6 +50,7 @@ const memory = z.object({
   expires: z.string().optional(),
 });
 const filters = { after: time.optional(), before: time.optional(), written_by: z.string().optional() };
+const listed = memory.extend({ superseded: z.boolean().optional() });
 const recalled = memory.extend({ confidence: z.number() });
 
 /**
@@ -178,7 +179,7 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
         cursor: z.string().optional().describe('`next` of the page before'),
         space,
       }),
-      outputSchema: z.object({ memories: z.array(memory), next: z.string().optional() }),
+      outputSchema: z.object({ memories: z.array(listed), next: z.string().optional() }),
       annotations: { readOnlyHint: true, openWorldHint: false },
     },
     ({ id, tag, limit, cursor, space, ...filter }) =>
@@ -195,7 +196,10 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
           ...(space !== undefined && { space }),
         });
         return {
-          memories: page.memories.map((each) => fields(each)),
+          memories: page.memories.map((each) => ({
+            ...fields(each),
+            ...(page.superseded?.includes(each.id) && { superseded: true }),
+          })),
           ...(page.next !== undefined && { next: page.next }),
         };
       }),
@@ -232,7 +236,7 @@ function filterOf({ after, before, written_by }: z.infer<z.ZodObject<typeof filt
 
 /** A day begins in UTC. Nothing else is guessed: `Date.parse` takes "December 31" for a day of 2001. */
 function msOf(field: string, text: string): number {
-  return parseTimestamp(field, /^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : text);
+  return parseTimestamp(field, dateAsTimestamp(text));
 }
 
 /** Refuses a time that would delete the memory at once, or would have no effect. */
