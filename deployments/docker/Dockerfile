@@ -4,12 +4,11 @@ FROM node:22-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 # Everything is what the lock file says, and no package runs a script of its own.
-RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build
-# Then only what the server needs, and of the workspace only what is published.
+RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build -- --no-dts
+# Then only what the server needs. What Node never reads is more than half of that: TypeScript, source maps, and the runtime of
+# the models for browsers.
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --workspace @engram/server \
- && find packages/* apps/server -mindepth 1 -maxdepth 1 ! -name bin ! -name dist ! -name LICENSE ! -name node_modules ! -name package.json -exec rm -r {} +
-# What Node never reads is more than half of that: types, source maps, and the runtime of the models for browsers.
-RUN find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete \
+ && find apps packages node_modules -type f \( -name '*.ts' -o -name '*.[cm]ts' -o -name '*.tsx' -o -name '*.map' \) -delete \
  && find node_modules/onnxruntime-web/dist -type f ! -name ort.node.min.mjs ! -name ort-wasm-simd-threaded.mjs ! -name ort-wasm-simd-threaded.wasm -delete
 
 FROM node:22-bookworm-slim
