@@ -5,7 +5,7 @@ import { searchInProcess } from './in-process.js';
 import { askAll, figuresOf, type Figures, type Outcome, type Search } from './measure.js';
 import { searchPlain, table } from './report.js';
 
-/** The conversations by which the models and the weight of the reranker were chosen. */
+/** The conversations by which the models, their weights and the related words were chosen. */
 export const modelsChosenOn: readonly string[] = ['kitchen', '26', '30', '41'];
 
 /** A way to answer questions. */
@@ -25,12 +25,14 @@ export function byWords(): System[] {
   ];
 }
 
-/** Evidence recall@10 as text, for each set of conversations: of all, of those held out, and hit@1 of all. */
+/** Evidence recall@10 as text, for each set of conversations: of all, of those held out if they are fewer, and hit@1 of all. */
 export async function comparisonOf(
   sets: readonly { readonly name: string; readonly conversations: readonly Conversation[] }[],
   systems: readonly System[],
 ): Promise<string> {
   const isHeldOut = (conversation: string): boolean => !modelsChosenOn.includes(conversation);
+  const isMixed = (conversations: readonly Conversation[]): boolean =>
+    conversations.some(({ name }) => !isHeldOut(name));
   const cell = (outcomes: readonly Outcome[], figure: keyof Figures = 'evidenceAt10'): string =>
     outcomes.length === 0 ? '-' : figuresOf(outcomes)[figure].toFixed(3);
   const rows: string[][] = [];
@@ -40,7 +42,7 @@ export async function comparisonOf(
       const outcomes = await askAll(conversations, search);
       row.push(
         cell(outcomes),
-        cell(outcomes.filter(({ conversation }) => isHeldOut(conversation))),
+        ...(isMixed(conversations) ? [cell(outcomes.filter(({ conversation }) => isHeldOut(conversation)))] : []),
         cell(outcomes, 'hitAt1'),
       );
     }
@@ -50,12 +52,12 @@ export async function comparisonOf(
     conversations.flatMap(({ questions }) => questions).length;
   const head = sets.flatMap(({ name, conversations }) => [
     `${name} (${count(conversations)})`,
-    `held out (${count(conversations.filter((each) => isHeldOut(each.name)))})`,
+    ...(isMixed(conversations) ? [`held out (${count(conversations.filter((each) => isHeldOut(each.name)))})`] : []),
     'hit@1',
   ]);
   return [
     ...table(['evidence@10', ...head], rows),
-    `held out: without ${modelsChosenOn.join(', ')}, by which the models and their weights were chosen`,
+    `held out: without ${modelsChosenOn.join(', ')}, by which the models, their weights and the related words were chosen`,
   ].join('\n');
 }
 

@@ -13,12 +13,14 @@ export interface InProcessOptions {
   readonly vectors?: Vectors | undefined;
   /** Ranks the best hits again, as a node with `memory.reranker` does. */
   readonly reranker?: Pick<Reranker, 'relevance'>;
+  /** As `memory.reranker_hits`. */
+  readonly rerankerHits?: number;
 }
 
 /** Recall from the index itself, without a server. Used for tuning, and to disable parts one at a time. */
 export function searchInProcess(
   tuning: RecallTuning = {},
-  { withTags = true, asked = 'text', vectors, reranker }: InProcessOptions = {},
+  { withTags = true, asked = 'text', vectors, reranker, rerankerHits }: InProcessOptions = {},
 ): Search {
   const indexes = new Map<string, SpaceIndex>();
   return (conversation, { text }) => {
@@ -32,7 +34,7 @@ export function searchInProcess(
       memory: { ...conversation.turns.find(({ id }) => id === hit.id)!, space: spaceOf(conversation) },
     }));
     return reranker
-      .relevance(text, textsToRerank(hits))
+      .relevance(text, textsToRerank(hits, rerankerHits))
       .then((relevances) => reranked(hits, relevances).map((hit) => hit.id));
   };
 }

@@ -3,8 +3,8 @@
  * evidence is among the first answers. The baseline is a plain BM25 on the same text.
  *
  *   npm run locomo -- [--dir DIRECTORY] [--vectors FILE] [--url http://127.0.0.1:7432] [--json]
- *   npm run locomo -- --compare [--dir DIRECTORY]... [--embedder MODEL]... [--reranker MODEL] [--cache DIRECTORY]
- *                                       prints one table of all folders instead, also with the local models
+ *   npm run locomo -- --compare [--dir DIRECTORY]... [--with EMBEDDER[,RERANKER[,HITS]]]... [--cache DIRECTORY]
+ *                                       prints one table of all folders and of ./records instead, also with the local models
  *   npm run locomo -- --patterns 12     prints the largest patterns of each conversation instead
  *   npm run locomo -- --expand          prints what the topics of a recall add instead
  *
@@ -25,7 +25,7 @@ import { byWords, comparisonOf } from './comparison.js';
 import { readConversations } from './dataset.js';
 import { searchInProcess } from './in-process.js';
 import type { Asked } from './measure.js';
-import { keptReranker, vectorsBy } from './models.js';
+import { withModels } from './models.js';
 import { expansionOf } from './expansion.js';
 import { largestPatterns } from './largest-patterns.js';
 import { overHttp } from './over-http.js';
@@ -37,8 +37,11 @@ const { values } = parseArgs({
   options: {
     dir: { type: 'string', multiple: true },
     compare: { type: 'boolean', default: false },
-    embedder: { type: 'string', multiple: true, default: ['minilm', 'e5'] },
-    reranker: { type: 'string', default: 'ms-marco' },
+    with: {
+      type: 'string',
+      multiple: true,
+      default: ['minilm', 'minilm,ms-marco', 'e5', 'e5,ms-marco', 'e5,mxbai', 'e5,mxbai,30'],
+    },
     cache: {
       type: 'string',
       default: join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'engram-tests'),
@@ -57,30 +60,20 @@ const directory = resolve(
 const conversations = readConversations(directory);
 const vectors = values.vectors === undefined ? undefined : readVectors(values.vectors);
 
-if (conversations === undefined) {
+if (values.compare) {
+  const folders = [...(values.dir ?? [resolve(directory, '../vague'), directory]), join(root, 'tools/locomo/records')];
+  const sets = folders.map((folder) => ({ name: basename(folder), conversations: readConversations(folder) ?? [] }));
+  const all = sets.flatMap((set) => set.conversations);
+  const models = await withModels(values.with, all, values.cache);
+  try {
+    console.log(await comparisonOf(sets, [...byWords(), ...models.systems]));
+  } finally {
+    await models.close();
+  }
+} else if (conversations === undefined) {
   const reason = `no conversations in ${directory}; give their folder with --dir or ENGRAM_LOCOMO_DIR`;
   if (values.texts) throw new Error(reason);
   console.log(values.json ? JSON.stringify({ skipped: reason }) : `skipped: ${reason}`);
-} else if (values.compare) {
-  const sets = (values.dir ?? [resolve(directory, '../vague'), directory]).map((folder) => ({
-    name: basename(folder),
-    conversations: readConversations(folder) ?? [],
-  }));
-  const all = sets.flatMap((set) => set.conversations);
-  const systems = byWords();
-  const reranker = await keptReranker(values.reranker, values.cache);
-  try {
-    for (const model of values.embedder) {
-      const options = { asked: 'text and vector', vectors: await vectorsBy(model, all, values.cache) } as const;
-      systems.push(
-        { name: `Engram with ${model}`, search: searchInProcess({}, options) },
-        { name: `Engram with ${model} and ${values.reranker}`, search: searchInProcess({}, { ...options, reranker }) },
-      );
-    }
-    console.log(await comparisonOf(sets, systems));
-  } finally {
-    await reranker.close();
-  }
 } else if (values.texts) {
   for (const { turns, questions } of conversations) {
     for (const text of [...turns.map(({ content }) => content), ...questions.map((question) => question.text)])

@@ -3,25 +3,59 @@ import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openEmbedder, openReranker, type Reranker } from '@engram/embedder';
+import type { System } from './comparison.js';
 import type { Conversation } from './dataset.js';
+import { searchInProcess } from './in-process.js';
 import type { Vectors } from './measure.js';
 
+/** Engram with each choice of models, which is written `EMBEDDER[,RERANKER[,HITS]]`. */
+export async function withModels(
+  choices: readonly string[],
+  conversations: readonly Conversation[],
+  cacheDirectory: string,
+): Promise<{ readonly systems: System[]; close(): Promise<unknown> }> {
+  const rerankers = new Map<string, Reranker>();
+  const systems: System[] = [];
+  for (const choice of choices) {
+    const [, embedder, model, hits] = /^([^,]+)(?:,([^,]+)(?:,(\d+))?)?$/.exec(choice) ?? [];
+    if (embedder === undefined) throw new Error(`${choice} is not EMBEDDER[,RERANKER[,HITS]], such as e5,mxbai,30`);
+    if (model !== undefined && !rerankers.has(model)) rerankers.set(model, await keptReranker(model, cacheDirectory));
+    const options = {
+      asked: 'text and vector',
+      vectors: await vectorsBy(embedder, conversations, cacheDirectory),
+      ...(model !== undefined && { reranker: rerankers.get(model)! }),
+      ...(hits !== undefined && { rerankerHits: Number(hits) }),
+    } as const;
+    systems.push({ name: `Engram with ${choice}`, search: searchInProcess({}, options) });
+  }
+  return { systems, close: () => Promise.all([...rerankers.values()].map((reranker) => reranker.close())) };
+}
+
 /** The vectors of all turns and questions. */
-export async function vectorsBy(
+export function vectorsBy(
   model: string,
   conversations: readonly Conversation[],
+  cacheDirectory: string,
+): Promise<Vectors> {
+  const texts = conversations.flatMap(({ turns, questions }) => [
+    ...turns.map(({ content }) => ['text', content] as const),
+    ...questions.map(({ text }) => ['question', text] as const),
+  ]);
+  return keptVectors(model, texts, cacheDirectory);
+}
+
+/** The vectors of texts, each in its role. */
+export async function keptVectors(
+  model: string,
+  texts: readonly (readonly [role: 'text' | 'question', text: string])[],
   cacheDirectory: string,
 ): Promise<Vectors> {
   const embedder = await openEmbedder({ model, cacheDirectory });
   const kept = keptResults(cacheDirectory, model);
   const vectors = new Map<string, Float32Array>();
-  const add = async (text: string, role: 'text' | 'question'): Promise<void> =>
-    void vectors.set(text, await kept([role, text], async () => (await embedder.embed([text], role))[0]!));
   try {
-    for (const { turns, questions } of conversations) {
-      for (const { content } of turns) await add(content, 'text');
-      for (const { text } of questions) await add(text, 'question');
-    }
+    for (const [role, text] of texts)
+      vectors.set(text, await kept([role, text], async () => (await embedder.embed([text], role))[0]!));
     return vectors;
   } finally {
     await embedder.close();

@@ -27,7 +27,7 @@ const [byText, byBoth] = [await outcomesOf('text'), await outcomesOf('text and v
  */
 describe.each([
   { questions: 'that repeat words of their evidence', category: 4, textMin: 0.9, bothMin: 0.9 },
-  { questions: 'in other words than their evidence', category: 3, textMin: 0.45, bothMin: 0.7 },
+  { questions: 'in other words than their evidence', category: 3, textMin: 0.65, bothMin: 0.7 },
 ])('of questions $questions', ({ category, textMin, bothMin }) => {
   const evidenceAt10 = (outcomes: readonly Outcome[]): number =>
     figuresOf(outcomes.filter((outcome) => outcome.category === category)).evidenceAt10;

@@ -1,38 +1,33 @@
 import { expect, test } from 'vitest';
-import { relatedPairs } from './nearest.js';
+import { relatedPairs, type PlacedWord } from './nearest.js';
+import { tableOf } from './table.js';
 
-/** Vectors in a plane, from angles in degrees. */
-const vectorsAt = (degrees: Record<string, number>): ReadonlyMap<string, Float32Array> =>
-  new Map(
-    Object.entries(degrees).map(([word, angle]) => [
-      word,
-      Float32Array.of(Math.cos((angle * Math.PI) / 180), Math.sin((angle * Math.PI) / 180)),
-    ]),
-  );
+/** Words in a plane, from angles in degrees, with a third component that they share. Their opposites follow, so that only it remains in the mean. */
+const wordsAt = (degrees: readonly number[], level: number, shared = 0): PlacedWord[] =>
+  [...degrees, ...degrees.map((angle) => angle + 180)].map((angle) => ({
+    level,
+    vectors: [Float32Array.of(Math.cos((angle * Math.PI) / 180), Math.sin((angle * Math.PI) / 180), shared)],
+  }));
 
-test('words with similar directions are related, each pair is listed once, and spellings count as one word', () => {
-  const vectors = vectorsAt({ dog: 0, dogs: 10, puppy: 20, harbour: 180, boat: 195, fog: 90, rain: 270 });
-  expect(relatedPairs([['dog', 'dogs'], ['puppy'], ['harbour'], ['boat'], ['fog'], ['rain']], vectors)).toEqual([
-    [1],
+test('each pair is listed once, at its later word, and a closer pair has a higher grade', () => {
+  expect(relatedPairs(wordsAt([0, 10, 80], 10)).slice(0, 3)).toEqual([
     [],
-    [3],
-    [],
-    [],
-    [],
+    [{ to: 0, grade: 7 }],
+    [{ to: 1, grade: 2 }],
   ]);
 });
 
-test('a word next to a dense group is not related to it, because each word of the group has nearer ones', () => {
-  const crowd = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`crowd${i}`, i / 10]));
-  // As many words in the opposite directions, so that the mean of all vectors is zero.
-  const opposite = Object.fromEntries(
-    Object.entries({ aside: 40, ...crowd }).map(([word, angle]) => [`not-${word}`, angle + 180]),
+test('rare words must be closer than common ones', () => {
+  expect(relatedPairs(wordsAt([0, 70], 10))[1]).toHaveLength(1);
+  expect(relatedPairs(wordsAt([0, 70], 50))[1]).toEqual([]);
+});
+
+test('what all words of a level share does not relate them', () => {
+  expect(relatedPairs([...wordsAt([0], 10, 5), ...wordsAt([90], 20, -5)]).flat()).toEqual([]);
+});
+
+test('the table numbers only the terms that have a relation', () => {
+  expect(tableOf(['fog', 'dog', 'cat', 'puppi'], [[], [], [{ to: 1, grade: 2 }], [{ to: 2, grade: 7 }]])).toContain(
+    '`dog: cat:AAC puppi:AAP`',
   );
-  const vectors = vectorsAt({ aside: 40, ...crowd, ...opposite });
-  const [ofAside, ofFirst] = relatedPairs(
-    [...vectors.keys()].map((word) => [word]),
-    vectors,
-  );
-  expect(ofAside).toEqual([]);
-  expect(ofFirst!.length).toBeGreaterThan(0);
 });

@@ -1,44 +1,59 @@
-/** Maximum number of related words per word. */
-const relatedMax = 12;
-/** Minimum cosine of related words. */
-const cosineMin = 0.5;
-/** Number of spellings, most frequent first, that determine the vector of a word. */
-const spellingsUsed = 3;
-
-/**
- * For each word, the indexes of later words that are related to it. Two words are related if each is among the
- * nearest of the other. With one direction only, rare words would be related to their nearest word, however distant
- * it is.
- */
-export function relatedPairs(
-  words: readonly (readonly string[])[],
-  vectors: ReadonlyMap<string, Float32Array>,
-): number[][] {
-  const all = words.map((spellings) => spellings.map((word) => unit(vectors.get(word)!)));
-  // The component that all words share does not distinguish them, so it is removed.
-  const common = mean(all.flat());
-  const matrix = all.map((spellings) =>
-    unit(mean(spellings.slice(0, spellingsUsed).map((vector) => unit(vector.map((x, i) => x - common[i]!))))),
-  );
-  const nearest = matrix.map((vector, i) => {
-    const near = matrix.flatMap((other, j) => {
-      const cosine = i === j ? 0 : dot(vector, other);
-      return cosine > cosineMin ? [{ j, cosine }] : [];
-    });
-    return new Set(
-      near
-        .sort((a, b) => b.cosine - a.cosine || a.j - b.j)
-        .slice(0, relatedMax)
-        .map(({ j }) => j),
-    );
-  });
-  return nearest.map((near, i) => [...near].filter((j) => j > i && nearest[j]!.has(i)).sort((a, b) => a - b));
+/** A word with its vectors, one of each model. */
+export interface PlacedWord {
+  /** As in `word-list.ts`. */
+  readonly level: number;
+  readonly vectors: readonly Float32Array[];
 }
 
-function mean(vectors: readonly Float32Array[]): Float32Array {
-  const sum = new Float32Array(vectors[0]!.length);
+/** An earlier word that is related, by its index. */
+export interface Relation {
+  readonly to: number;
+  /** From 0, for a loose relation, to 7. */
+  readonly grade: number;
+}
+
+const cosineMin = 0.25;
+const cosineOfGrade = 0.04;
+const gradeMax = 7;
+/** What a word of each level adds to `cosineMin`. A pair of rare words seldom meets, so it gets its bytes only if it is close. */
+const stricterByLevel: Readonly<Record<number, number>> = { 10: 0, 20: 0.04, 35: 0.1, 40: 0.12, 50: 0.16 };
+
+/** For each word, the earlier words that are related to it, by the mean of the cosines of all models. */
+export function relatedPairs(words: readonly PlacedWord[]): Relation[][] {
+  const rows = directionsOf(words);
+  const stricter = words.map(({ level }) => stricterByLevel[level]!);
+  const relations = words.map((): Relation[] => []);
+  // A block stays in the caches of the processor while all later words are compared with it.
+  for (let block = 0; block < rows.length; block += 64) {
+    for (let from = block + 1; from < rows.length; from++) {
+      for (let to = block; to < Math.min(block + 64, from); to++) {
+        const cosine = dot(rows[from]!, rows[to]!);
+        if (cosine <= cosineMin + stricter[from]! + stricter[to]!) continue;
+        relations[from]!.push({ to, grade: Math.min(gradeMax, Math.floor((cosine - cosineMin) / cosineOfGrade)) });
+      }
+    }
+  }
+  return relations;
+}
+
+/** The vectors of each word in a row, of length 1. What all words of a level share says only how common they are, so it is removed. */
+function directionsOf(words: readonly PlacedWord[]): Float32Array[] {
+  const shared = new Map(
+    [...new Set(words.map(({ level }) => level))].map((level) => {
+      const ofLevel = words.filter((word) => word.level === level);
+      return [level, ofLevel[0]!.vectors.map((_, model) => mean(ofLevel.map(({ vectors }) => unit(vectors[model]!))))];
+    }),
+  );
+  return words.map(({ level, vectors }) => {
+    const parts = vectors.map((vector, model) => unit(unit(vector).map((x, i) => x - shared.get(level)![model]![i]!)));
+    return unit(Float32Array.from(parts.flatMap((part) => [...part])));
+  });
+}
+
+export function mean(vectors: readonly Float32Array[]): Float32Array {
+  const sum = new Float64Array(vectors[0]!.length);
   for (const vector of vectors) for (let i = 0; i < sum.length; i++) sum[i]! += vector[i]!;
-  return sum.map((x) => x / vectors.length);
+  return Float32Array.from(sum, (x) => x / vectors.length);
 }
 
 function unit(vector: Float32Array): Float32Array {
@@ -46,8 +61,14 @@ function unit(vector: Float32Array): Float32Array {
   return vector.map((x) => x / length);
 }
 
+/** Two sums, so that the processor need not wait for one. */
 function dot(a: Float32Array, b: Float32Array): number {
-  let sum = 0;
-  for (let i = 0; i < a.length; i++) sum += a[i]! * b[i]!;
-  return sum;
+  let even = 0;
+  let odd = 0;
+  let i = 0;
+  for (; i + 1 < a.length; i += 2) {
+    even += a[i]! * b[i]!;
+    odd += a[i + 1]! * b[i + 1]!;
+  }
+  return even + odd + (i < a.length ? a[i]! * b[i]! : 0);
 }

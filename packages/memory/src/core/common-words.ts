@@ -57,7 +57,7 @@ export class CommonWords implements LateMatches {
     this.#tuning = tuning;
     this.#dates = dates;
     this.#evidence = evidence;
-    this.#sources = words.flatMap((word, at) => sourcesOf(table, tuning, word, 1 << at));
+    this.#sources = words.flatMap((word, at) => sourcesOf(table, word, at));
     this.#isSearchable = this.#sources.length > 0;
     this.#most = this.#sources.reduce((sum, { share }) => sum + share, 0);
     if (this.#isSearchable) this.#admitOthers(words);
@@ -127,19 +127,18 @@ export class CommonWords implements LateMatches {
     if (this.#sources.length === 0 || evidence.knows(ordinal) || !evidence.mayAdmit(ordinal)) return 0;
     const length = this.#lengthFactor(this.#table.wordCount(ordinal));
     let match = 0;
-    let words = 0;
-    let relatedWords = 0;
-    for (const { bit, counts, share, isRelated } of this.#sources) {
-      if (ordinal >= counts.length || counts[ordinal] === 0 || ((words | relatedWords) & bit) !== 0) continue;
-      if (isRelated) relatedWords |= bit;
-      else words |= bit;
-      const count = isRelated ? 1 : counts[ordinal]!;
+    let matched = 0;
+    let row = 0;
+    for (const { word, counts, share, relatedWeight } of this.#sources) {
+      if (ordinal >= counts.length || counts[ordinal] === 0 || (matched & (1 << word)) !== 0) continue;
+      matched |= 1 << word;
+      row ||= evidence.admit(ordinal);
+      if (relatedWeight === undefined) evidence.words[row]! |= 1 << word;
+      else evidence.noteRelated(row, word, relatedWeight);
+      const count = relatedWeight === undefined ? counts[ordinal]! : 1;
       match += share * (count / (count + length));
     }
-    const row = match === 0 ? 0 : evidence.admit(ordinal);
     if (row === 0) return 0;
-    evidence.words[row] = words;
-    evidence.relatedWords[row] = relatedWords;
     evidence.lexical[row] = match;
     evidence.time[row] = this.#dates.fit(ordinal);
     evidence.score[row] = match + this.#tuning.timeWeight * evidence.time[row]!;
@@ -149,8 +148,8 @@ export class CommonWords implements LateMatches {
   /** Makes every memory a candidate that has a rare word of the cue, or a rare related word. */
   #admitOthers(words: readonly CueWord[]): void {
     const { postings } = this.#table;
-    for (const term of words.flatMap(({ term, related }) => (term === undefined ? related : [term, ...related]))) {
-      if (postings.column(term) !== undefined) continue;
+    for (const term of words.flatMap((word) => [word.term, ...word.related.map((other) => other.term)])) {
+      if (term === undefined || postings.column(term) !== undefined) continue;
       for (const posting of postings.of(term)) this.#evidence.admit(ordinalIn(posting));
     }
   }
@@ -224,23 +223,24 @@ class Ties {
 
 /** A common term that matches a word of the cue. */
 interface Source {
-  /** Of the word. */
-  readonly bit: number;
+  /** The place of the word in the cue. */
+  readonly word: number;
   readonly column: CountColumn;
   readonly counts: Uint8Array;
   readonly share: number;
-  readonly isRelated: boolean;
+  /** Undefined for the word itself. */
+  readonly relatedWeight: number | undefined;
 }
 
 /** The word itself before related ones: a memory counts for the first that it contains. */
-function sourcesOf(table: MemoryTable, { relatedShare }: ResolvedRecallTuning, word: CueWord, bit: number): Source[] {
-  const source = (term: number, isRelated: boolean): Source[] => {
+function sourcesOf(table: MemoryTable, word: CueWord, at: number): Source[] {
+  const source = (term: number, relatedWeight?: number): Source[] => {
     const column = table.postings.column(term);
-    const share = isRelated ? word.share * relatedShare : word.share;
-    return column === undefined ? [] : [{ bit, column, counts: column.counts, share, isRelated }];
+    const share = word.share * (relatedWeight ?? 1);
+    return column === undefined ? [] : [{ word: at, column, counts: column.counts, share, relatedWeight }];
   };
-  const own = word.term === undefined ? [] : source(word.term, false);
-  return [...own, ...word.related.flatMap((other) => source(other, true))];
+  const own = word.term === undefined ? [] : source(word.term);
+  return [...own, ...word.related.flatMap(({ term, weight }) => source(term, weight))];
 }
 
 function addTieBounds({ column: { most, words }, share }: Source, to: Float64Array): void {

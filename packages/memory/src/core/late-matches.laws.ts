@@ -5,7 +5,7 @@ import { MemoryTable } from './memory-table.js';
 import { resolveRecallTuning } from './options.js';
 import { recall } from './recall.js';
 
-/** Common words first. The cat and the kitten are related, and so are the dog and the puppy. */
+/** Common words first. The cat and the kitten are related, and so are the dog and the puppy, and more loosely some others. */
 const words = [
   'tea',
   'cat',

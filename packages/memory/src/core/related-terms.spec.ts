@@ -1,9 +1,18 @@
 import { expect, test } from 'vitest';
 import { analyse } from './analysis.js';
 import { relatedTable } from './related-table.js';
-import { relatedTerms } from './related-terms.js';
+import { eachRelated } from './related-terms.js';
 
 const termOf = (word: string): string => analyse(word).terms[0]!;
+
+function relatedTo(term: string): [string, number][] {
+  const related: [string, number][] = [];
+  eachRelated(term, (other, closeness) => related.push([other, closeness]));
+  return related;
+}
+
+const closenessOf = (one: string, other: string): number | undefined =>
+  new Map(relatedTo(termOf(one))).get(termOf(other));
 
 test.each([
   ['dogs', 'puppies'],
@@ -11,22 +20,26 @@ test.each([
   ['babies', 'newborn'],
   ['children', 'parents'],
 ])('%s and %s are related, both ways', (one, other) => {
-  expect(relatedTerms(termOf(one))).toContain(termOf(other));
-  expect(relatedTerms(termOf(other))).toContain(termOf(one));
+  expect(closenessOf(one, other)).toBeGreaterThan(0);
+  expect(closenessOf(other, one)).toBe(closenessOf(one, other));
+});
+
+test('a word that can replace another is closer than one of the same topic', () => {
+  expect(closenessOf('dog', 'puppy')).toBe(1);
+  expect(closenessOf('dog', 'horse')).toBeLessThan(1);
 });
 
 test('an unknown word has no related words', () => {
-  expect(relatedTerms('zeppelinology')).toEqual([]);
+  expect(relatedTo('zeppelinology')).toEqual([]);
 });
 
-test('the table relates no word to itself, no pair twice, and no word to too many others', () => {
-  const terms = new Set(relatedTable.split(/[\s,]+/).filter((term) => term !== ''));
-  const broken = [...terms].filter((term) => {
-    const related = relatedTerms(term);
-    return (
-      related.length === 0 || related.length > 12 || new Set(related).size < related.length || related.includes(term)
-    );
+test('the table is small, and relates no word to itself and no pair twice', () => {
+  const terms = relatedTable.split(/\s/).map((entry) => entry.split(':')[0]!);
+  const broken = terms.filter((term) => {
+    const related = relatedTo(term).map(([other]) => other);
+    return related.length === 0 || new Set(related).size < related.length || related.includes(term);
   });
-  expect(terms.size).toBeGreaterThan(5_000);
+  expect(terms.length).toBeGreaterThan(15_000);
+  expect(relatedTable.length).toBeLessThan(650_000);
   expect(broken).toEqual([]);
 });

@@ -36,6 +36,10 @@ test('a hit is read after the one that came shortly before it in its space', () 
   ]);
 });
 
+test('a model that reads fewer hits still gets what came before them', () => {
+  expect(textsToRerank([hit('At nine.', 0.5, 3), hit('When?', 0.4, 1)], 1)).toEqual(['When? At nine.']);
+});
+
 test('whatever the model says, scores fall within [0,1], are the sum of their parts, and unread hits stay last', () => {
   const pairs = fc.array(fc.tuple(fc.double({ min: 0, max: 1, noNaN: true }), fc.double()), {
     maxLength: 40,

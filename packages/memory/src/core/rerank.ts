@@ -18,7 +18,7 @@ export interface RankedMemory {
   readonly parts?: ScoreParts;
 }
 
-/** The model reads the first `read` hits. What came before each of them is looked for among the first `wanted`. */
+/** The model reads the first `read` hits, or as many as it is told, up to `wanted`. What came before each of them is looked for among the first `wanted`. */
 export const rerankLimits = { read: 20, wanted: 50 } as const;
 
 /** From 0.05 to 0.1, the quality is about the same (docs/decisions/0065). */
@@ -31,10 +31,10 @@ const before = { charactersMax: 200, gapMsMax: 600_000 };
  * The texts that the model reads, in the order of the hits. Each begins with the end of the hit that came shortly before it in its space,
  * because an answer often makes sense only after its question.
  */
-export function textsToRerank(hits: readonly RankedMemory[]): string[] {
+export function textsToRerank(hits: readonly RankedMemory[], read: number = rerankLimits.read): string[] {
   const memories = hits.slice(0, rerankLimits.wanted).map(({ memory }) => memory);
   const latestFirst = [...memories].sort((a, b) => b.whenMs - a.whenMs);
-  return memories.slice(0, rerankLimits.read).map(({ space, content, whenMs }) => {
+  return memories.slice(0, read).map(({ space, content, whenMs }) => {
     const earlier = latestFirst.find((other) => other.space === space && other.whenMs < whenMs);
     if (earlier === undefined || whenMs - earlier.whenMs > before.gapMsMax) return content;
     return `${earlier.content.slice(-before.charactersMax)} ${content}`;
