@@ -116,11 +116,16 @@ export async function startServer(
       ? (caller) => routed.for(caller)
       : operationsAlone(tracing?.followRecalls(engine) ?? engine);
     const everything = tracing?.beside(all) ?? all;
-    const { embedder: model, reranker: rerankingModel, reranker_timeout_ms: rerankMs } = config.memory;
+    const {
+      embedder: model,
+      reranker: rerankingModel,
+      reranker_timeout_ms: timeoutMs,
+      reranker_hits: hits,
+    } = config.memory;
     embedder = model === undefined ? undefined : await openModel(model, engine.dataDirectory, log);
     if (rerankingModel !== undefined) reranker = await openRerankingModel(rerankingModel, engine.dataDirectory, log);
     const embedded = embedder ? withVectors(everything, embedder, log) : everything;
-    const forClients = reranker ? withReranker(embedded, reranker, rerankMs, log) : embedded;
+    const forClients = reranker ? withReranker(embedded, reranker, { timeoutMs, hits }, log) : embedded;
     const operationsFor = access ? access.forClients(forClients) : forClients;
     const connections = connectionLimit(config.limits.connections);
     const admission = new Admission(config.limits.stores_in_flight, config.limits.request_bytes_in_flight);

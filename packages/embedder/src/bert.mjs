@@ -1,8 +1,9 @@
 /**
- * Makes models for the ONNX runtime of the weights of BERT (Devlin et al. 2019), as their authors publish them: `model.safetensors`, and
- * the content of `config.json`. The inputs are `input_ids`, `token_type_ids` and `position_ids` of one text.
+ * Makes models for the ONNX runtime of the weights of BERT (Devlin et al. 2019) or DeBERTa V3 (He et al. 2023), as their authors publish
+ * them: `model.safetensors`, and the content of `config.json`. The inputs are `input_ids`, `position_ids` and, for BERT, `token_type_ids` of one text.
  */
 import { Graph } from './onnx.mjs';
+import { tensorsOf } from './safetensors.mjs';
 
 /** The output has a vector for each token. */
 export function encoderOf(safetensors, config) {
@@ -14,13 +15,15 @@ export function encoderOf(safetensors, config) {
 export function crossEncoderOf(safetensors, config) {
   const tensor = tensorsOf(safetensors);
   if (tensor('classifier.bias').numbers.length !== 1) throw new Error('it has more than one output');
-  const { graph, tokens, dense } = layersOf(tensor, config, { onlyFirst: true });
-  return graph.modelOf(dense(graph.apply('Tanh', [dense(tokens, 'pooler.dense')]), 'classifier'));
+  const { graph, tokens, dense, gelu } = layersOf(tensor, config, { onlyFirst: true });
+  const pooled = dense(tokens, 'pooler.dense');
+  return graph.modelOf(dense(isDeberta(config) ? gelu(pooled) : graph.apply('Tanh', [pooled]), 'classifier'));
 }
 
 /** With `onlyFirst`, the last layer computes only the first token. */
 function layersOf(tensor, config, { onlyFirst }) {
-  if (config.model_type !== 'bert' || config.hidden_act !== 'gelu') throw new Error('it is not BERT with GELU');
+  if (!(config.model_type === 'bert' || isDeberta(config)) || config.hidden_act !== 'gelu')
+    throw new Error('it is neither BERT nor DeBERTa V3 with GELU');
   const heads = config.num_attention_heads;
   const headSize = config.hidden_size / heads;
 
@@ -44,19 +47,42 @@ function layersOf(tensor, config, { onlyFirst }) {
     const sums = apply('Cast', [apply('MatMulInteger', [rough, graph.constant(bytes, shape), zero])], { to: 1 });
     return add(times(sums, times(scale, graph.constant(scales))), weights(`${name}.bias`));
   };
-  const embedded = (input, name) => apply('Gather', [weights(`embeddings.${name}.weight`), graph.input(input)]);
+  const embedded = (input, name) => {
+    // The largest tensor by far stays as it is stored.
+    const { stored, shape } = tensor(`embeddings.${name}.weight`);
+    return apply('Cast', [apply('Gather', [graph.constant(stored, shape), input])], { to: 1 });
+  };
+  const inHeads = (x, perm) => apply('Transpose', [apply('Reshape', [x, whole(-1, heads, headSize)])], { perm });
 
-  let tokens = add(embedded('input_ids', 'word_embeddings'), embedded('token_type_ids', 'token_type_embeddings'));
-  tokens = normalised(add(tokens, embedded('position_ids', 'position_embeddings')), 'embeddings.LayerNorm');
+  const positions = graph.input('position_ids');
+  let tokens = embedded(graph.input('input_ids'), 'word_embeddings');
+  if (!isDeberta(config)) {
+    tokens = add(tokens, embedded(graph.input('token_type_ids'), 'token_type_embeddings'));
+    tokens = add(tokens, embedded(positions, 'position_embeddings'));
+  }
+  tokens = normalised(tokens, 'embeddings.LayerNorm');
+  const distances = isDeberta(config) && distancesOf(graph, positions, config);
+  const distanceVectors = distances && normalised(weights('encoder.rel_embeddings.weight'), 'encoder.LayerNorm');
+
   for (let layer = 0; layer < config.num_hidden_layers; layer++) {
     const at = `encoder.layer.${layer}`;
-    const asking = onlyFirst && layer === config.num_hidden_layers - 1 ? apply('Gather', [tokens, whole(0)]) : tokens;
-    const byHead = (x, name, perm) => {
-      const all = roughDense(x, `${at}.attention.self.${name}`);
-      return apply('Transpose', [apply('Reshape', [all, whole(-1, heads, headSize)])], { perm });
-    };
-    const fits = apply('MatMul', [byHead(asking, 'query', [1, 0, 2]), byHead(tokens, 'key', [1, 2, 0])]);
-    const attention = apply('Softmax', [times(fits, scalar(1 / Math.sqrt(headSize)))]);
+    const cut = (x, axis) =>
+      onlyFirst && layer === config.num_hidden_layers - 1 ? apply('Gather', [x, whole(0)], { axis }) : x;
+    const asking = cut(tokens, 0);
+    const nameOf = (part) => `${at}.attention.self.${part}${distances ? '_proj' : ''}`;
+    const byHead = (x, part, perm) => inHeads(roughDense(x, nameOf(part)), perm);
+    const queries = byHead(asking, 'query', [1, 0, 2]);
+    const keys = byHead(tokens, 'key', [1, 2, 0]);
+    let fits = apply('MatMul', [queries, keys]);
+    if (distances) {
+      // A token also asks for a distance, and a distance for a token. The runtime computes `dense` of constants once.
+      const ofDistances = (part, perm) =>
+        inHeads(apply('Gather', [dense(distanceVectors, nameOf(part)), distances.rows]), perm);
+      const ofPairs = (all, axis) => apply('GatherElements', [all, cut(distances.ofPairs, 1)], { axis });
+      fits = add(fits, ofPairs(apply('MatMul', [queries, ofDistances('key', [1, 2, 0])]), 2));
+      fits = add(fits, ofPairs(apply('MatMul', [ofDistances('query', [1, 0, 2]), keys]), 1));
+    }
+    const attention = apply('Softmax', [times(fits, scalar(1 / Math.sqrt((distances ? 3 : 1) * headSize)))]);
     const read = apply('MatMul', [attention, byHead(tokens, 'value', [1, 0, 2])]);
     const joined = apply('Reshape', [apply('Transpose', [read], { perm: [1, 0, 2] }), whole(-1, config.hidden_size)]);
     const attended = normalised(
@@ -66,22 +92,37 @@ function layersOf(tensor, config, { onlyFirst }) {
     const wide = gelu(roughDense(attended, `${at}.intermediate.dense`));
     tokens = normalised(add(roughDense(wide, `${at}.output.dense`), attended), `${at}.output.LayerNorm`);
   }
-  return { graph, tokens, dense };
+  return { graph, tokens, dense, gelu };
 }
 
-/** The file has the length of a table in JSON, the table, and the numbers. */
-function tensorsOf(file) {
-  const start = 8 + Number(file.readBigUInt64LE(0));
-  const table = JSON.parse(file.toString('utf8', 8, start));
-  return (name) => {
-    const entry = table[name] ?? table[`bert.${name}`];
-    if (entry?.dtype !== 'F32') throw new Error(`it has no ${name} in numbers of 32 bits`);
-    const [from, to] = entry.data_offsets.map((offset) => file.byteOffset + start + offset);
-    const numbers =
-      from % 4 === 0
-        ? new Float32Array(file.buffer, from, (to - from) / 4)
-        : new Float32Array(file.buffer.slice(from, to));
-    return { shape: entry.shape, numbers };
+function isDeberta(config) {
+  return config.model_type === 'deberta-v2' && config.share_att_key === true && config.position_biased_input === false;
+}
+
+/**
+ * DeBERTa knows the distances between tokens and not their positions. `rows` has the row of the weights for each distance that the text has,
+ * from the lowest. `ofPairs` has the place in `rows` for each head and each pair of tokens.
+ */
+function distancesOf(graph, positions, config) {
+  const { position_buckets: middle, max_position_embeddings: tokensMax, num_attention_heads: heads } = config;
+  const exact = middle / 2;
+  // Long distances share their rows.
+  const stepsOf = (length) =>
+    length <= exact
+      ? length
+      : exact + Math.ceil((Math.log(length / exact) / Math.log((tokensMax - 1) / exact)) * (exact - 1));
+  const allRows = Array.from({ length: 2 * tokensMax - 1 }, (_, at) => at - tokensMax + 1).map(
+    (distance) => middle + Math.sign(distance) * stepsOf(Math.abs(distance)),
+  );
+
+  const apply = graph.apply.bind(graph);
+  const whole = (values, shape) => graph.constant(BigInt64Array.from(values, BigInt), shape);
+  const last = apply('Gather', [positions, whole([-1])]);
+  const used = [apply('Sub', [whole([tokensMax - 1]), last]), apply('Add', [whole([tokensMax]), last])];
+  const pairs = apply('Sub', [apply('Reshape', [positions, whole([-1, 1])]), positions]);
+  return {
+    rows: apply('Slice', [whole(allRows), ...used]),
+    ofPairs: apply('Expand', [apply('Add', [pairs, last]), whole([heads, 1, 1])]),
   };
 }
 

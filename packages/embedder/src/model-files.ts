@@ -10,7 +10,7 @@ export const fileNames = {
   weights: 'onnx/model_quantized.onnx',
 } as const;
 
-/** The files of a model that is published as the weights of BERT. */
+/** The files of a model that is published as the weights of BERT or DeBERTa. */
 export const bertFileNames = {
   tokenizer: 'tokenizer.json',
   tokenizerConfig: 'tokenizer_config.json',
@@ -70,6 +70,12 @@ export function isKnownModel(model: string): model is keyof typeof knownModels {
   return Object.hasOwn(knownModels, model);
 }
 
+/** How the output of a cross-encoder is read. */
+export interface CrossEncoder {
+  /** Brings its logits to the scale of ms-marco. */
+  readonly scale?: { readonly times: number; readonly plus: number };
+}
+
 /** Cross-encoders that are fetched at their first use. */
 export const knownRerankers = {
   /** ms-marco-MiniLM-L6-v2, as its authors publish it: 91 MB, Apache-2.0. */
@@ -83,7 +89,20 @@ export const knownRerankers = {
       [bertFileNames.weights]: '821d1aa69520101d6e0737f78a042ae25b19e5cb9160701909d10434f4aeb0ae',
     },
   },
-} as const satisfies Record<string, KnownModel>;
+  /** mxbai-rerank-xsmall-v1, as its authors publish it: 150 MB, Apache-2.0. */
+  mxbai: {
+    repository: 'mixedbread-ai/mxbai-rerank-xsmall-v1',
+    revision: 'b5c6e9da73abc3711f593f705371cdbe9e0fe422',
+    sha256: {
+      [bertFileNames.tokenizer]: '305674b4d785287feecfb5f73f24aa75e9b57c87c579cfe24fbd207987d4b4c4',
+      [bertFileNames.tokenizerConfig]: 'aafc9f36a056307bf0cbfcbd42fe00d9df89083d23db6114466c8bfaedb09ce5',
+      [bertFileNames.config]: '470a53befc79da411cc04e466770d9f219f3c14adb276bfa0a58df28774ceade',
+      [bertFileNames.weights]: 'a29bc212faf59c136ad0fd5712ecd2346e7b32c44a25b690625bc9ecebb14b8f',
+    },
+    // Its logits begin at -6, and a step of them says as much as four of ms-marco (docs/decisions/0069).
+    scale: { times: 4, plus: 13 },
+  },
+} as const satisfies Record<string, KnownModel & CrossEncoder>;
 
 /** Whether a reranker is fetched by its name. Any other name is a folder. */
 export function isKnownReranker(model: string): model is keyof typeof knownRerankers {

@@ -1,6 +1,7 @@
 /** Writes a model in the ONNX format, which is protobuf. The numbers of the fields are those of onnx.proto. */
 
-const elementTypes = { Float32Array: 1, Int8Array: 3, BigInt64Array: 7 };
+/** A `Uint16Array` has the bits of floats of 16 bits. */
+const elementTypes = { Float32Array: 1, Int8Array: 3, BigInt64Array: 7, Uint16Array: 10 };
 const attributeTypes = { float: 1, int: 2, ints: 7 };
 
 /** A graph of the operators of set 17. Values are known by their names. */

@@ -1,11 +1,12 @@
 /** Runs a cross-encoder in a thread of its own. Plain JavaScript, so that it runs from source as well. */
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 import { crossEncoderOf } from './bert.mjs';
 import { files, json, read, run, sessionOf, tokenizer } from './runtime.mjs';
 
 /** They bound the time for one text. */
 const tokensMax = { question: 48, both: 160 };
 
+const { times, plus } = workerData.scale ?? { times: 1, plus: 0 };
 const session = await sessionOf(crossEncoderOf(read(files.weights), json(files.config)));
 const [start, separator] = tokenizer.encode('').ids;
 
@@ -24,7 +25,7 @@ async function relevanceOf(question, text) {
   const asked = tokensOf(question).slice(0, tokensMax.question);
   const first = [start, ...asked, separator];
   const tokens = [...first, ...passageOf(tokensOf(text), new Set(asked), tokensMax.both - first.length - 1), separator];
-  return (await run(session, tokens, first.length)).data[0];
+  return times * (await run(session, tokens, first.length)).data[0] + plus;
 }
 
 function tokensOf(text) {

@@ -7,8 +7,8 @@ import { startWorker } from './start-worker.js';
 /** Options of `openReranker`. */
 export interface RerankerOptions {
   /**
-   * `ms-marco`, which is fetched at its first use (91 MB), or a folder with another cross-encoder that is BERT with one output:
-   * `tokenizer.json`, `tokenizer_config.json`, `config.json` and `model.safetensors`. @default 'ms-marco'
+   * `ms-marco` (91 MB) or `mxbai` (150 MB; better with questions in other words, half as fast), which are fetched at their first use, or a
+   * folder with another cross-encoder that is BERT or DeBERTa V3 with one output: `tokenizer.json`, `tokenizer_config.json`, `config.json` and `model.safetensors`. @default 'ms-marco'
    */
   readonly model?: string;
   /** Where fetched models are kept. */
@@ -20,8 +20,9 @@ export interface RerankerOptions {
 /** Reads a question together with each of a few texts (a cross-encoder: Nogueira & Cho 2019). */
 export interface Reranker {
   /**
-   * Returns how well each text answers the question, as a logit: from about -11, for no answer, to 11. It does not depend on the other
-   * texts. Of a long text, about 100 words are read: those that have the most of the question, among its first 16,384 characters.
+   * Returns how well each text answers the question, as a logit: from about -11, for no answer, to 11. Those of `mxbai` are stretched to
+   * count as much, and go higher. It does not depend on the other texts.
+   * Of a long text, about 100 words are read: those that have the most of the question, among its first 16,384 characters.
    *
    * Calls are answered in their order. Rejects with `overloaded` if too many texts wait, and with the reason of the signal, whose texts
    * are then not read any more.
@@ -51,7 +52,8 @@ export async function openReranker(options: RerankerOptions): Promise<Reranker> 
     throw new OptionsError('cacheDirectory', 'must name a directory');
   const folder = isKnownReranker(model) ? join(cacheDirectory, model) : model;
   if (isKnownReranker(model)) await provideModel(knownRerankers[model], folder, hub);
-  return new Running((await startWorker('reranker-worker.mjs', folder, { files: bertFileNames })).worker);
+  const kind = { ...(isKnownReranker(model) && knownRerankers[model]), files: bertFileNames };
+  return new Running((await startWorker('reranker-worker.mjs', folder, kind)).worker);
 }
 
 type Answer = { readonly relevance: number } | { readonly error: string };

@@ -27,7 +27,7 @@ export function mcpCommand(program: Command, cli: Cli): void {
     )
     .option('--space <space>', 'space of calls that name none (default: default)')
     .option('--embedder <model>', 'find memories by their meaning too: minilm, e5, or a folder with a model')
-    .option('--reranker <model>', 'rank the best hits again: ms-marco, or a folder with a model')
+    .option('--reranker <model>', 'rank the best hits again: ms-marco, mxbai, or a folder with a model')
     .addHelpText('after', '\n`engram setup` writes this command into the configuration of an agent.')
     .action(
       async ({

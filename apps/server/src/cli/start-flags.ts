@@ -13,7 +13,7 @@ export function withStartFlags(command: Command): Command {
       '--embedder <model>',
       'find memories by their meaning too: minilm, e5, or a folder with a model (default: by words)',
     )
-    .option('--reranker <model>', 'rank the best hits again: ms-marco, or a folder with a model')
+    .option('--reranker <model>', 'rank the best hits again: ms-marco, mxbai, or a folder with a model')
     .option('--log-level <level>', 'least severe message that is written (default: info)')
     .option(
       '--cluster-mode <mode>',

@@ -197,7 +197,14 @@ const memory = z.object({
   }),
   reranker: optionalText({
     description:
-      'A model that reads the cue together with each of the 20 best hits, and ranks them again: `ms-marco` (91 MB), which is fetched at the first start, or a folder with another one. Needs the package `@engram/embedder`. The best memory comes first more often, and a recall takes about a second of one core.',
+      'A model that reads the cue together with each of the best hits, and ranks them again: `ms-marco` (91 MB) or `mxbai` (150 MB; better with questions in other words, half as fast), which are fetched at the first start, or a folder with another one. Needs the package `@engram/embedder`. The best memory comes first more often, and a recall takes one or two seconds of one core.',
+  }),
+  reranker_hits: wholeNumber({
+    default: 20,
+    min: 1,
+    max: 50,
+    description:
+      'How many of the best hits the reranker reads. Its time grows with them. 30 finds a little more; for `mxbai` that needs `onnxruntime-node`, or a longer `reranker_timeout_ms`.',
   }),
   reranker_timeout_ms: duration({
     default: '3s',

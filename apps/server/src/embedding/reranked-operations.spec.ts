@@ -16,7 +16,7 @@ const node = await httpNode({}, {}, (engine) => ({
   operationsFor: withReranker(
     operationsAlone(engine),
     { relevance: (...given) => relevance(...given) },
-    200,
+    { timeoutMs: 200, hits: 20 },
     log as never,
   ),
 }));

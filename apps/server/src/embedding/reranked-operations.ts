@@ -10,13 +10,13 @@ const toldEveryMs = 60_000;
 const leftShare = 0.8;
 
 /**
- * Lets a model rank the best hits of each recall by text again. If it fails or takes more than `timeoutMs`, the answer has the first
+ * Lets a model rank the best `hits` of each recall by text again. If it fails or takes more than `timeoutMs`, the answer has the first
  * ranking and says why in `rerankSkipped`.
  */
 export function withReranker(
   operationsFor: OperationsFor,
   reranker: Pick<Reranker, 'relevance'>,
-  timeoutMs: number,
+  { timeoutMs, hits }: { readonly timeoutMs: number; readonly hits: number },
   log: Pick<FastifyBaseLogger, 'warn'>,
 ): OperationsFor {
   let toldAtMs = -Infinity;
@@ -64,7 +64,7 @@ export function withReranker(
     if (memories.length === 0) return [];
     const late = new AbortController();
     const signal = gone ? AbortSignal.any([gone, late.signal]) : late.signal;
-    const answer = reranker.relevance(text, textsToRerank(memories), { signal });
+    const answer = reranker.relevance(text, textsToRerank(memories, hits), { signal });
     if (await within(budgetMs, answer)) return answer;
     late.abort();
     throw new TooSlow(`the reranker did not answer within ${budgetMs} ms`);

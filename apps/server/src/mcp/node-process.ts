@@ -10,7 +10,7 @@ export interface NodeProcessOptions {
   readonly dataDirectory: string;
   /** `minilm`, `e5`, or a folder with a model. @default the one that an agent has named before */
   readonly embedder: string | undefined;
-  /** `ms-marco`, or a folder with a model. @default the one that an agent has named before */
+  /** `ms-marco`, `mxbai`, or a folder with a model. @default the one that an agent has named before */
   readonly reranker?: string | undefined;
   /** What runs `engram`: options of Node.js and the script. */
   readonly program: readonly string[];
