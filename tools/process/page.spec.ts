@@ -168,8 +168,8 @@ inBrowser(
     expect(await page.evaluate('localStorage.length + document.cookie.length')).toBe(0);
     await page.goto(`${keyed.url}/#cluster`);
     await page.getByText('monitor').first().waitFor();
+    await page.context().close();
     // Browsers report refused requests.
     expect(complaints.splice(0).filter((complaint) => !/status of 40[13]/.test(complaint))).toEqual([]);
-    await page.context().close();
   },
 );
