@@ -15,7 +15,12 @@ beforeEach(() => void (relevance = likesNine));
 const warnings: string[] = [];
 const log = { warn: (_: object, message: string) => void warnings.push(message) };
 const reranking = (engine: Engine) =>
-  withReranker(operationsAlone(engine), { relevance: (...given) => relevance(...given) }, 200, log as never);
+  withReranker(
+    operationsAlone(engine),
+    { relevance: (...given) => relevance(...given) },
+    { timeoutMs: 200, hits: 20 },
+    log as never,
+  );
 const node = await httpNode({}, {}, (engine) => ({ operationsFor: reranking(engine) }));
 afterAll(() => node.close());
 const client = new EngramClient(await node.server.listen({ host: '127.0.0.1', port: 0 }));
