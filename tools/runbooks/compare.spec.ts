@@ -30,3 +30,12 @@ test('later commands use the ids that the program made up', () => {
   expect(idsInstead(printed, 'created the key shop (1abcdefg)')).toEqual(new Map([['9mdxs5vq', '1abcdefg']]));
   expect(idsInstead(printed, 'nothing was created')).toEqual(new Map());
 });
+
+test('a day stands for any other, so a page is still right tomorrow', () => {
+  expect(isAsPrinted('expires 2027-03-24', 'expires 2027-03-25')).toBe(true);
+  expect(isAsPrinted('expires 2027-03-24', 'expires never')).toBe(false);
+});
+
+test('an id in a table may happen to have digits only', () => {
+  expect(idsInstead('│ 5d83389e │ 7ec80c69 │', '│ 772e9d13 │ 27618367 │').get('5d83389e')).toBe('772e9d13');
+});

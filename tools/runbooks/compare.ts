@@ -16,6 +16,7 @@ const ids = new RegExp(
     String.raw`\bnode-[0-9a-f]{10}\b`,
     String.raw`\b[0-9a-f]{8}-[0-9a-z]+\b`,
     String.raw`(?<=\(|key )[0-9a-z]{8}\b`,
+    String.raw`(?<=│ )[0-9a-f]{8}\b`,
     String.raw`\b(?=[a-z]*\d)(?=\d*[a-z])([0-9a-z]{8}|[0-9a-z]{26})\b`,
   ].join('|'),
   'g',
@@ -24,7 +25,7 @@ const ids = new RegExp(
 /** What varies, with the word that takes its place in a comparison. */
 const kinds: readonly (readonly [RegExp, string])[] = [
   [ids, '<id>'],
-  [/\b\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?Z?/g, '<moment>'],
+  [/\b\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?Z?)?/g, '<moment>'],
   [/\b\d+(\.\d+)? ?([KMG]i?|k)?B\b/g, '<size>'],
   [/\b\d+(\.\d+)? ?(µs|ms|s|min|m|h|d)\b( \d+ ?(s|min|m|h)\b)?/g, '<duration>'],
   [/\bpid \d+/g, 'pid <number>'],
