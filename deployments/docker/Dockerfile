@@ -19,6 +19,8 @@ COPY --from=build /src/apps/server /app/apps/server
 RUN ln -s /app/apps/server/bin/engram.js /usr/local/bin/engram \
  && mkdir /data && chown node:node /data
 USER node
+# The root may be read-only, and commands such as `engram diagnostics` write where they stand.
+WORKDIR /tmp
 VOLUME /data
 EXPOSE 7432 50051
 # It listens on all of the container's addresses, which port mappings need. So it starts only with ENGRAM_SERVER_AUTH_MODE=keys and

@@ -89,6 +89,8 @@ spec:
           value: $(POD_IP):7946
         - name: ENGRAM_NODE_DATA_DIR
           value: /data/engram
+        - name: ENGRAM_BACKUP_DIRECTORY
+          value: /data/backups
         - name: ENGRAM_CLUSTER_ENABLED
           value: "true"
         - name: ENGRAM_CLUSTER_NAME

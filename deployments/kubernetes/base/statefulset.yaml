@@ -59,6 +59,9 @@ spec:
             # Its own directory, because that of the volume belongs to root.
             - name: ENGRAM_NODE_DATA_DIR
               value: /data/engram
+            # On the same volume, so a backup is safe only once it was copied away.
+            - name: ENGRAM_BACKUP_DIRECTORY
+              value: /data/backups
             - name: ENGRAM_CLUSTER_ENABLED
               value: "true"
             - name: ENGRAM_CLUSTER_NAME

@@ -73,6 +73,11 @@ spec:
             # Its own directory, because that of the volume belongs to root.
             - name: ENGRAM_NODE_DATA_DIR
               value: /data/engram
+            {{- if not (hasKey .Values.settings "ENGRAM_BACKUP_DIRECTORY") }}
+            # On the same volume, so a backup is safe only once it was copied away.
+            - name: ENGRAM_BACKUP_DIRECTORY
+              value: /data/backups
+            {{- end }}
             - name: ENGRAM_CLUSTER_ENABLED
               value: "true"
             - name: ENGRAM_CLUSTER_NAME
