@@ -54,7 +54,23 @@ describe.runIf(embedder !== undefined)('the model minilm', () => {
   });
 
   test('refuses more texts than it can hold, and goes on', async () => {
-    await expect(embedder!.embed(new Array<string>(5_000).fill('x'))).rejects.toMatchObject({ code: 'overloaded' });
+    const first = embedder!.embed(['x']);
+    await expect(embedder!.embed(new Array<string>(4_096).fill('x'))).rejects.toMatchObject({ code: 'overloaded' });
+    await first;
+    expect(await embedder!.embed(['x'])).toHaveLength(1);
+  });
+
+  test.each<[unknown, unknown, string]>([
+    ['hello', undefined, 'texts must be an array'],
+    [['a', { text: 'b' }], undefined, 'texts[1] must be a string'],
+    [[null], undefined, 'texts[0] must be a string; got null'],
+    [['a'], 'query', 'role must be "text" or "question"'],
+    [new Array(4_097).fill('x'), undefined, 'at most 4096 texts'],
+  ])('refuses wrong arguments, and goes on (%#)', async (texts, role, why) => {
+    await expect(embedder!.embed(texts as never, role as never)).rejects.toMatchObject({
+      code: 'invalid_argument',
+      message: expect.stringContaining(why),
+    });
     expect(await embedder!.embed(['x'])).toHaveLength(1);
   });
 });
@@ -89,6 +105,12 @@ test('a model that was changed on its way is not used', async () => {
   });
   server.close();
   await expect(openEmbedder({ cacheDirectory: scratch, hub })).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+test('a mistyped name is refused with the names that are known', async () => {
+  await expect(openEmbedder({ model: 'e5-small', cacheDirectory: scratch })).rejects.toThrow(
+    '"e5-small" is neither a known model (minilm, e5) nor a folder that exists',
+  );
 });
 
 test('a folder without a model is refused with the files that it needs', async () => {

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
-import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
-import { fileNames, isKnownModel, knownModels, provideModel, type SentenceModel } from './model-files.js';
+import { checkOptions, describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { checkedTexts } from './check-texts.js';
+import { checkFolder, fileNames, isKnownModel, knownModels, provideModel, type SentenceModel } from './model-files.js';
 import { startWorker } from './start-worker.js';
 
 /** Options of `openEmbedder`. */
@@ -23,7 +24,7 @@ export interface Embedder {
   readonly dimension: number;
   /**
    * Returns a vector of length 1 for each text. The same text always has the same vector on this machine. Rejects with
-   * `overloaded` if too many texts wait.
+   * `invalid_argument` for anything but an array of at most 4,096 strings, and with `overloaded` if too many texts wait.
    *
    * @param role `question` for what is searched with, `text` for what is searched. `e5` reads them differently. @default 'text'
    */
@@ -47,6 +48,7 @@ export async function openEmbedder(options: EmbedderOptions): Promise<Embedder> 
     throw new OptionsError('cacheDirectory', 'must name a directory');
   const folder = isKnownModel(model) ? join(cacheDirectory, model) : model;
   if (isKnownModel(model)) await provideModel(knownModels[model], folder, hub);
+  else await checkFolder(folder, Object.keys(knownModels), fileNames);
   const kind: SentenceModel = isKnownModel(model) ? knownModels[model] : { files: fileNames };
   const { worker, ready } = await startWorker<{ readonly dimension: number }>('worker.mjs', folder, kind);
   return new Running(worker, ready.dimension);
@@ -86,11 +88,14 @@ class Running implements Embedder {
     worker.on('exit', () => this.#end(new EngramError('shutting_down', 'the embedder was closed')));
   }
 
-  embed(texts: readonly string[], role: Call['role'] = 'text'): Promise<readonly Float32Array[]> {
-    if (this.#ended) return Promise.reject(this.#ended);
-    if (texts.length === 0) return Promise.resolve([]);
+  async embed(given: readonly string[], role: Call['role'] = 'text'): Promise<readonly Float32Array[]> {
+    if (this.#ended) throw this.#ended;
+    const texts = checkedTexts(given, textsMax);
+    if (role !== 'text' && role !== 'question')
+      throw new EngramError('invalid_argument', `role must be "text" or "question"; got ${describeValue(role)}`);
+    if (texts.length === 0) return [];
     if (this.#texts + texts.length > textsMax)
-      return Promise.reject(new EngramError('overloaded', `more than ${textsMax} texts wait for their vectors`));
+      throw new EngramError('overloaded', `more than ${textsMax} texts wait for their vectors`);
     this.#texts += texts.length;
     return new Promise((resolve, reject) => {
       this.#wait({ texts, role, vectors: [], resolve, reject });

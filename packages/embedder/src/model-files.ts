@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 
@@ -107,6 +107,29 @@ export const knownRerankers = {
 /** Whether a reranker is fetched by its name. Any other name is a folder. */
 export function isKnownReranker(model: string): model is keyof typeof knownRerankers {
   return Object.hasOwn(knownRerankers, model);
+}
+
+/**
+ * A name that is not known is taken for a folder, but is more often mistyped.
+ *
+ * @throws EngramError `unavailable` if there is no such folder
+ */
+export async function checkFolder(
+  folder: string,
+  known: readonly string[],
+  files: Readonly<Record<string, string>>,
+): Promise<void> {
+  const isThere = await stat(folder).then(
+    (found) => found.isDirectory(),
+    // Other failures are reported when its files are read.
+    ({ code }: NodeJS.ErrnoException) => code !== 'ENOENT' && code !== 'ENOTDIR',
+  );
+  if (isThere) return;
+  throw new EngramError(
+    'unavailable',
+    `${JSON.stringify(folder)} is neither a known model (${known.join(', ')}) nor a folder that exists`,
+    { hint: `Name ${known.join(' or ')}, or a folder with ${Object.values(files).join(', ')}.` },
+  );
 }
 
 const fetchLimitMs = 10 * 60_000;

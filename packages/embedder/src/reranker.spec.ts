@@ -41,6 +41,21 @@ describe.runIf(reranker !== undefined)('the model ms-marco', () => {
     expect(await next).toEqual([alone]);
   });
 
+  test.each<[unknown, unknown, string]>([
+    ['a', [undefined], 'texts[0] must be a string; got undefined'],
+    ['a', new Array(1), 'texts[0] must be a string'],
+    [null, ['b'], 'question must be a string; got null'],
+    ['a', 'b', 'texts must be an array'],
+    ['a', new Array(513).fill('x'), 'at most 512 texts'],
+  ])('refuses wrong arguments, and answers the calls before and after them (%#)', async (asked, texts, why) => {
+    const before = reranker!.relevance('a', ['b']);
+    await expect(reranker!.relevance(asked as never, texts as never)).rejects.toMatchObject({
+      code: 'invalid_argument',
+      message: expect.stringContaining(why),
+    });
+    expect(await reranker!.relevance('a', ['b'])).toEqual(await before);
+  });
+
   test('rejects open and later calls when it is closed', async () => {
     const open = reranker!.relevance(question, new Array<string>(500).fill(answer)).catch((error: unknown) => error);
     await reranker!.close();
@@ -49,9 +64,10 @@ describe.runIf(reranker !== undefined)('the model ms-marco', () => {
   });
 });
 
-test('a folder without a reranker is refused with the files that it needs', async () => {
+test('a name that is neither known nor a folder is refused with the known names and the files that a folder needs', async () => {
   await expect(openReranker({ model: join(cacheDirectory, 'nothing'), cacheDirectory })).rejects.toMatchObject({
     code: 'unavailable',
+    message: expect.stringContaining('(ms-marco, mxbai)'),
     hint: expect.stringContaining('model.safetensors'),
   });
 });

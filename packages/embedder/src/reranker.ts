@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
-import { bertFileNames, isKnownReranker, knownRerankers, provideModel } from './model-files.js';
+import { checkedText, checkedTexts } from './check-texts.js';
+import { bertFileNames, checkFolder, isKnownReranker, knownRerankers, provideModel } from './model-files.js';
 import { startWorker } from './start-worker.js';
 
 /** Options of `openReranker`. */
@@ -24,8 +25,8 @@ export interface Reranker {
    * count as much, and go higher. It does not depend on the other texts.
    * Of a long text, about 100 words are read: those that have the most of the question, among its first 16,384 characters.
    *
-   * Calls are answered in their order. Rejects with `overloaded` if too many texts wait, and with the reason of the signal, whose texts
-   * are then not read any more.
+   * Calls are answered in their order. Rejects with `invalid_argument` for anything but a string and an array of at most 512 strings, with
+   * `overloaded` if too many texts wait, and with the reason of the signal, whose texts are then not read any more.
    */
   relevance(
     question: string,
@@ -52,6 +53,7 @@ export async function openReranker(options: RerankerOptions): Promise<Reranker> 
     throw new OptionsError('cacheDirectory', 'must name a directory');
   const folder = isKnownReranker(model) ? join(cacheDirectory, model) : model;
   if (isKnownReranker(model)) await provideModel(knownRerankers[model], folder, hub);
+  else await checkFolder(folder, Object.keys(knownRerankers), bertFileNames);
   const kind = { ...(isKnownReranker(model) && knownRerankers[model]), files: bertFileNames };
   return new Running((await startWorker('reranker-worker.mjs', folder, kind)).worker);
 }
@@ -86,9 +88,11 @@ class Running implements Reranker {
   }
 
   async relevance(
-    ...[question, texts, { signal } = {}]: Parameters<Reranker['relevance']>
+    ...[question, given, { signal } = {}]: Parameters<Reranker['relevance']>
   ): Promise<readonly number[]> {
     if (this.#ended) throw this.#ended;
+    checkedText('question', question);
+    const texts = checkedTexts(given, textsMax);
     signal?.throwIfAborted();
     if (texts.length === 0) return [];
     if (this.#texts + texts.length > textsMax)

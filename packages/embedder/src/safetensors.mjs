@@ -5,8 +5,11 @@ const arrays = { F32: Float32Array, F16: Uint16Array };
 
 /** Returns a function that finds a tensor by its name: its `shape`, its `numbers` in 32 bits, and these as they are `stored`. */
 export function tensorsOf(file) {
-  const start = 8 + Number(file.readBigUInt64LE(0));
+  const start = file.length < 8 ? Infinity : 8 + Number(file.readBigUInt64LE(0));
+  if (start > file.length) throw new Error('model.safetensors is cut off, or has another format');
   const table = JSON.parse(file.toString('utf8', 8, start));
+  const end = Object.values(table).reduce((most, entry) => Math.max(most, start + (entry.data_offsets?.[1] ?? 0)), 0);
+  if (end > file.length) throw new Error(`model.safetensors is cut off: it has ${file.length} of ${end} bytes`);
   return (name) => {
     const entry = table[name] ?? table[`bert.${name}`] ?? table[`deberta.${name}`];
     const Numbers = arrays[entry?.dtype];
