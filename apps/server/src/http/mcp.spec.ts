@@ -89,6 +89,10 @@ test('an agent is told what was wrong, and what to do', async () => {
     text: expect.stringMatching(/^invalid_argument: .*Not A Space/),
   });
   expect((await call(agent, 'remember', { contents: 'x' })).isError).toBe(true);
+  expect(await call(agent, 'remember', { content: ' \n\t' })).toMatchObject({
+    isError: true,
+    text: expect.stringMatching(/^invalid_argument: content is blank/),
+  });
 });
 
 test('lists of wrong arguments and batches of messages are refused in few words', async () => {

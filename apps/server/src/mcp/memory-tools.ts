@@ -95,6 +95,10 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
     },
     ({ content, when, source, supersedes, space, ...given }) =>
       answered(async () => {
+        if (content.trim() === '')
+          throw new EngramError('invalid_argument', 'content is blank; nothing was stored', {
+            hint: 'Send the text that is to be remembered.',
+          });
         const where = { ...(space !== undefined && { space }) };
         // An id that is mistyped would leave the old memory in place without a word.
         const older = supersedes === undefined ? undefined : await memories.get(supersedes, where);
