@@ -48,12 +48,28 @@ export function mcpCommand(program: Command, cli: Cli): void {
           space,
           embedder,
           reranker,
+          ...(url === undefined && { settings: await nodeSettings(cli.env) }),
           // Clients show standard error to their users.
           log: await createLog({ level: 'warn', format: 'pretty' }, { onTerminal: false, colours: false }),
           signal: cli.interrupted,
         });
       },
     );
+}
+
+/** Other variables may be meant for another node, and are not passed on. */
+const passedOn = ['ENGRAM_MEMORY_RERANKER_HITS', 'ENGRAM_MEMORY_RERANKER_TIMEOUT_MS'];
+
+/**
+ * The variables for a node that is started here.
+ *
+ * @throws ConfigError if that node would refuse one
+ */
+export async function nodeSettings(env: Cli['env']): Promise<Readonly<Record<string, string>>> {
+  const settings = Object.fromEntries(passedOn.flatMap((name) => (env[name] ? [[name, env[name]]] : [])));
+  if (Object.keys(settings).length > 0)
+    (await import('../config/index.js')).resolveConfig({ env: settings, flags: {} });
+  return settings;
 }
 
 /** The URL of the tools of a node stands for the node. */

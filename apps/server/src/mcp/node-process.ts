@@ -12,6 +12,8 @@ export interface NodeProcessOptions {
   readonly embedder: string | undefined;
   /** `ms-marco`, `mxbai`, or a folder with a model. @default the one that an agent has named before */
   readonly reranker?: string | undefined;
+  /** Further variables of the configuration, for a node that is started here. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
   /** What runs `engram`: options of Node.js and the script. */
   readonly program: readonly string[];
 }
@@ -32,6 +34,7 @@ export async function runNode({
   dataDirectory,
   embedder,
   reranker,
+  settings,
   program,
 }: NodeProcessOptions): Promise<EngramError | undefined> {
   const turn = join(dataDirectory, 'agents.starting');
@@ -40,12 +43,8 @@ export async function runNode({
   try {
     const { cert, key } = await ownCertificate(dataDirectory);
     // Agents that name no model use the same one. Otherwise it would depend on who comes first.
-    const noted = async (file: string, named: string | undefined): Promise<string> => {
-      if (named !== undefined) await writeFile(join(dataDirectory, file), named, { mode: 0o600 });
-      return named ?? readFile(join(dataDirectory, file), 'utf8').catch(() => '');
-    };
-    const model = await noted('agents.embedder', embedder);
-    const rerankingModel = await noted('agents.reranker', reranker);
+    const model = await noted(join(dataDirectory, 'agents.embedder'), embedder);
+    const rerankingModel = await noted(join(dataDirectory, 'agents.reranker'), reranker);
     const path = join(dataDirectory, 'agents.log');
     const size = await stat(path).then(
       (found) => found.size,
@@ -64,6 +63,7 @@ export async function runNode({
         stdio: ['ignore', 'ignore', log.fd],
         env: {
           ...inherited,
+          ...settings,
           ENGRAM_SERVER_HTTP_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_GRPC_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_AUTH_MODE: 'keys',
@@ -71,8 +71,8 @@ export async function runNode({
           ENGRAM_SERVER_TLS_KEY_FILE: key,
           ENGRAM_LIMITS_CONNECTIONS: '1000',
           ENGRAM_LOG_LEVEL: 'warn',
-          ...(model !== '' && { ENGRAM_MEMORY_EMBEDDER: model }),
-          ...(rerankingModel !== '' && { ENGRAM_MEMORY_RERANKER: rerankingModel }),
+          ...(model.name !== '' && { ENGRAM_MEMORY_EMBEDDER: model.name }),
+          ...(rerankingModel.name !== '' && { ENGRAM_MEMORY_RERANKER: rerankingModel.name }),
         },
       },
     );
@@ -84,10 +84,27 @@ export async function runNode({
       if ((await readLocalAccess(dataDirectory))?.pid === child.pid) return undefined;
       await pause(lookEveryMs);
     }
-    return child.exitCode === 0 ? undefined : failureIn((await readFile(path)).subarray(before).toString('utf8'), path);
+    if (child.exitCode === 0) return undefined;
+    // A mistyped model must not keep the other agents from starting the node.
+    await Promise.all([model.takeBack(), rerankingModel.takeBack()]);
+    return failureIn((await readFile(path)).subarray(before).toString('utf8'), path);
   } finally {
     await rm(turn, { force: true });
   }
+}
+
+/** Notes the model that is named in a file. Returns it, or else the one that was noted before; empty for none. */
+async function noted(
+  file: string,
+  named: string | undefined,
+): Promise<{ readonly name: string; takeBack(): Promise<void> }> {
+  const before = await readFile(file, 'utf8').catch(() => '');
+  const note = async (name: string): Promise<void> => {
+    if (named !== undefined) await writeFile(file, name, { mode: 0o600 });
+  };
+  const name = named ?? before;
+  await note(name);
+  return { name, takeBack: () => note(before) };
 }
 
 /** Whether this process may start the node. A process that has ended leaves its turn to others. */

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { createAuthority, issueCertificate } from '../certs/authority.js';
 import { SharedNode } from './shared-node.js';
 
@@ -20,10 +20,11 @@ afterEach(async () => {
   rmSync(dataDirectory, { recursive: true, force: true });
 });
 
-function agent(embedder?: string, reranker?: string): { readonly node: SharedNode; readonly memory: EngramClient } {
-  const node = new SharedNode({ dataDirectory, embedder, reranker, program });
+function agent(embedder?: string, reranker?: string) {
+  const warnings: string[] = [];
+  const node = new SharedNode({ dataDirectory, embedder, reranker, program, warn: (said) => warnings.push(said) });
   nodes.push(node);
-  return { node, memory: new EngramClient({ fetch: node.fetch, timeoutMs: 60_000 }) };
+  return { node, warnings, memory: new EngramClient({ fetch: node.fetch, timeoutMs: 60_000 }) };
 }
 
 /** What programs of the same user know about the node. */
@@ -81,21 +82,22 @@ test('a directory that others may change is refused', async () => {
   await expect(agent().memory.remember('x')).rejects.toMatchObject({ code: 'forbidden' });
 });
 
-test('an agent that wants a model gets it, also if the node runs without one, and its texts are found by words until then', async () => {
-  const plain = agent();
-  await plain.memory.remember('The ferry leaves at nine');
+test('an agent that starts gets its models, and one that wants others goes on with them and says so once', async () => {
+  // Nobody is there, so the models cannot be fetched, and texts are found by words.
+  vi.stubEnv('HF_ENDPOINT', 'http://127.0.0.1:9');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const earlier = agent(undefined, 'mxbai');
+  await earlier.memory.remember('The ferry leaves at nine');
+  const replaced = known()!.pid;
+  const later = agent('minilm', 'ms-marco');
+  expect(await later.memory.recall('ferry')).toMatchObject({
+    memories: [{}],
+    rerankSkipped: expect.stringContaining('not ready'),
+  });
   const { pid } = known()!;
-  // Nobody is there, so the model cannot be fetched.
-  process.env['HF_ENDPOINT'] = 'http://127.0.0.1:9';
-  try {
-    expect(await agent('minilm', 'ms-marco').memory.recall('ferry')).toMatchObject({
-      memories: [{}],
-      rerankSkipped: expect.stringContaining('not ready'),
-    });
-  } finally {
-    delete process.env['HF_ENDPOINT'];
-  }
-  expect(known()).toMatchObject({ embedder: 'minilm', reranker: 'ms-marco' });
-  expect(known()!.pid).not.toBe(pid);
-  expect((await plain.memory.recall('ferry')).memories).toHaveLength(1);
+  expect(pid).not.toBe(replaced);
+  for (const { memory } of [earlier, later, earlier]) expect((await memory.recall('ferry')).memories).toHaveLength(1);
+  expect(known()).toMatchObject({ pid, embedder: 'minilm', reranker: 'ms-marco' });
+  expect(earlier.warnings).toEqual([expect.stringContaining('reranker ms-marco instead of mxbai')]);
+  expect(later.warnings).toEqual([]);
 });

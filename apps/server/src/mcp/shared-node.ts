@@ -14,6 +14,11 @@ const answerMs = 2_000;
 /** The node ends when nobody has called it for a minute. */
 const signOfLifeMs = 20_000;
 
+export interface SharedNodeOptions extends NodeProcessOptions {
+  /** Is told when the node has other models than this agent has named. */
+  readonly warn?: (message: string) => void;
+}
+
 /** The node as it was found: its URL and key, and how to call it. */
 interface Found extends LocalAccess {
   readonly fetch: Fetch;
@@ -23,14 +28,19 @@ interface Found extends LocalAccess {
 /**
  * The node of a data directory, which all agents of a user share. Whoever finds none starts one, and it ends a minute after the last
  * agent. So nobody has to start or stop a server, and nothing stays behind.
+ *
+ * Only an agent's start changes the models. Otherwise two agents with different models would end each other's node with every call.
  */
 export class SharedNode {
-  readonly #options: NodeProcessOptions;
+  readonly #options: SharedNodeOptions;
   readonly #life: NodeJS.Timeout;
   #found: Promise<Found> | undefined;
+  #hasLooked = false;
+  #hasFound = false;
+  #warned: string | undefined;
   #isClosed = false;
 
-  constructor(options: NodeProcessOptions) {
+  constructor(options: SharedNodeOptions) {
     this.#options = options;
     this.#life = setInterval(() => {
       if (this.#found) void this.fetch('http://node/livez', {}).catch(() => undefined);
@@ -66,15 +76,16 @@ export class SharedNode {
   }
 
   async #find(): Promise<Found> {
-    const { dataDirectory, embedder, reranker } = this.#options;
-    const fits = (wanted?: string, running?: string): boolean => wanted === undefined || wanted === running;
+    const { dataDirectory } = this.#options;
+    const mayReplace = !this.#hasLooked;
+    this.#hasLooked = true;
     await this.#prepare();
     let starting = false;
     let failure: EngramError | undefined;
     for (const began = performance.now(); !this.#isClosed; await pause(lookEveryMs)) {
       const known = await readLocalAccess(dataDirectory);
       const found = known?.certificate_file === undefined ? undefined : await answering(known, known.certificate_file);
-      if (found && fits(embedder, found.embedder) && fits(reranker, found.reranker)) return found;
+      if (found && (!mayReplace || this.#otherModels(found).length === 0)) return this.#accepted(found);
       if (found) await stop(found);
       if (failure) throw failure;
       if (performance.now() - began > findMsMax)
@@ -83,7 +94,8 @@ export class SharedNode {
         });
       if (starting) continue;
       starting = true;
-      void runNode(this.#options)
+      // A node that has ended comes back with the models that it had.
+      void runNode({ ...this.#options, ...(this.#hasFound && { embedder: undefined, reranker: undefined }) })
         .catch(
           ({ message }: Error) =>
             new EngramError('invalid_config', `the memories cannot be opened: ${message}`, {
@@ -96,6 +108,24 @@ export class SharedNode {
         });
     }
     throw new EngramError('shutting_down', 'this client has ended', { hint: 'Start it again.' });
+  }
+
+  /** What the node has instead of the models that this agent has named. */
+  #otherModels(found: Found): readonly string[] {
+    return (['embedder', 'reranker'] as const)
+      .filter((kind) => this.#options[kind] !== undefined && this.#options[kind] !== (found[kind] ?? ''))
+      .map((kind) => `${kind} ${found[kind] ?? 'none'} instead of ${this.#options[kind]}`);
+  }
+
+  #accepted(found: Found): Found {
+    this.#hasFound = true;
+    const other = this.#otherModels(found).join(', ');
+    if (other !== '' && other !== this.#warned)
+      this.#options.warn?.(
+        `this agent goes on with the models of the shared node: ${other}. Give all agents the same models, or each its own --data-dir.`,
+      );
+    this.#warned = other;
+    return found;
   }
 
   async #prepare(): Promise<void> {
@@ -130,7 +160,7 @@ async function answering(access: LocalAccess, certificateFile: string): Promise<
   return undefined;
 }
 
-/** The node runs without the model that this agent wants. The other agents find the next one, which has it. */
+/** The node runs without the model that this agent wants at its start. The other agents find the next one, which has it. */
 async function stop({ url, key, fetch, close }: Found): Promise<void> {
   await fetch(`${url}/api/v1/shutdown`, { method: 'POST', headers: { authorization: `Bearer ${key}` } }).catch(
     () => undefined,

@@ -14,6 +14,8 @@ export interface StdioOptions {
   /** The models of a node that is started here. */
   readonly embedder: string | undefined;
   readonly reranker?: string | undefined;
+  /** Further variables of its configuration. */
+  readonly settings?: Readonly<Record<string, string>>;
   readonly log: Logger;
   /** Ends the connection. */
   readonly signal: AbortSignal;
@@ -33,11 +35,14 @@ export async function serveAgent({
   space,
   embedder,
   reranker,
+  settings,
   log,
   signal,
 }: StdioOptions): Promise<void> {
   const program = [...process.execArgv, process.argv[1]!];
-  const shared = remote === undefined ? new SharedNode({ dataDirectory, embedder, reranker, program }) : undefined;
+  const warn = (message: string): void => log.warn({}, message);
+  const shared =
+    remote === undefined ? new SharedNode({ dataDirectory, embedder, reranker, settings, program, warn }) : undefined;
   const client = new EngramClient({
     timeoutMs,
     ...(remote && { url: remote.url, key: remote.key }),
@@ -64,7 +69,7 @@ export async function serveAgent({
     onerror: ({ message }) => log.warn({}, `a message was ignored: ${message.slice(0, 300)}`),
   });
   // The node is ready by the time of the first call.
-  if (shared) void client.spaces().catch(({ message }: Error) => log.warn({}, message));
+  if (shared) void client.spaces().catch(({ message }: Error) => warn(message));
   await ended.catch(() => undefined);
   await Promise.race([Promise.allSettled(calls), pause(finishMsMax)]);
   await connection.close();
