@@ -10,6 +10,9 @@ export type Model = Pick<Embedder, 'embed' | 'close'>;
 
 type Log = Pick<FastifyBaseLogger, 'info' | 'warn'>;
 
+/** The first try to open a model has not ended yet, so nothing has failed. */
+export class StillLoading extends EngramError {}
+
 const retryMs = 60_000;
 
 /**
@@ -40,7 +43,7 @@ export async function openRerankingModel(model: string, dataDirectory: string, l
   const { openReranker, isKnownReranker } = await packageFor('memory.reranker');
   const open = (): Promise<Reranker> => openReranker(optionsOf(model, dataDirectory));
   if (!isKnownReranker(model)) return open();
-  const why = new EngramError('unavailable', 'the reranker is still being fetched or loaded');
+  const why = new StillLoading('unavailable', 'the reranker is still being fetched or loaded');
   const late = new Late(open, why, () => log.info({ model }, 'the reranker is ready'));
   late.tryNow();
   return { relevance: async (...given) => late.model.relevance(...given), close: () => late.close() };

@@ -5,6 +5,7 @@ import { createMemoryClient } from '@engram/rpc';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { httpNode } from '../../test/http-node.js';
 import { startGrpcServer } from '../grpc/grpc-server.js';
+import { StillLoading } from './open-model.js';
 import { withReranker } from './reranked-operations.js';
 
 /** The model is replaced by a rule. */
@@ -38,6 +39,13 @@ test('a memory from beyond the limit comes first, and its parts say why', async 
   expect(rerankSkipped).toBeUndefined();
 });
 
+test('a model that is still loading is no reason for a warning', async () => {
+  const before = warnings.length;
+  relevance = () => Promise.reject(new StillLoading('unavailable', 'loading'));
+  expect((await client.recall('ferry')).rerankSkipped).toContain('not ready');
+  expect(warnings).toHaveLength(before);
+});
+
 test('a model that is slow is stopped, and the answer has the first ranking and says so', async () => {
   let given: AbortSignal | undefined;
   relevance = (_, __, { signal } = {}) =>
@@ -45,7 +53,7 @@ test('a model that is slow is stopped, and the answer has the first ranking and 
   expect(await client.recall('ferry', { limit: 1 })).toMatchObject({
     memories: [{ memory: { content: first } }],
     partial: false,
-    rerankSkipped: 'the reranker did not answer within 200 ms',
+    rerankSkipped: 'the reranker did not answer within 200 ms (memory.reranker_timeout_ms)',
   });
   expect(given!.aborted).toBe(true);
 });
@@ -53,7 +61,9 @@ test('a model that is slow is stopped, and the answer has the first ranking and 
 test('a recall with a time limit of its own waits no longer for the model', async () => {
   relevance = () => new Promise(() => undefined);
   const answer = await node.server.inject('/api/v1/recall?q=ferry&timeout_ms=100');
-  const [, ms] = /within (\d+) ms/.exec(answer.json<{ rerank_skipped: string }>().rerank_skipped)!;
+  const [, ms] = /within (\d+) ms \(what the time limit of the recall left/.exec(
+    answer.json<{ rerank_skipped: string }>().rerank_skipped,
+  )!;
   expect(Number(ms)).toBeLessThan(100);
 });
 

@@ -3,6 +3,7 @@ import type { Caller, MemoryOperations, OperationsFor, RecallAnswer } from '@eng
 import { reranked, rerankLimits, textsToRerank } from '@engram/memory/core';
 import type { FastifyBaseLogger } from 'fastify';
 import { within } from '../within.js';
+import { StillLoading } from './open-model.js';
 
 /** Failures are logged at most once in this interval. */
 const toldEveryMs = 60_000;
@@ -44,7 +45,8 @@ export function withReranker(
       const memories = reranked(first.memories, await relevances(text, first, budgetMs, caller.signal));
       return cut({ ...first, memories, tookMs: tookMs() }, limit);
     } catch (error) {
-      if (caller.signal?.aborted !== true && askedMs - toldAtMs >= toldEveryMs) {
+      const isFailure = caller.signal?.aborted !== true && !(error instanceof StillLoading);
+      if (isFailure && askedMs - toldAtMs >= toldEveryMs) {
         toldAtMs = askedMs;
         log.warn({ err: error }, 'recalls are answered without the reranker');
       }
@@ -67,7 +69,8 @@ export function withReranker(
     const answer = reranker.relevance(text, textsToRerank(memories, hits), { signal });
     if (await within(budgetMs, answer)) return answer;
     late.abort();
-    throw new TooSlow(`the reranker did not answer within ${budgetMs} ms`);
+    const limit = budgetMs < timeoutMs ? 'what the time limit of the recall left' : 'memory.reranker_timeout_ms';
+    throw new TooSlow(`the reranker did not answer within ${budgetMs} ms (${limit})`);
   }
 
   return (caller) =>
