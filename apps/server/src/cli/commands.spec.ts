@@ -461,6 +461,12 @@ describe('import and export', () => {
     ]);
   });
 
+  test('a date without a time means the beginning of that day in UTC', async () => {
+    expect(
+      await json(['store', 'x', '--space', 'dated', '--when', '2024-05-01', '--expires-at', '2099-01-01']),
+    ).toMatchObject({ when: '2024-05-01T00:00:00.000Z', metadata: { 'engram.expires_at': '2099-01-01T00:00:00Z' } });
+  });
+
   const jsonLines = (...memories: object[]): string =>
     memories.map((memory) => `${JSON.stringify({ content: 'x', ...memory })}\n`).join('');
 
@@ -472,7 +478,9 @@ describe('import and export', () => {
       { id: 'self', metadata: { 'engram.supersedes': 'self' } },
     );
     const dry = await engram(['import', '-', '--dry-run'], { stdin });
-    expect(dry.out).toMatch(/^[^\n]*2099[^\n]*\n4 lines as engram has them: 1 to store, 3 failed\n$/);
+    expect(dry.out).toMatch(
+      /^[^\n]*2099[^\n]*\n4 lines as engram has them: 1 to store, 3 failed\nThe node checks more.*\n$/,
+    );
     expect(await engram(['import', '-', '--space', 'reserved'], { stdin })).toMatchObject({ code: 1, err: dry.err });
     expect(dry.code).toBe(1);
   });
@@ -521,7 +529,7 @@ describe('import and export', () => {
       expect.stringMatching(/^line 4: is an entity without .*\nline 5: is neither /),
     ]);
     expect(dry.out).toMatch(
-      /"content":"Ada: lives in Lisbon".*\n6 lines as server-memory has them: 4 to store, 2 failed\n$/s,
+      /"content":"Ada: lives in Lisbon".*\n6 lines as server-memory has them: 4 to store, 2 failed\nThe node checks more/s,
     );
     const imported = await engram(['import', path, '--space', 'graph']);
     expect([imported.code, imported.out]).toEqual([1, '6 lines: 4 stored, 0 stored before, 2 failed\n']);

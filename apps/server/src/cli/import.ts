@@ -139,6 +139,11 @@ async function describeOnly(
     cli.stdout,
     asJson ? jsonText(summary) : `${lines} lines as ${format} has them: ${lines - failed} to store, ${failed} failed`,
   );
+  if (!asJson)
+    print(
+      cli.stdout,
+      'The node checks more, and may refuse lines: empty content, space names, confidence, duplicate ids.',
+    );
   return failed === 0 ? exitCodes.ok : exitCodes.failed;
 }
 

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { metadataKeys } from '@engram/memory/choices';
 import type { Command } from 'commander';
+import { dateAsTimestamp } from '../http/rfc3339.js';
 import type { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
@@ -28,12 +29,12 @@ export function storeCommand(program: Command, cli: Cli): void {
     .argument('<content>', 'what to remember; - reads it from standard input')
     .option('-s, --space <space>', 'where it belongs (default: default)')
     .option('-t, --tag <tag>', 'label to filter by; may be repeated', collect)
-    .option('--when <time>', 'when it happened, RFC 3339 (default: now)')
+    .option('--when <time>', 'when it happened: 2026-05-01 (UTC), or RFC 3339 (default: now)', dateAsTimestamp)
     .option('--confidence <fraction>', 'how sure you are, 0 to 1 (default: 0.7)', readFraction)
     .option('--id <id>', 'its id (default: the server makes one)')
     .option('--metadata <json>', 'a JSON object that is carried along')
     .option('--supersedes <id>', 'an earlier memory that this one replaces in recalls')
-    .option('--expires-at <time>', 'when it is forgotten for good, RFC 3339')
+    .option('--expires-at <time>', 'when it is forgotten for good: 2027-05-01 (UTC), or RFC 3339', dateAsTimestamp)
     .option('--idempotency-key <key>', 'repeating the command with the same key stores once')
     .action((content: string, options: StoreOptions) =>
       withClient(cli, options, (client) => store(cli, client, content, options)),
