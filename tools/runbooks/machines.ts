@@ -26,18 +26,8 @@ const needs: Readonly<Record<string, Need>> = {
   kubernetes: {
     programs: [
       ...['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kube-proxy', 'kubelet', 'kubectl', 'helm'],
-      ...[
-        'docker',
-        'containerd',
-        'ctr',
-        'coredns',
-        'etcd',
-        'iptables',
-        'openssl',
-        'socat',
-        'prometheus',
-        '/usr/lib/cni/bridge',
-      ],
+      ...['docker', 'containerd', 'ctr', '/usr/lib/cni/bridge', 'coredns'],
+      ...['etcd', 'iptables', 'openssl', 'socat', 'prometheus'],
     ],
     needsRoot: true,
     images: [],
