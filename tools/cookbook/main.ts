@@ -35,15 +35,14 @@ for (const scenario of [start, ...scenarios]) {
   // A failure does not prevent the next scenario, if there is a cluster. Otherwise the ports may be those of another one.
   if (scenario === start && script.failures.length > 0) break;
 }
-script.heading('the end');
 const kept = await nodes.end({ keep: script.failures.length > 0 }).catch((error: unknown) => fail('all end', error));
 await operator.close();
 process.exitCode = script.summary();
-console.log(`${((performance.now() - began) / 1_000).toFixed(1)} s`);
+console.log(`${((performance.now() - began) / 1_000).toFixed(1)} s, with the command line of the ${from}`);
 if (kept !== undefined) console.log(`data and logs are kept in ${kept}`);
 
 function fail(what: string, error: unknown): undefined {
-  script.expect(what, false, error instanceof Error ? error.message : error);
+  script.expect(what, false, error instanceof Error ? error.stack : error);
   return undefined;
 }
 

@@ -19,6 +19,8 @@ export interface CookbookNodes {
   stopLast(): Promise<number | null>;
   /** Starts the last node with its previous data. Resolves when it answers. */
   startLast(): Promise<void>;
+  /** Stops one node after the other. Absent where a supervisor removes them. @returns their exit codes, by name */
+  stopAll?(): Promise<ReadonlyMap<string, number | null>>;
   /** What a node has logged. */
   log(node: CookbookNode): Promise<Typed>;
   /** Ends all nodes, in any state. @returns where data and logs are, if they are kept */

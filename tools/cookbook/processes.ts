@@ -26,24 +26,31 @@ export async function processes(script: Script, from: Program): Promise<Cookbook
     ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: all.map(({ swimPort }) => `127.0.0.1:${swimPort}`).join(','),
   };
   const logOf = (name: string): string => join(directory, `${name}.log`);
-  const start = async ({ name, ports, swimPort }: (typeof all)[number]): Promise<ClusterNodeProcess> => {
+  const running = new Map<string, ClusterNodeProcess>();
+  const start = async ({ name, ports, swimPort }: (typeof all)[number]): Promise<void> => {
     const started = await cluster.start({ name, ports, swimPort, from, environment, logFile: logOf(name) });
+    running.set(name, started);
     script.typed(`${shellLine(['engram', ...started.arguments])} >>${logOf(name)} 2>&1 &`);
-    return started;
   };
-  let last: ClusterNodeProcess;
+  const stop = (name: string): Promise<number | null> => {
+    const node = running.get(name)!;
+    running.delete(name);
+    script.typed(`kill ${node.pid}   # ${name}`);
+    return node.kill('SIGTERM');
+  };
+  const last = all.at(-1)!;
   return {
     all,
     async startAll() {
       for (const [name, value] of Object.entries(environment)) script.typed(`export ${name}=${value}`);
-      last = (await Promise.all(all.map(start))).at(-1)!;
+      await Promise.all(all.map(start));
     },
-    stopLast() {
-      script.typed(`kill ${last.pid}   # ${last.name}`);
-      return last.kill('SIGTERM');
-    },
-    async startLast() {
-      last = await start(all.at(-1)!);
+    stopLast: () => stop(last.name),
+    startLast: () => start(last),
+    async stopAll() {
+      const codes = new Map<string, number | null>();
+      for (const { name } of all) if (running.has(name)) codes.set(name, await stop(name));
+      return codes;
     },
     log: ({ name }) => Promise.resolve({ line: `cat ${logOf(name)}`, text: readFileSync(logOf(name), 'utf8') }),
     async end({ keep }) {

@@ -22,6 +22,7 @@ export const scenarios: readonly Scenario[] = [
   { title: 'a hundred writers at once', run: load },
   { title: 'what is measured', run: metrics },
   { title: 'how soon the others have it', run: convergence },
+  { title: 'all stop', run: stopAll },
 ];
 
 interface Memory {
@@ -271,4 +272,9 @@ async function convergence(operator: CommandRunner, { all }: CookbookNodes): Pro
     middle < limitMs,
     took,
   );
+}
+
+async function stopAll({ script }: CommandRunner, nodes: CookbookNodes): Promise<void> {
+  for (const [name, code] of (await nodes.stopAll?.()) ?? [])
+    script.expect(`${name} stops in order`, code === 0, { code });
 }
