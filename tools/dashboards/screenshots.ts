@@ -26,13 +26,14 @@ export async function takeScreenshots(grafana: string, dashboards: readonly Dash
       await page.waitForLoadState('networkidle');
       await page.waitForTimeout(5_000);
       const shown = await grid.locator('.react-grid-item').allInnerTexts();
-      const empty = rows
-        .flatMap(({ panels }) => panels)
-        .filter((panel) => !shown.some((text) => text.includes(panel.title) && !/No data/i.test(text)));
+      const panels = rows.flatMap((row) => row.panels);
+      const empty = panels.filter(
+        (panel) => !shown.some((text) => text.includes(panel.title) && !/No data/i.test(text)),
+      );
       for (const panel of empty) console.error(`no data: ${title}, ${panel.title}`);
       isComplete &&= empty.length === 0;
       await grid.screenshot({ path: resolve(pictures, `${uid}.png`) });
-      console.log(`${title}: ${rows.flatMap(({ panels }) => panels).length - empty.length} panels have data`);
+      console.log(`${title}: ${panels.length - empty.length} panels have data`);
     }
   } finally {
     await browser.close();

@@ -16,7 +16,9 @@ import { missingWorld, World, type Outcome } from './world.js';
 
 const root = resolve(import.meta.dirname, '../..');
 /** The longest that one block may take. */
-const limitMs = 600_000;
+const limitMs = 180_000;
+/** The same on a page that needs Docker, Kubernetes or the like, where one block waits for several nodes to move or restart. */
+const limitWithNeedsMs = 600_000;
 /** The longest that Docker, Kubernetes and the like may take to start. */
 const setUpMs = 240_000;
 
@@ -66,6 +68,7 @@ async function runPage(page: string): Promise<void> {
   if (!steps.some((step) => step.kind === 'command' && step.shown)) return;
   script.heading(relative(root, page));
   const world = new World(from);
+  const blockMs = steps.some(({ kind }) => kind === 'need') ? limitWithNeedsMs : limitMs;
   const updates: [Output, string][] = [];
   const ids = new Map<string, string>();
   let isRight = false;
@@ -74,7 +77,7 @@ async function runPage(page: string): Promise<void> {
     for (const command of steps) {
       if (command.kind === 'need') await world.setUp(prepare(command.name, world.directory), setUpMs);
       if (command.kind !== 'command') continue;
-      const answer = await runCommand(world, {
+      const answer = await runCommand(world, blockMs, {
         ...command,
         script: withIds(command.script, ids),
         output: command.output && { ...command.output, text: withIds(command.output.text, ids) },
@@ -126,9 +129,9 @@ interface Answer {
   readonly wrongCodes: readonly string[];
 }
 
-async function runCommand(world: World, command: Command): Promise<Answer> {
+async function runCommand(world: World, blockMs: number, command: Command): Promise<Answer> {
   for (const began = performance.now(); ; await pause(250)) {
-    const answer = answerTo(command, await world.run(command.script, command.line, limitMs));
+    const answer = answerTo(command, await world.run(command.script, command.line, blockMs));
     const isRight = !answer.differs && answer.wrongCodes.length === 0;
     if (isRight || !command.repeat || performance.now() - began > repeatMs) return answer;
   }
