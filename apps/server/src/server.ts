@@ -24,9 +24,7 @@ import {
   type LoadedConfig,
 } from './config/index.js';
 import { openBackups, type OpenedBackups } from './backup/open-backups.js';
-import { withVectors } from './embedding/embedded-operations.js';
-import { openModel, openRerankingModel, type Model } from './embedding/open-model.js';
-import { withReranker } from './embedding/reranked-operations.js';
+import { openModels, type Models } from './embedding/models.js';
 import { startGrpcServer, type GrpcServer } from './grpc/grpc-server.js';
 import { Admission } from './http/admission.js';
 import type { HttpServer } from './http/context.js';
@@ -34,7 +32,6 @@ import type { HttpLimits } from './http/limits.js';
 import { createHttpServer } from './http/server.js';
 import { ServerMetrics } from './metrics/index.js';
 import { openNode, stopNode, type OpenedNode } from './node.js';
-import type { Reranker } from '@engram/embedder';
 import { operationsAlone, type OperationsFor } from '@engram/engine/node';
 import { NodeCertificates } from './tls/node-certificates.js';
 import { version } from './version.js';
@@ -96,8 +93,7 @@ export async function startServer(
   const backup = openBackups(config, node, log);
   let http: HttpServer | undefined;
   let opened: OpenedAccess | undefined;
-  let embedder: Model | undefined;
-  let reranker: Reranker | undefined;
+  let models: Models | undefined;
   try {
     let requestShutdown: () => void = () => undefined;
     const { auth_mode: mode } = config.server;
@@ -116,16 +112,8 @@ export async function startServer(
       ? (caller) => routed.for(caller)
       : operationsAlone(tracing?.followRecalls(engine) ?? engine);
     const everything = tracing?.beside(all) ?? all;
-    const {
-      embedder: model,
-      reranker: rerankingModel,
-      reranker_timeout_ms: timeoutMs,
-      reranker_hits: hits,
-    } = config.memory;
-    embedder = model === undefined ? undefined : await openModel(model, engine.dataDirectory, log);
-    if (rerankingModel !== undefined) reranker = await openRerankingModel(rerankingModel, engine.dataDirectory, log);
-    const embedded = embedder ? withVectors(everything, embedder, log) : everything;
-    const forClients = reranker ? withReranker(embedded, reranker, { timeoutMs, hits }, log) : embedded;
+    models = await openModels(config.memory, engine.dataDirectory, log);
+    const forClients = models.addTo(everything);
     const operationsFor = access ? access.forClients(forClients) : forClients;
     const connections = connectionLimit(config.limits.connections);
     const admission = new Admission(config.limits.stores_in_flight, config.limits.request_bytes_in_flight);
@@ -149,10 +137,12 @@ export async function startServer(
           ? ['clients are answered without a key too, because server.auth_mode is "optional"']
           : []),
         ...certificates.warnings(Date.now()),
+        ...models!.warnings(),
         ...(membership.keysProblem === undefined
           ? []
           : [`the new keys of the cluster are not used: ${membership.keysProblem}`]),
       ],
+      models: models.status,
       isLocal: isLoopback(config.server.http_bind.host),
       effectiveConfig: () => printableConfig(loaded),
       ...(replicated && { placement: replicated, operator: replicated }),
@@ -204,15 +194,16 @@ export async function startServer(
 
     metrics.observe({ backups: () => backup.counters(), spans: () => tracing?.counts });
     const { cert_file: certificate } = config.server.tls;
+    const { embedder, reranker } = config.memory;
     await opened?.publish({
       url: `${certificate === undefined ? 'http' : 'https'}://${formatAddress(fromHere(httpAddress))}`,
       ...(certificate !== undefined && { certificate_file: resolve(certificate) }),
       pid: process.pid,
-      ...(model !== undefined && { embedder: model }),
-      ...(rerankingModel !== undefined && { reranker: rerankingModel }),
+      ...(embedder !== undefined && { embedder }),
+      ...(reranker !== undefined && { reranker }),
     });
     const running = new Running(
-      { ...node, backup, embedder, reranker, tracing },
+      { ...node, backup, models, tracing },
       certificates,
       http,
       grpc,
@@ -225,8 +216,7 @@ export async function startServer(
     return running;
   } catch (error) {
     await opened?.close();
-    await embedder?.close();
-    await reranker?.close();
+    await models?.close();
     await backup.close();
     await membership.close();
     await tracing?.close(0);
@@ -256,8 +246,7 @@ class Running implements RunningServer {
   constructor(
     private readonly node: OpenedNode & {
       readonly backup: OpenedBackups;
-      readonly embedder: Model | undefined;
-      readonly reranker: Reranker | undefined;
+      readonly models: Models;
       readonly tracing: Tracing | undefined;
     },
     private readonly certificates: NodeCertificates,
@@ -305,8 +294,7 @@ class Running implements RunningServer {
         { graceMs },
         'the store was not flushed in time; the next start applies the missing entries from the log',
       );
-    await this.node.embedder?.close();
-    await this.node.reranker?.close();
+    await this.node.models.close();
     await this.access?.close();
     await this.node.tracing?.close(lastSpansMs);
     this.certificates.close();

@@ -3,21 +3,20 @@ import { join } from 'node:path';
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { parseSpaceId } from '@engram/kernel';
+import type { ModelNames } from '../embedding/model-names.js';
 import type { Cli } from './cli.js';
 import { UsageError } from './failures.js';
+import { withModelOptions } from './fetch-models.js';
 
-interface McpOptions {
+interface McpOptions extends ModelNames {
   readonly url?: string;
   readonly apiKeyFile?: string;
   readonly dataDir?: string;
   readonly space?: string;
-  readonly embedder?: string;
-  readonly reranker?: string;
 }
 
 export function mcpCommand(program: Command, cli: Cli): void {
-  program
-    .command('mcp')
+  withModelOptions(program.command('mcp'))
     .description('serve the memories to an agent, by the Model Context Protocol over standard input and output')
     .option('--url <url>', 'node to use (default: ENGRAM_URL, or the node of the data directory)')
     .option('--api-key-file <file>', 'file with the key to send (default: the key in ENGRAM_KEY, or none)')
@@ -26,9 +25,10 @@ export function mcpCommand(program: Command, cli: Cli): void {
       'whose node to use; it is started if none runs (default: where programs of this user keep their data)',
     )
     .option('--space <space>', 'space of calls that name none (default: default)')
-    .option('--embedder <model>', 'find memories by their meaning too: minilm, e5, or a folder with a model')
-    .option('--reranker <model>', 'rank the best hits again: ms-marco, mxbai, or a folder with a model')
-    .addHelpText('after', '\n`engram setup` writes this command into the configuration of an agent.')
+    .addHelpText(
+      'after',
+      '\nModels that were named once stay in use for the data directory; the model `none` ends that.\n`engram setup` writes this command into the configuration of an agent.',
+    )
     .action(
       async ({
         url = cli.env['ENGRAM_URL'] || undefined,
@@ -46,8 +46,7 @@ export function mcpCommand(program: Command, cli: Cli): void {
             url === undefined ? undefined : { url: nodeUrl(url), key: key?.trim().split(/\s/, 1)[0] || undefined },
           dataDirectory: dataDir,
           space,
-          embedder,
-          reranker,
+          models: { embedder, reranker },
           ...(url === undefined && { settings: await nodeSettings(cli.env) }),
           // Clients show standard error to their users.
           log: await createLog({ level: 'warn', format: 'pretty' }, { onTerminal: false, colours: false }),

@@ -27,6 +27,7 @@ const commands = [
   'upgrade',
   'import',
   'export',
+  'fetch-models',
   'reembed',
   'backup',
   'restore',

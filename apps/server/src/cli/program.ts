@@ -12,6 +12,7 @@ import { conflictsCommand } from './conflicts.js';
 import { diagnosticsCommand } from './diagnostics.js';
 import { exportCommand } from './export.js';
 import { reportFailure } from './failures.js';
+import { fetchModelsCommand } from './fetch-models.js';
 import { forgetCommand } from './forget.js';
 import { historyCommand } from './history.js';
 import { importCommand } from './import.js';
@@ -94,6 +95,7 @@ export function buildProgram(cli: Cli, host: Host, exit: (code: number) => void)
   upgradeCommand(program, cli, exit);
   importCommand(program, cli, exit);
   exportCommand(program, cli, exit);
+  fetchModelsCommand(program, cli);
   reembedCommand(program, cli, exit);
   backupCommand(program, cli, exit);
   restoreCommand(program, cli);

@@ -1,5 +1,6 @@
 /** Writes the configuration of each client into a temporary home directory. */
 import {
+  chmodSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -10,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { parse as parseJsonWithComments } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -268,6 +269,46 @@ test('paths are absolute, ENGRAM_URL is written, and a key never is', async () =
   ]);
 });
 
+describe('with models', () => {
+  /** A mock of npx, which notes its arguments. The real one would need a registry with these packages. */
+  function npxThat(ends: string): FakeCliOptions {
+    write('bin/npx', `#!/bin/sh\necho "$@" > "$HOME/npx-was-called"\n${ends}\n`);
+    chmodSync(join(home, 'bin/npx'), 0o755);
+    return { env: { PATH: join(home, 'bin') } };
+  }
+  const packages = '-y -p @engram/server -p @engram/embedder engram';
+  const serverArgs = (): string =>
+    (JSON.parse(read('.cursor/mcp.json')) as { mcpServers: { engram: typeof npx } }).mcpServers.engram.args.join(' ');
+
+  test('they are fetched with the command that the client gets, and the hook shares its packages', async () => {
+    const models = `--embedder e5 --reranker ${resolve('my-model')}`;
+    const done = await setup(['cursor', '--yes', '--embedder', 'e5', '--reranker', './my-model'], npxThat('exit 0'));
+    expect(done.code).toBe(0);
+    expect(read('npx-was-called')).toMatch(new RegExp(`^${packages} fetch-models --data-dir /.*engram ${models}\n$`));
+    expect(serverArgs()).toBe(`${packages} mcp ${models}`);
+    expect(read('.cursor/hooks.json')).toContain(`"npx ${packages} remind --for cursor"`);
+  });
+
+  test('one that cannot be had leaves the client as it was', async () => {
+    const failed = await setup(['cursor', '--yes', '--embedder', 'minlm'], npxThat('echo no such model >&2; exit 1'));
+    expect(failed).toMatchObject({ code: 1, err: expect.stringMatching(/no such model\nerror: nothing was written/) });
+    expect(Object.keys(files()).sort()).toEqual(['bin/npx', 'npx-was-called']);
+  });
+
+  test('`none` needs no package, and replaces what an earlier setup wrote', async () => {
+    await setup(['cursor', '--yes', '--embedder', 'e5'], npxThat('exit 0'));
+    expect((await setup(['cursor', '--yes', '--embedder', 'none'], npxThat('exit 1'))).code).toBe(0);
+    expect(serverArgs()).toBe('-y @engram/server mcp --embedder none');
+    expect(read('.cursor/hooks.json')).not.toContain('@engram/embedder');
+  });
+
+  test('they are refused for a node at a URL', async () => {
+    const refused = await setup(['cursor', '--yes', '--embedder', 'e5'], { env: { ENGRAM_URL: 'http://node:7432' } });
+    expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('memory.embedder') });
+    expect(files()).toEqual({});
+  });
+});
+
 test('a node that runs on this machine is mentioned, with the option that uses it', async () => {
   vi.stubGlobal('fetch', () => Promise.resolve({ ok: true }));
   expect((await setup(['cursor', '--print'])).out).toMatch(
@@ -278,7 +319,7 @@ test('a node that runs on this machine is mentioned, with the option that uses i
 
 test('on Windows a shell starts npx, and the files are where Windows has them', () => {
   const env = { USERPROFILE: 'C:\\Users\\ada', APPDATA: 'C:\\Users\\ada\\AppData\\Roaming' };
-  const server = startCommand(true, ['mcp'], 'win32');
+  const server = startCommand({ npx: true, withModels: false }, ['mcp'], 'win32');
   expect(server).toEqual({ command: 'cmd', args: ['/c', 'npx', '-y', '@engram/server', 'mcp'] });
   const machine = { platform: 'win32', env, exists: () => false } as const;
   const places = clientNames.flatMap((name) =>

@@ -1,13 +1,19 @@
 import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { resolve } from 'node:path';
+import { EngramError } from '@engram/kernel';
 import { Argument, type Command } from 'commander';
+import { modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
 import type { Change } from '../setup/configuration-file.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
+import type { StartCommand } from '../setup/start-command.js';
 import { ask, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
+import { withModelOptions } from './fetch-models.js';
+import { userDirectory } from './mcp.js';
 import { defaultUrl } from './remote.js';
 
-interface SetupOptions {
+interface SetupOptions extends ModelNames {
   readonly url?: string;
   readonly apiKeyFile?: string;
   readonly dataDir?: string;
@@ -23,8 +29,7 @@ interface SetupOptions {
 const lookMs = 300;
 
 export function setupCommand(program: Command, cli: Cli): void {
-  program
-    .command('setup')
+  withModelOptions(program.command('setup'))
     .description('give a client the memory: write `engram mcp` and a hook for new sessions into its configuration')
     .addArgument(new Argument('<client>', 'the program that runs your agents').choices(clientNames))
     .option('--url <url>', 'node that the client shall use (default: ENGRAM_URL, or the node of the data directory)')
@@ -42,7 +47,7 @@ export function setupCommand(program: Command, cli: Cli): void {
     .option('-y, --yes', 'do not ask')
     .addHelpText(
       'after',
-      '\nShows every change before it is made, and keeps the rest of each file as it is. A copy of a changed file is beside it.',
+      '\nShows every change before it is made, and keeps the rest of each file as it is. A copy of a changed file is beside it.\nModels are fetched and tried first; the model `none` ends the use of one.',
     )
     .action((client: ClientName, options: SetupOptions) => setup(cli, client, options));
 }
@@ -58,11 +63,22 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   if (!npx && !remove && !existsSync(resolve(programFile, '../../dist/main.js')))
     throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first, or add --npx.');
   const target = targetOf(cli, options);
-  const start = (...args: readonly string[]) => startCommand(npx, [...args, ...target], process.platform);
+  const models = modelsOf(options);
+  if (models.length > 0 && target.includes('--url'))
+    throw new UsageError(
+      'a node at a URL has its own models',
+      'Leave out --embedder and --reranker, and set memory.embedder and memory.reranker on that node.',
+    );
+  const needed = models.filter(([, model]) => model !== noModel).flat();
+  const start = (...args: readonly string[]) =>
+    startCommand({ npx, withModels: needed.length > 0 }, args, process.platform);
   const client = clients[name];
   const parts = client.parts(
     { platform: process.platform, env: cli.env, exists: existsSync },
-    { server: start('mcp'), reminder: options.hook ? start('remind', '--for', name) : undefined },
+    {
+      server: start('mcp', ...target, ...models.flat()),
+      reminder: options.hook ? start('remind', '--for', name, ...target) : undefined,
+    },
   );
 
   // All files are read before the first one is written.
@@ -84,6 +100,11 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       );
     if (!/^y(es)?$/i.test(await ask(cli, 'Make these changes? [y/N] '))) return print(cli.stdout, 'nothing changed');
   }
+  if (!remove && needed.length > 0)
+    await fetchModels(
+      cli,
+      start('fetch-models', '--data-dir', resolve(options.dataDir ?? userDirectory(cli.env)), ...needed),
+    );
   for (const { part } of open) {
     const backup = await makeChange(part, remove);
     print(cli.stdout, `changed ${part.file}${backup === undefined ? '' : `; as it was: ${backup}`}`);
@@ -108,6 +129,38 @@ function targetOf(
     ...(dataDir === undefined ? [] : ['--data-dir', resolve(dataDir)]),
     ...(space === undefined ? [] : ['--space', space]),
   ];
+}
+
+/** The options of `engram mcp` that name models, each with its value. A folder gets its full path. */
+function modelsOf(names: ModelNames): (readonly [option: string, model: string])[] {
+  return modelRoles.flatMap((role) => {
+    const model = names[role];
+    return model === undefined ? [] : [[`--${role}`, /^\.|[\\/]/.test(model) ? resolve(model) : model] as const];
+  });
+}
+
+/**
+ * Runs the program as the client will, and not in this directory. So npx has its packages and the node its models before a client
+ * waits for them, and a mistake shows here.
+ */
+async function fetchModels({ stderr, env, interrupted }: Cli, { command, args }: StartCommand): Promise<void> {
+  const { spawn } = await import('node:child_process');
+  print(stderr, 'fetching what the models need; this can take some minutes');
+  const child = spawn(command, args, { cwd: homedir(), env, signal: interrupted, stdio: ['ignore', 'pipe', 'pipe'] });
+  for (const output of [child.stdout, child.stderr])
+    output.setEncoding('utf8').on('data', (text: string) => stderr.write(text));
+  const ended = await new Promise<number | string | null>((settle) => {
+    child.once('error', ({ message }) => settle(message)).once('close', (status, signal) => settle(status ?? signal));
+  });
+  interrupted.throwIfAborted();
+  if (ended !== 0)
+    throw new EngramError(
+      'unavailable',
+      `nothing was written, because the models are not ready (${command} ended with ${ended})`,
+      {
+        hint: 'Mend what is reported above, or leave out --embedder and --reranker.',
+      },
+    );
 }
 
 async function mentionNode({ stdout }: Cli): Promise<void> {

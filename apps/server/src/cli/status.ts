@@ -84,6 +84,7 @@ function renderStatus(cli: Cli, shown: SystemStatus): string {
         ],
       ],
     ),
+    ...(shown.models ?? []).map(({ role, name, state }) => `${role}: ${name}, ${state}`),
     ...reasons.map((reason) => `because: ${forPeople(reason)}`),
     ...warnings.map((warning) => `warning: ${warning}`),
     'other nodes',

@@ -195,6 +195,13 @@ const memory = z.object({
     description:
       'Finds memories by their meaning too: `minilm` (23 MB) or `e5` (134 MB; trained with questions and answers, half as fast), which are fetched at the first start, or a folder with another model. Needs the package `@engram/embedder`. This node then gives vectors to the texts that it receives; memories that were stored before have none. A space has the vectors of one model: after a change, `engram reembed` copies it.',
   }),
+  embedder_wait_ms: duration({
+    default: '10m',
+    minMs: 0,
+    maxMs: 3_600_000,
+    description:
+      'How long a start waits while the embedder is fetched and loaded. After that the node goes on by words until it is ready, and what is stored meanwhile has no vector. `engram fetch-models` fetches it beforehand.',
+  }),
   reranker: optionalText({
     description:
       'A model that reads the cue together with each of the best hits, and ranks them again: `ms-marco` (91 MB) or `mxbai` (150 MB; better with questions in other words, half as fast), which are fetched at the first start, or a folder with another one. Needs the package `@engram/embedder`. The best memory comes first more often, and a recall takes one or two seconds of one core.',

@@ -38,7 +38,7 @@ export function withVectors(
       const nowMs = performance.now();
       if (nowMs - toldAtMs >= toldEveryMs) {
         toldAtMs = nowMs;
-        log.warn({ err: error }, 'texts are stored and searched without vectors');
+        log.warn({ reason: (error as Error).message }, 'texts are stored and searched without vectors');
       }
       return texts.map(() => undefined);
     }

@@ -5,7 +5,7 @@ import { createMemoryClient } from '@engram/rpc';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { httpNode } from '../../test/http-node.js';
 import { startGrpcServer } from '../grpc/grpc-server.js';
-import { StillLoading } from './open-model.js';
+import { StillLoading } from './late-model.js';
 import { withReranker } from './reranked-operations.js';
 
 /** The model is replaced by a rule. */

@@ -3,7 +3,7 @@ import type { Caller, MemoryOperations, OperationsFor, RecallAnswer } from '@eng
 import { reranked, rerankLimits, textsToRerank } from '@engram/memory/core';
 import type { FastifyBaseLogger } from 'fastify';
 import { within } from '../within.js';
-import { StillLoading } from './open-model.js';
+import { StillLoading } from './late-model.js';
 
 /** Failures are logged at most once in this interval. */
 const toldEveryMs = 60_000;
@@ -48,7 +48,10 @@ export function withReranker(
       const isFailure = caller.signal?.aborted !== true && !(error instanceof StillLoading);
       if (isFailure && askedMs - toldAtMs >= toldEveryMs) {
         toldAtMs = askedMs;
-        log.warn({ err: error }, 'recalls are answered without the reranker');
+        log.warn(
+          error instanceof TooSlow ? { reason: error.message } : { err: error },
+          'recalls are answered without the reranker',
+        );
       }
       // Other messages may name paths and addresses of this node.
       const rerankSkipped =

@@ -14,6 +14,7 @@ import type { KeyAdmin } from '../access/key-admin.js';
 import type { Membership } from '../cluster/index.js';
 import type { PrintableValue } from '../config/index.js';
 import type { Engine, MemoryOperations, OperationName } from '@engram/engine/node';
+import type { ModelStatus } from '../embedding/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import type { Backups } from '../backup/backups.js';
 import type { Restores } from '../backup/restores.js';
@@ -73,6 +74,7 @@ export interface RouteContext {
   readonly effectiveConfig: () => readonly PrintableValue[];
   /** What an operator should look at although the node works. */
   readonly warnings: () => readonly string[];
+  readonly models: () => readonly ModelStatus[];
   readonly onShutdownRequested: () => void;
   /** Manages the keys of clients. Undefined where everybody may do everything. */
   readonly keys: KeyAdmin | undefined;

@@ -55,6 +55,10 @@ test('an agent corrects a memory: others recall the correction, and see what it 
   expect((await call(two, 'list_memories', {})).fields).toMatchObject({
     memories: [{ id: nine, superseded: true }, expect.not.objectContaining({ superseded: true })],
   });
+  expect((await call(two, 'list_memories', { id: nine })).fields).toMatchObject({ memories: [{ superseded: true }] });
+  expect((await call(two, 'list_memories', { id: ten })).fields).toEqual({
+    memories: [expect.not.objectContaining({ superseded: true })],
+  });
   expect((await call(two, 'memory_history', { id: ten })).fields).toMatchObject({
     memories: [
       { id: nine, source: 'timetable.pdf' },

@@ -507,7 +507,7 @@ export const Health = Type.Object(
     reasons: Type.Array(Type.String(), { description: 'Why the node is not healthy.' }),
     warnings: Type.Array(Type.String(), {
       description:
-        'What an operator should look at although the node works: settings that open it to strangers, and certificates that expire or were not taken.',
+        'What an operator should look at although the node works: settings that open it to strangers, certificates that expire or were not taken, and models that are not ready.',
     }),
     cluster: Type.Optional(ref(ClusterSummary)),
   },
@@ -559,6 +559,14 @@ export const SystemStatus = Type.Object(
     peers: Type.Object(
       { alive: Type.Integer(), suspect: Type.Integer(), dead: Type.Integer(), left: Type.Integer() },
       { description: 'Other nodes, by state. A single node has none.' },
+    ),
+    models: Type.Array(
+      Type.Object({
+        role: oneOf(['embedder', 'reranker'], 'The key of `memory` that names it.'),
+        name: Type.String(),
+        state: oneOf(['loading', 'ready', 'failed'], 'One that failed is tried again every minute.'),
+      }),
+      { description: 'The local models of this node.' },
     ),
   },
   { $id: 'SystemStatus', description: 'The node at a glance.' },

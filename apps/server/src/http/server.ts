@@ -103,6 +103,8 @@ export interface HttpServerOptions {
   readonly tls?: ClientTls | undefined;
   /** What an operator should look at although the node works. @default nothing */
   readonly warnings?: () => readonly string[];
+  /** The local models of this node. @default none */
+  readonly models?: RouteContext['models'];
   /** Which node has which partitions. @default this node has all of them */
   readonly placement?: PlacementView;
   /** @default refuses every admin command, because the node runs alone */
@@ -297,6 +299,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     validators,
     effectiveConfig,
     warnings: options.warnings ?? (() => []),
+    models: options.models ?? (() => []),
     onShutdownRequested,
     access,
     keys: access && new KeyAdmin(access.store, wallClockMs),

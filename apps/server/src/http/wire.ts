@@ -263,7 +263,7 @@ export function statusFields(
   status: EngineStatus,
   membership: Membership,
   placement: PlacementView,
-): Omit<Wire<'SystemStatus'>, 'warnings'> {
+): Omit<Wire<'SystemStatus'>, 'warnings' | 'models'> {
   const { log, store } = status;
   const { ack, copies, copiesWanted } = durabilityOf(placement, membership);
   const health = nodeHealthOf(status.health, membership, placement);

@@ -189,8 +189,13 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
     ({ id, tag, limit, cursor, space, ...filter }) =>
       answered(async () => {
         if (id !== undefined) {
-          const found = await memories.get(id, { ...(space !== undefined && { space }) });
-          return { memories: found ? [fields(found, Infinity)] : [] };
+          const where = { ...(space !== undefined && { space }) };
+          const [found, newer] = await Promise.all([
+            memories.get(id, where),
+            memories.recall({ metadata: { [metadataKeys.supersedes]: id }, superseded: true }, { limit: 1, ...where }),
+          ]);
+          const mark = newer.memories.length > 0 && { superseded: true };
+          return { memories: found ? [{ ...fields(found, Infinity), ...mark }] : [] };
         }
         const page = await memories.list({
           limit,

@@ -4,14 +4,15 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '../access/local-access.js';
+import { noModel, type ModelNames, type ModelRole } from '../embedding/model-names.js';
 import { ownCertificate } from './own-certificate.js';
 
 export interface NodeProcessOptions {
   readonly dataDirectory: string;
-  /** `minilm`, `e5`, or a folder with a model. @default the one that an agent has named before */
-  readonly embedder: string | undefined;
-  /** `ms-marco`, `mxbai`, or a folder with a model. @default the one that an agent has named before */
-  readonly reranker?: string | undefined;
+  /** A role without a name has the model that an agent has named before. */
+  readonly models: ModelNames;
+  /** Whether this installation has the package for models. That of another agent may have it. */
+  readonly canRunModels: boolean;
   /** Further variables of the configuration, for a node that is started here. */
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** What runs `engram`: options of Node.js and the script. */
@@ -20,6 +21,8 @@ export interface NodeProcessOptions {
 
 /** The node ends when nobody has called it for this long. */
 const idle = '60s';
+/** A memory without a vector is better than a call that fails. */
+const embedderWait = '10s';
 const logBytesMax = 1_048_576;
 
 /** Another agent may start the node if the one that began it has not managed to do so for this long. */
@@ -32,8 +35,8 @@ const lookEveryMs = 50;
  */
 export async function runNode({
   dataDirectory,
-  embedder,
-  reranker,
+  models,
+  canRunModels,
   settings,
   program,
 }: NodeProcessOptions): Promise<EngramError | undefined> {
@@ -43,8 +46,8 @@ export async function runNode({
   try {
     const { cert, key } = await ownCertificate(dataDirectory);
     // Agents that name no model use the same one. Otherwise it would depend on who comes first.
-    const model = await noted(join(dataDirectory, 'agents.embedder'), embedder);
-    const rerankingModel = await noted(join(dataDirectory, 'agents.reranker'), reranker);
+    const embedder = await noted(dataDirectory, 'embedder', models.embedder, canRunModels);
+    const reranker = await noted(dataDirectory, 'reranker', models.reranker, canRunModels);
     const path = join(dataDirectory, 'agents.log');
     const size = await stat(path).then(
       (found) => found.size,
@@ -71,8 +74,9 @@ export async function runNode({
           ENGRAM_SERVER_TLS_KEY_FILE: key,
           ENGRAM_LIMITS_CONNECTIONS: '1000',
           ENGRAM_LOG_LEVEL: 'warn',
-          ...(model.name !== '' && { ENGRAM_MEMORY_EMBEDDER: model.name }),
-          ...(rerankingModel.name !== '' && { ENGRAM_MEMORY_RERANKER: rerankingModel.name }),
+          ENGRAM_MEMORY_EMBEDDER_WAIT_MS: embedderWait,
+          ...(embedder.name !== noModel && { ENGRAM_MEMORY_EMBEDDER: embedder.name }),
+          ...(reranker.name !== noModel && { ENGRAM_MEMORY_RERANKER: reranker.name }),
         },
       },
     );
@@ -86,23 +90,26 @@ export async function runNode({
     }
     if (child.exitCode === 0) return undefined;
     // A mistyped model must not keep the other agents from starting the node.
-    await Promise.all([model.takeBack(), rerankingModel.takeBack()]);
+    await Promise.all([embedder.takeBack(), reranker.takeBack()]);
     return failureIn((await readFile(path)).subarray(before).toString('utf8'), path);
   } finally {
     await rm(turn, { force: true });
   }
 }
 
-/** Notes the model that is named in a file. Returns it, or else the one that was noted before; empty for none. */
+/** Notes the model that is named in a file. Returns it, or else the one that was noted before, if it can be run. */
 async function noted(
-  file: string,
+  dataDirectory: string,
+  role: ModelRole,
   named: string | undefined,
+  canRunModels: boolean,
 ): Promise<{ readonly name: string; takeBack(): Promise<void> }> {
+  const file = join(dataDirectory, `agents.${role}`);
   const before = await readFile(file, 'utf8').catch(() => '');
   const note = async (name: string): Promise<void> => {
     if (named !== undefined) await writeFile(file, name, { mode: 0o600 });
   };
-  const name = named ?? before;
+  const name = (named ?? (canRunModels ? before : '')) || noModel;
   await note(name);
   return { name, takeBack: () => note(before) };
 }

@@ -20,9 +20,10 @@ afterEach(async () => {
   rmSync(dataDirectory, { recursive: true, force: true });
 });
 
-function agent(embedder?: string, reranker?: string) {
+function agent(embedder?: string, reranker?: string, canRunModels = true) {
   const warnings: string[] = [];
-  const node = new SharedNode({ dataDirectory, embedder, reranker, program, warn: (said) => warnings.push(said) });
+  const models = { embedder, reranker };
+  const node = new SharedNode({ dataDirectory, models, canRunModels, program, warn: (said) => warnings.push(said) });
   nodes.push(node);
   return { node, warnings, memory: new EngramClient({ fetch: node.fetch, timeoutMs: 60_000 }) };
 }
@@ -100,4 +101,22 @@ test('an agent that starts gets its models, and one that wants others goes on wi
   expect(known()).toMatchObject({ pid, embedder: 'minilm', reranker: 'ms-marco' });
   expect(earlier.warnings).toEqual([expect.stringContaining('reranker ms-marco instead of mxbai')]);
   expect(later.warnings).toEqual([]);
+
+  await agent('none').memory.recall('ferry');
+  expect(known()).toMatchObject({ reranker: 'ms-marco' });
+  expect(known()).not.toHaveProperty('embedder');
+});
+
+test('an agent without the package for models starts the node without those that another agent named', async () => {
+  writeFileSync(join(dataDirectory, 'agents.embedder'), 'minilm');
+  await agent(undefined, undefined, false).memory.remember('The ferry leaves at nine');
+  expect(known()).not.toHaveProperty('embedder');
+  expect(readFileSync(join(dataDirectory, 'agents.embedder'), 'utf8')).toBe('minilm');
+});
+
+test('a call ends in its time while the node is still starting', async () => {
+  writeFileSync(join(dataDirectory, 'agents.starting'), String(process.pid));
+  const began = performance.now();
+  await expect(agent().memory.remember('x', { timeoutMs: 100 })).rejects.toMatchObject({ code: 'deadline_exceeded' });
+  expect(performance.now() - began).toBeLessThan(15_000);
 });

@@ -2,13 +2,14 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramError, type Fetch } from '@engram/client';
 import { isOwn, readLocalAccess, type LocalAccess } from '../access/local-access.js';
+import { modelRoles, noModel } from '../embedding/model-names.js';
 import { runNode, type NodeProcessOptions } from './node-process.js';
 import { pinnedFetch } from './pinned-fetch.js';
 
 /** How often to look whether a node that starts is ready. */
 const lookEveryMs = 50;
-/** A node with a million memories may need half of this to start. */
-const findMsMax = 40_000;
+/** A node with a million memories may need half of this to start. After it, the client learns why it waits, and asks again. */
+const findMsMax = 20_000;
 /** A node on the same machine that does not answer within this time is starting or stopping. */
 const answerMs = 2_000;
 /** The node ends when nobody has called it for a minute. */
@@ -52,7 +53,7 @@ export class SharedNode {
     this.#found ??= this.#find();
     const found = this.#found;
     try {
-      const { url: base, key, fetch: call } = await found;
+      const { url: base, key, fetch: call } = await unlessAborted(found, init.signal);
       const { pathname, search } = new URL(url);
       const headers = { ...(init.headers as Record<string, string>), authorization: `Bearer ${key}` };
       return await call(base + pathname + search, { ...init, headers });
@@ -88,14 +89,11 @@ export class SharedNode {
       if (found && (!mayReplace || this.#otherModels(found).length === 0)) return this.#accepted(found);
       if (found) await stop(found);
       if (failure) throw failure;
-      if (performance.now() - began > findMsMax)
-        throw new EngramError('data_directory_locked', `another program has ${dataDirectory}`, {
-          hint: 'If it is a node that you started, name it with --url. Otherwise end it, or use another --data-dir.',
-        });
+      if (performance.now() - began > findMsMax) throw notFound(dataDirectory);
       if (starting) continue;
       starting = true;
       // A node that has ended comes back with the models that it had.
-      void runNode({ ...this.#options, ...(this.#hasFound && { embedder: undefined, reranker: undefined }) })
+      void runNode({ ...this.#options, ...(this.#hasFound && { models: {} }) })
         .catch(
           ({ message }: Error) =>
             new EngramError('invalid_config', `the memories cannot be opened: ${message}`, {
@@ -112,9 +110,11 @@ export class SharedNode {
 
   /** What the node has instead of the models that this agent has named. */
   #otherModels(found: Found): readonly string[] {
-    return (['embedder', 'reranker'] as const)
-      .filter((kind) => this.#options[kind] !== undefined && this.#options[kind] !== (found[kind] ?? ''))
-      .map((kind) => `${kind} ${found[kind] ?? 'none'} instead of ${this.#options[kind]}`);
+    const { models } = this.#options;
+    return modelRoles
+      .map((role) => ({ role, has: found[role] ?? noModel, wanted: models[role] }))
+      .filter(({ has, wanted }) => wanted !== undefined && has !== (wanted || noModel))
+      .map(({ role, has, wanted }) => `${role} ${has} instead of ${wanted}`);
   }
 
   #accepted(found: Found): Found {
@@ -143,6 +143,23 @@ export class SharedNode {
         hint: 'Name a directory of your own with --data-dir, or take the permissions of others away.',
       });
   }
+}
+
+function notFound(dataDirectory: string): EngramError {
+  return new EngramError('unavailable', `the node of ${dataDirectory} is still starting, or another program has it`, {
+    hint: 'Call again. If you started a node on that directory yourself, name it with --url, or use another --data-dir.',
+    retryable: true,
+  });
+}
+
+/** A call ends in time, also while the search for the node goes on. */
+function unlessAborted(found: Promise<Found>, signal: AbortSignal | null | undefined): Promise<Found> {
+  return new Promise((resolve, reject) => {
+    const giveUp = (): void => reject(signal!.reason as Error);
+    signal?.addEventListener('abort', giveUp);
+    void found.then(resolve, reject).finally(() => signal?.removeEventListener('abort', giveUp));
+    if (signal?.aborted) giveUp();
+  });
 }
 
 /** After a crash, the file still names the node that is gone, and its port may be that of another program. */

@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient } from '@engram/client';
 import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
+import { modelRoles, type ModelNames } from '../embedding/model-names.js';
 import { memoryTools, type ToolMemories } from './memory-tools.js';
 import { SharedNode } from './shared-node.js';
 
@@ -12,8 +13,7 @@ export interface StdioOptions {
   readonly dataDirectory: string;
   readonly space: string | undefined;
   /** The models of a node that is started here. */
-  readonly embedder: string | undefined;
-  readonly reranker?: string | undefined;
+  readonly models: ModelNames;
   /** Further variables of its configuration. */
   readonly settings?: Readonly<Record<string, string>>;
   readonly log: Logger;
@@ -21,7 +21,7 @@ export interface StdioOptions {
   readonly signal: AbortSignal;
 }
 
-/** Agents wait a minute or less. A node with half a million memories starts in this time. */
+/** Agents wait a minute or less. It is longer than the search for a shared node, which knows better what went wrong. */
 const timeoutMs = 25_000;
 /** Calls that have begun are finished when the client has closed its side. */
 const finishMsMax = 10_000;
@@ -33,8 +33,7 @@ export async function serveAgent({
   remote,
   dataDirectory,
   space,
-  embedder,
-  reranker,
+  models,
   settings,
   log,
   signal,
@@ -42,7 +41,11 @@ export async function serveAgent({
   const program = [...process.execArgv, process.argv[1]!];
   const warn = (message: string): void => log.warn({}, message);
   const shared =
-    remote === undefined ? new SharedNode({ dataDirectory, embedder, reranker, settings, program, warn }) : undefined;
+    remote === undefined
+      ? new SharedNode({ dataDirectory, models, canRunModels: hasModelPackage(), settings, program, warn })
+      : undefined;
+  for (const role of remote === undefined ? [] : modelRoles)
+    if (models[role] !== undefined) warn(`--${role} is ignored: the node at ${remote!.url} has its own models.`);
   const client = new EngramClient({
     timeoutMs,
     ...(remote && { url: remote.url, key: remote.key }),
@@ -74,4 +77,14 @@ export async function serveAgent({
   await Promise.race([Promise.allSettled(calls), pause(finishMsMax)]);
   await connection.close();
   await shared?.close();
+}
+
+/** Finds the package without loading it. */
+function hasModelPackage(): boolean {
+  try {
+    import.meta.resolve('@engram/embedder');
+    return true;
+  } catch {
+    return false;
+  }
 }

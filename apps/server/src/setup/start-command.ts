@@ -16,9 +16,14 @@ export function runsUnderNpx(): boolean {
  * How a client starts `engram`, whatever its working directory and its PATH are: through npx, or this program with this Node.js.
  * On Windows npx is a batch file, which only a shell can start.
  */
-export function startCommand(npx: boolean, args: readonly string[], platform: NodeJS.Platform): StartCommand {
+export function startCommand(
+  { npx, withModels }: { readonly npx: boolean; readonly withModels: boolean },
+  args: readonly string[],
+  platform: NodeJS.Platform,
+): StartCommand {
   if (!npx) return { command: process.execPath, args: [programFile, ...args] };
-  const all = ['npx', '-y', '@engram/server', ...args];
+  const program = withModels ? ['-p', '@engram/server', '-p', '@engram/embedder', 'engram'] : ['@engram/server'];
+  const all = ['npx', '-y', ...program, ...args];
   return platform === 'win32' ? { command: 'cmd', args: ['/c', ...all] } : { command: 'npx', args: all.slice(1) };
 }
 

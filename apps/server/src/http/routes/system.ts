@@ -10,7 +10,7 @@ const tags = ['System'];
 
 export function systemRoutes(
   server: HttpServer,
-  { engine, membership, placement, metrics, warnings, onShutdownRequested, keys }: RouteContext,
+  { engine, membership, placement, metrics, warnings, models, onShutdownRequested, keys }: RouteContext,
 ): void {
   server.get(
     '/livez',
@@ -79,7 +79,11 @@ export function systemRoutes(
         response: { 200: ref(schemas.SystemStatus) },
       },
     },
-    () => ({ ...statusFields(engine.status(), membership, placement), warnings: [...warnings()] }),
+    () => ({
+      ...statusFields(engine.status(), membership, placement),
+      warnings: [...warnings()],
+      models: [...models()],
+    }),
   );
 
   server.get(

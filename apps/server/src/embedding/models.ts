@@ -1,0 +1,119 @@
+/** The local models of a node: an embedder and a reranker, each if the configuration names one. */
+import { basename, join } from 'node:path';
+import type * as ModelPackage from '@engram/embedder';
+import type { EmbedderOptions } from '@engram/embedder';
+import type { OperationsFor } from '@engram/engine/node';
+import { EngramError } from '@engram/kernel';
+import type { FastifyBaseLogger } from 'fastify';
+import type { Config } from '../config/index.js';
+import { within } from '../within.js';
+import { withVectors } from './embedded-operations.js';
+import { LateModel, type Closable, type ModelState } from './late-model.js';
+import type { ModelRole } from './model-names.js';
+import { withReranker } from './reranked-operations.js';
+
+export interface ModelStatus {
+  readonly role: ModelRole;
+  /** Of a folder, only its last name. */
+  readonly name: string;
+  readonly state: ModelState;
+}
+
+export interface Models {
+  /** The operations of clients, with vectors and the second ranking. */
+  addTo(operationsFor: OperationsFor): OperationsFor;
+  status(): readonly ModelStatus[];
+  /** What clients miss because a model is not ready. */
+  warnings(): readonly string[];
+  close(): Promise<void>;
+}
+
+type Settings = Pick<Config['memory'], ModelRole | 'embedder_wait_ms' | 'reranker_hits' | 'reranker_timeout_ms'>;
+
+const without: Readonly<Record<ModelRole, string>> = {
+  embedder: 'new memories get no vectors, and recalls go by words',
+  reranker: 'recalls have their first ranking',
+};
+
+/**
+ * A known model is fetched at the first start. If that fails, the node goes on without it, and tries again every minute. The start waits
+ * for the embedder, because a memory gets its vector only when it is stored. Nothing is lost without the reranker.
+ *
+ * @throws EngramError `invalid_config` if the package is missing, `unavailable` if the files of a named folder are
+ */
+export async function openModels(
+  settings: Settings,
+  dataDirectory: string,
+  log: Pick<FastifyBaseLogger, 'info' | 'warn'>,
+): Promise<Models> {
+  const all: { readonly role: ModelRole; readonly name: string; readonly model: LateModel<Closable> }[] = [];
+  const close = async (): Promise<void> => void (await Promise.all(all.map(({ model }) => model.close())));
+
+  async function begin<Model extends Closable>(
+    role: ModelRole,
+    waitMs: number,
+    kindIn: (models: typeof ModelPackage) => readonly [isKnown: (name: string) => boolean, open: Open<Model>],
+  ): Promise<LateModel<Model> | undefined> {
+    const name = settings[role];
+    if (name === undefined) return undefined;
+    const [isKnown, open] = kindIn(await modelPackage(`memory.${role}`));
+    const model = new LateModel(role, () => open(modelOptions(name, dataDirectory)), {
+      onReady: () => log.info({ model: name }, `the ${role} is ready`),
+      onFailed: (err) => isKnown(name) && log.warn({ err }, `${without[role]}, until the ${role} can be fetched`),
+    });
+    all.push({ role, name: basename(name), model });
+    // A folder does not come by waiting.
+    if (!isKnown(name)) await model.firstTry;
+    else await within(waitMs, model.firstTry).catch(() => undefined);
+    return model;
+  }
+
+  try {
+    const embedder = await begin('embedder', settings.embedder_wait_ms, (of) => [of.isKnownModel, of.openEmbedder]);
+    const reranker = await begin('reranker', 0, (of) => [of.isKnownReranker, of.openReranker]);
+    const { reranker_timeout_ms: timeoutMs, reranker_hits: hits } = settings;
+    return {
+      addTo(operationsFor) {
+        const embedded = embedder
+          ? withVectors(operationsFor, { embed: async (...given) => embedder.get().embed(...given) }, log)
+          : operationsFor;
+        if (reranker === undefined) return embedded;
+        const relevance: ModelPackage.Reranker['relevance'] = async (...given) => reranker.get().relevance(...given);
+        return withReranker(embedded, { relevance }, { timeoutMs, hits }, log);
+      },
+      status: () => all.map(({ role, name, model }) => ({ role, name, state: model.state })),
+      warnings: () =>
+        all
+          .filter(({ model }) => model.state !== 'ready')
+          .map(({ role, name, model }) => {
+            const why = model.state === 'loading' ? 'is being fetched or loaded' : 'cannot be fetched (see the log)';
+            return `the ${role} ${name} ${why}: ${without[role]}`;
+          }),
+      close,
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+type Open<Model> = (options: EmbedderOptions) => Promise<Model>;
+
+/**
+ * @param needer The key or option that names a model.
+ * @throws EngramError `invalid_config` if the package is not installed
+ */
+export function modelPackage(needer: string): Promise<typeof ModelPackage> {
+  return import('@engram/embedder').catch((cause: unknown) => {
+    throw new EngramError('invalid_config', `${needer} needs a package that is not installed: @engram/embedder`, {
+      hint: 'Run npm install @engram/embedder where the server is installed, or name no model.',
+      cause,
+    });
+  });
+}
+
+/** Models are kept in the data directory. */
+export function modelOptions(model: string, dataDirectory: string): EmbedderOptions {
+  const hub = process.env['HF_ENDPOINT'];
+  return { model, cacheDirectory: join(dataDirectory, 'models'), ...(hub && { hub }) };
+}
