@@ -5,6 +5,7 @@ import { complaintAboutBuild } from './build-check.js';
 import { measureConfig } from './config.js';
 import { createCorpus, type Corpus } from './corpus.js';
 import type { Figure } from './figure.js';
+import { measureAgents } from './figures/agents.js';
 import { measureBalance } from './figures/balance.js';
 import { measureBatch } from './figures/batch.js';
 import { measureBytes } from './figures/bytes.js';
@@ -40,6 +41,7 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   mixed: measureMixed,
   recall: measureRecall,
   start: measureStart,
+  agents: measureAgents,
   bytes: measureBytes,
   million: () => inLargeWorld(measureMillion),
   config: measureConfig,

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
-import { startServerProcess, type ServerOptions, type ServerProcess } from './server-process.js';
+import { startServerProcess, type Program, type ServerOptions, type ServerProcess } from './server-process.js';
 
 /** The fields of `/api/v1/cluster/health` that the tools use. */
 export interface ClusterView {
@@ -58,8 +58,11 @@ export class ClusterProcesses {
   readonly directory: string;
   /** Includes nodes that are still starting: if one of several nodes cannot start, the others must still be ended. */
   readonly #started: Promise<ServerProcess>[] = [];
+  readonly #from: Program;
 
-  constructor(directory: string) {
+  /** @param from The program of nodes that name none. */
+  constructor(directory: string, from: Program = 'build') {
+    this.#from = from;
     this.directory = directory;
   }
 
@@ -72,7 +75,7 @@ export class ClusterProcesses {
     ...options
   }: ClusterNodeOptions): Promise<ClusterNodeProcess> {
     const starting = startServerProcess({
-      from: 'build',
+      from: this.#from,
       ...options,
       dataDirectory,
       until: '/livez',

@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
 import { ClusterProcesses, whenSettled, type ClusterNodeProcess } from './cluster-processes.js';
 import { freePorts } from './free-ports.js';
+import type { Program } from './server-process.js';
 
 /** Timeout of operations that take three seconds on an idle machine. */
 const limitMs = 60_000;
@@ -29,6 +30,8 @@ export interface Answer {
 export interface CopiedSpaceOptions {
   /** @default 3 */
   readonly nodes?: number;
+  /** @default the build */
+  readonly from?: Program;
   readonly environment?: Readonly<Record<string, string>>;
   /** Environment of one node, in addition to that of all. */
   readonly environmentOf?: (name: string) => Readonly<Record<string, string>>;
@@ -52,13 +55,14 @@ export class ReplicatedSpace {
     space: string,
     {
       nodes: count = 3,
+      from,
       environment: more = {},
       environmentOf = () => ({}),
       dataDirectories = {},
     }: CopiedSpaceOptions = {},
   ): Promise<ReplicatedSpace> {
     const directory = mkdtempSync(join(tmpdir(), 'engram-copies-'));
-    const processes = new ClusterProcesses(directory);
+    const processes = new ClusterProcesses(directory, from);
     const ports = await freePorts(count);
     const environment = {
       ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: `${count}`,

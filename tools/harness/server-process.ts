@@ -8,8 +8,11 @@ import { freePorts } from './free-ports.js';
 
 const root = resolve(import.meta.dirname, '../..');
 
-/** `build` runs what users install; `source` needs no build; `checkout` is the root of another one that was built. */
-export type Program = 'build' | 'source' | { readonly checkout: string };
+/**
+ * `build` runs what users install; `source` needs no build; `checkout` is the root of another one that was built; `project` has installed
+ * the package.
+ */
+export type Program = 'build' | 'source' | { readonly checkout: string } | { readonly project: string };
 
 export interface ServerOptions {
   readonly dataDirectory: string;
@@ -100,7 +103,10 @@ export async function startServerProcess(options: ServerOptions): Promise<Server
 
 /** The arguments of Node that run `engram`, without the arguments of the command itself. */
 export function engramCommand(from: Program): readonly string[] {
-  if (typeof from === 'object') return [resolve(from.checkout, 'apps/server/bin/engram.js')];
+  if (typeof from === 'object')
+    return 'checkout' in from
+      ? [resolve(from.checkout, 'apps/server/bin/engram.js')]
+      : [resolve(from.project, 'node_modules/@engram/server/bin/engram.js')];
   return from === 'build'
     ? [resolve(root, 'apps/server/bin/engram.js')]
     : ['--conditions=@engram/source', '--import', 'tsx', resolve(root, 'apps/server/src/main.ts')];

@@ -3,10 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
+import { Client } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { afterEach, expect, test } from 'vitest';
-import { ReplicatedSpace } from '../harness/replicated-space.js';
 import { engramCommand } from '../harness/server-process.js';
 
 const root = mkdtempSync(join(tmpdir(), 'engram-mcp-'));
@@ -22,12 +21,12 @@ interface Agent {
   readonly connectedMs: number;
 }
 
-/** @param where @default the node of a data directory that all agents share */
-async function start(name: string, ...where: string[]): Promise<Agent> {
+/** An agent with the data directory that all of them share. */
+async function start(name: string): Promise<Agent> {
   const client = new Client({ name, version: '1' });
   const transport = new StdioClientTransport({
     command: process.execPath,
-    args: [...engramCommand('build'), 'mcp', ...(where.length > 0 ? where : ['--data-dir', join(root, 'data')])],
+    args: [...engramCommand('build'), 'mcp', '--data-dir', join(root, 'data')],
     stderr: 'inherit',
   });
   const began = performance.now();
@@ -71,24 +70,6 @@ test('eight agents start at once and lose nothing, while one of them is suspende
   const found = await call(others[6]!, 'recall', { query: 'which ships are in the harbour?', limit: 100 });
   expect(found['memories']).toHaveLength(8 + 7 * 5 + 1);
   process.kill(nodeOfAgents(), 'SIGTERM');
-});
-
-test('what an agent told one node of a cluster, another agent recalls from the others after that node was killed', async () => {
-  const copies = await ReplicatedSpace.start('agents');
-  try {
-    const [first, second] = copies.nodes.map((node) => node.process!);
-    const writer = new Client({ name: 'writer', version: '1' });
-    await writer.connect(new StreamableHTTPClientTransport(new URL(`${first!.url}/mcp`)));
-    const told = { name: 'remember', arguments: { content: 'The ferry to Bergen leaves at nine' } };
-    await expect.poll(async () => (await writer.callTool(told)).isError ?? false, { timeout: 60_000 }).toBe(false);
-    await first!.kill('SIGKILL');
-    const reader = await start('reader', '--url', second!.url);
-    const { memories } = await call(reader, 'recall', { query: 'When does the ferry leave?' });
-    expect(memories).toContainEqual(expect.objectContaining({ content: 'The ferry to Bergen leaves at nine' }));
-    await call(reader, 'remember', { content: 'The ferry was late' });
-  } finally {
-    await copies.close();
-  }
 });
 
 test('a client that engram setup has configured gets the tools, and its next session begins with what it remembered', async () => {

@@ -1,7 +1,7 @@
 /**
  * Checks what a user gets from `npm install @engram/server`: packages from a registry, without the lock file of this
  * clone. The installed `engram` starts, stores, recalls and stops on every supported version of Node, and every
- * entry point of its libraries can be imported and required. Needs the build.
+ * entry point of its libraries can be imported and required. Agents use a cluster of installed nodes. Needs the build.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -55,13 +55,19 @@ try {
   await check('require() of the same', process.execPath, ['--no-warnings', 'all.cjs']);
   await check('netsim runs a scenario', bin('netsim'), ['run', '--scenario', 'kill-one', '--seed', '1']);
   await Promise.all([dirname(process.execPath), ...others].map(useServer));
+  await check(
+    'an agent recalls from one node what another told a node that was killed',
+    process.execPath,
+    ['--conditions=@engram/source', '--import', 'tsx', 'installed-agents.ts', project],
+    { cwd: import.meta.dirname, timeout: 3 * LIMIT_MS },
+  );
 } finally {
   registry.close();
   rmSync(scratch, { recursive: true, force: true });
 }
 
-async function check(what, command, args) {
-  const result = await run(command, args, { cwd: project, timeout: LIMIT_MS });
+async function check(what, command, args, options = {}) {
+  const result = await run(command, args, { cwd: project, timeout: LIMIT_MS, ...options });
   expect(what, result.status === 0, `${result.stdout}${result.stderr}`);
 }
 
