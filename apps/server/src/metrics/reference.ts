@@ -11,7 +11,7 @@ export function renderMetricsReference(): string {
     ...sections,
     '## Of the process',
     'Beside these, the process itself is described by the usual metrics of Node.js programs, whose names begin with `process_` and `nodejs_`: CPU time, resident memory, heap, open file descriptors, event loop lag and garbage collection.',
-    '<!-- Generated from apps/server/src/metrics/definitions.ts: UPDATE=1 npx vitest run --project server src/metrics -->',
+    '<!-- Generated from apps/server/src/metrics/definitions.ts: UPDATE=1 npx vitest run apps/server/src/metrics -->',
   ].join('\n\n')}\n`;
 }
 
