@@ -1,11 +1,13 @@
 /** The page at `/` in a real browser. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { missingBrowser, startBrowser } from '../harness/browser.js';
-import { startServerProcess, type ServerProcess } from '../harness/server-process.js';
+import { engramCommand, startServerProcess, type ServerProcess } from '../harness/server-process.js';
 
 if (missingBrowser !== undefined) console.warn(`skipped: ${missingBrowser}`);
 const inBrowser = test.skipIf(missingBrowser !== undefined);
@@ -32,7 +34,11 @@ afterAll(async () => {
 const complaints: string[] = [];
 afterEach(() => expect(complaints.splice(0)).toEqual([]));
 
-async function visit({ url }: ServerProcess, options: BrowserContextOptions = {}, path = '/'): Promise<Page> {
+async function visit(
+  { url }: Pick<ServerProcess, 'url'>,
+  options: BrowserContextOptions = {},
+  path = '/',
+): Promise<Page> {
   const context = await browser.newContext(options);
   context.setDefaultTimeout(60_000);
   const page = await context.newPage();
@@ -46,7 +52,7 @@ async function visit({ url }: ServerProcess, options: BrowserContextOptions = {}
   return page;
 }
 
-async function store({ url }: ServerProcess, memory: object, key?: string): Promise<void> {
+async function store({ url }: Pick<ServerProcess, 'url'>, memory: object, key?: string): Promise<void> {
   const headers = { 'content-type': 'application/json', ...(key !== undefined && { authorization: `Bearer ${key}` }) };
   const { status } = await fetch(`${url}/api/v1/memory`, { method: 'POST', headers, body: JSON.stringify(memory) });
   expect(status).toBe(201);
@@ -173,3 +179,26 @@ inBrowser(
     expect(complaints.splice(0).filter((complaint) => !/status of 40[13]/.test(complaint))).toEqual([]);
   },
 );
+
+inBrowser('engram page shows the memories of agents to whoever has its address, and to nobody else', async () => {
+  const data = join(directory, 'agents');
+  mkdirSync(data, { mode: 0o700 });
+  const command = spawn(process.execPath, [...engramCommand('build'), 'page', '--data-dir', data]);
+  onTestFinished(() => {
+    command.kill('SIGKILL');
+    process.kill((JSON.parse(readFileSync(join(data, 'local-access.json'), 'utf8')) as { pid: number }).pid, 'SIGKILL');
+  });
+  const { origin: url, hash } = new URL(String(await once(command.stdout, 'data')));
+  await store({ url }, { content: 'The lamp is tested on Mondays' }, hash.slice('#key='.length));
+  expect((await fetch(`${url}/api/v1/spaces`)).status).toBe(401);
+
+  const page = await visit({ url }, {}, `/${hash}`);
+  await page.getByText('The lamp is tested on Mondays').waitFor();
+  expect(page.url()).toBe(`${url}/#`);
+  await page.getByRole('button', { name: 'Forget', exact: true }).click();
+  await page.keyboard.press('Enter');
+  await page.getByText('Forgotten.').waitFor();
+  await page.context().close();
+  command.kill('SIGINT');
+  expect(await once(command, 'exit')).toEqual([0, null]);
+});

@@ -3,7 +3,7 @@ import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster } from './cluster.js';
 import { Memories } from './memories.js';
-import { ask, storedKey, storeKey } from './node.js';
+import { ask, storedKey, storeKey, takeKey } from './node.js';
 import { takeToken } from './playground.js';
 import { useLoaded } from './state.js';
 
@@ -50,8 +50,8 @@ function Page() {
 function useHash(): string {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
-    // Whoever opens the address of a playground where this page is open already changes only this part.
-    const follow = (): void => (takeToken() ? location.reload() : setHash(location.hash));
+    // Whoever opens an address with a token where this page is open already changes only this part.
+    const follow = (): void => (takeToken() || takeKey() ? location.reload() : setHash(location.hash));
     addEventListener('hashchange', follow);
     return () => removeEventListener('hashchange', follow);
   }, []);
@@ -86,4 +86,5 @@ function KeyForm({ onKey }: { readonly onKey: (key: string) => void }) {
 }
 
 takeToken();
+takeKey();
 render(<Page />, document.body);

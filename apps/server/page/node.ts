@@ -15,6 +15,18 @@ export function storeKey(key?: string): void {
   memory = newClient();
 }
 
+/**
+ * The address that `engram page` prints has a token, which stands for a key. Keys themselves are never taken from an address. Returns
+ * whether there was one.
+ */
+export function takeKey(): boolean {
+  const token = /^#key=(page_\w+)$/.exec(location.hash)?.[1];
+  if (token === undefined) return false;
+  storeKey(token);
+  history.replaceState(null, '', '#');
+  return true;
+}
+
 /** The calls about memories. */
 export let memory = newClient();
 

@@ -15,6 +15,7 @@ const commands = [
   'mcp',
   'setup',
   'remind',
+  'page',
   'patterns',
   'members',
   'cluster',

@@ -23,6 +23,7 @@ import { listCommand } from './list.js';
 import { mcpCommand } from './mcp.js';
 import { membersCommand } from './members.js';
 import { recallCommand } from './recall.js';
+import { pageCommand } from './page.js';
 import { patternsCommand } from './patterns.js';
 import { reembedCommand } from './reembed.js';
 import { remindCommand } from './remind.js';
@@ -83,6 +84,7 @@ export function buildProgram(cli: Cli, host: Host, exit: (code: number) => void)
   mcpCommand(program, cli);
   setupCommand(program, cli);
   remindCommand(program, cli);
+  pageCommand(program, cli);
   patternsCommand(program, cli, exit);
   membersCommand(program, cli);
   clusterCommand(program, cli, exit);

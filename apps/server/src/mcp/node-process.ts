@@ -19,6 +19,17 @@ export interface NodeProcessOptions {
   readonly program: readonly string[];
 }
 
+/** The program that runs in this process. */
+export function thisProgram(): Pick<NodeProcessOptions, 'program' | 'canRunModels'> {
+  const program = [...process.execArgv, process.argv[1]!];
+  try {
+    import.meta.resolve('@engram/embedder');
+    return { program, canRunModels: true };
+  } catch {
+    return { program, canRunModels: false };
+  }
+}
+
 /** The node ends when nobody has called it for this long. */
 const idle = '60s';
 /** A memory without a vector is better than a call that fails. */

@@ -49,22 +49,10 @@ export class SharedNode {
   }
 
   /** For a client. The host of the URL has no meaning. Fails while the node is started again; the client repeats the call. */
-  readonly fetch: Fetch = async (url, init) => {
-    this.#found ??= this.#find();
-    const found = this.#found;
-    try {
-      const { url: base, key, fetch: call } = await unlessAborted(found, init.signal);
-      const { pathname, search } = new URL(url);
-      const headers = { ...(init.headers as Record<string, string>), authorization: `Bearer ${key}` };
-      return await call(base + pathname + search, { ...init, headers });
-    } catch (error) {
-      if (this.#found === found && !init.signal?.aborted) {
-        this.#found = undefined;
-        void found.then(({ close }) => close()).catch(() => undefined);
-      }
-      throw error;
-    }
-  };
+  readonly fetch: Fetch = (url, init) => this.#call(url, init, true);
+
+  /** The same for somebody else, who gets only what the node tells everybody. */
+  readonly fetchWithoutKey: Fetch = (url, init) => this.#call(url, init, false);
 
   /** Leaves the node to the other agents. */
   async close(): Promise<void> {
@@ -74,6 +62,26 @@ export class SharedNode {
       ({ close }) => close(),
       () => undefined,
     );
+  }
+
+  async #call(url: string, init: RequestInit, withKey: boolean): Promise<Response> {
+    this.#found ??= this.#find();
+    const found = this.#found;
+    try {
+      const { url: base, key, fetch: call } = await unlessAborted(found, init.signal);
+      const { pathname, search } = new URL(url);
+      const headers = {
+        ...(init.headers as Record<string, string>),
+        ...(withKey && { authorization: `Bearer ${key}` }),
+      };
+      return await call(base + pathname + search, { ...init, headers });
+    } catch (error) {
+      if (this.#found === found && !init.signal?.aborted) {
+        this.#found = undefined;
+        void found.then(({ close }) => close()).catch(() => undefined);
+      }
+      throw error;
+    }
   }
 
   async #find(): Promise<Found> {

@@ -5,6 +5,7 @@ import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
 import { modelRoles, type ModelNames } from '../embedding/model-names.js';
 import { memoryTools, type ToolMemories } from './memory-tools.js';
+import { thisProgram } from './node-process.js';
 import { SharedNode } from './shared-node.js';
 
 export interface StdioOptions {
@@ -38,12 +39,9 @@ export async function serveAgent({
   log,
   signal,
 }: StdioOptions): Promise<void> {
-  const program = [...process.execArgv, process.argv[1]!];
   const warn = (message: string): void => log.warn({}, message);
   const shared =
-    remote === undefined
-      ? new SharedNode({ dataDirectory, models, canRunModels: hasModelPackage(), settings, program, warn })
-      : undefined;
+    remote === undefined ? new SharedNode({ dataDirectory, models, settings, warn, ...thisProgram() }) : undefined;
   for (const role of remote === undefined ? [] : modelRoles)
     if (models[role] !== undefined) warn(`--${role} is ignored: the node at ${remote!.url} has its own models.`);
   const client = new EngramClient({
@@ -77,14 +75,4 @@ export async function serveAgent({
   await Promise.race([Promise.allSettled(calls), pause(finishMsMax)]);
   await connection.close();
   await shared?.close();
-}
-
-/** Finds the package without loading it. */
-function hasModelPackage(): boolean {
-  try {
-    import.meta.resolve('@engram/embedder');
-    return true;
-  } catch {
-    return false;
-  }
 }
