@@ -43,8 +43,8 @@ async function call({ client }: Agent, name: string, given: Record<string, unkno
 }
 
 /** The process of the node that all agents share. */
-function nodeOfAgents(): number {
-  return (JSON.parse(readFileSync(join(root, 'data/local-access.json'), 'utf8')) as { readonly pid: number }).pid;
+function nodeOfAgents(data = join(root, 'data')): number {
+  return (JSON.parse(readFileSync(join(data, 'local-access.json'), 'utf8')) as { readonly pid: number }).pid;
 }
 
 test('eight agents start at once and lose nothing, while one of them is suspended and their node is killed', async () => {
@@ -93,8 +93,12 @@ test('a client that engram setup has configured gets the tools, and its next ses
   const input = JSON.stringify({ hook_event_name: 'SessionStart', source: 'startup', cwd: project });
   const answer = () =>
     execFileSync('sh', ['-c', hooks.SessionStart[0]!.hooks[0]!.command], { cwd: project, env, input }).toString();
+  // The node has usually ended by the next session.
+  await client.close();
+  process.kill(nodeOfAgents(join(home, 'data')), 'SIGKILL');
   // On a busy machine, the hook may give up before the node has answered.
   await expect
     .poll(answer, { timeout: 60_000 })
     .toMatch(/^{"hookSpecificOutput":.*The lamp of the lighthouse is tested on Mondays"}}\n$/);
+  process.kill(nodeOfAgents(join(home, 'data')), 'SIGKILL');
 });

@@ -91,6 +91,7 @@ inBrowser('the keyboard alone adds a memory, finds it, shows why, and forgets it
   await keyboard.press('Enter');
   await page.getByText('Forgotten.').waitFor();
   await page.getByText('No memory answers this.').waitFor();
+  expect(await page.evaluate('document.activeElement.role')).toBe('status');
   await page.context().close();
 });
 

@@ -21,6 +21,7 @@ export function Memories() {
   const [isAdding, setAdding] = useState(false);
   const [news, setNews] = useState('');
   const search = useRef<HTMLInputElement>(null);
+  const summary = useRef<HTMLParagraphElement>(null);
 
   const spaces = useLoaded((signal) => node.spaces({ signal }), [], 10_000);
   const found = useLoaded(
@@ -51,6 +52,8 @@ export function Memories() {
 
   const changed = (what: string): void => {
     setNews(what);
+    // The element that had the focus is gone.
+    summary.current?.focus({ preventScroll: true });
     spaces.reload();
     found.reload();
   };
@@ -86,7 +89,7 @@ export function Memories() {
             onCancel={() => setAdding(false)}
           />
         )}
-        <p class="summary" role="status">
+        <p ref={summary} class="summary" role="status" tabIndex={-1}>
           {news !== '' && <span>{news} </span>}
           {answer && !isEmpty && summaryOf(answer.memories.length, answer.cue, limit)}
           {tag !== undefined && (

@@ -39,5 +39,6 @@ if (argv[0] !== 'start') {
 }
 
 process.exitCode = await runCli(argv, cli, process);
-// A stopped node has closed everything. A handle that was left open must not keep the process alive.
-if (argv[0] === 'start' || argv[0] === 'mcp') process.exit();
+// A stopped node has closed everything. A handle that was left open, or a node that is still starting, must not keep the
+// process alive.
+if (argv[0] === 'start' || argv[0] === 'mcp' || argv[0] === 'remind') process.exit();

@@ -112,7 +112,7 @@ export async function startServer(
       ? (caller) => routed.for(caller)
       : operationsAlone(tracing?.followRecalls(engine) ?? engine);
     const everything = tracing?.beside(all) ?? all;
-    models = await openModels(config.memory, engine.dataDirectory, log);
+    models = await openModels(config.memory, engine, replicated === undefined, log);
     const forClients = models.addTo(everything);
     const operationsFor = access ? access.forClients(forClients) : forClients;
     const connections = connectionLimit(config.limits.connections);

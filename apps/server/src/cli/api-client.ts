@@ -42,6 +42,8 @@ export interface ApiClientOptions {
   readonly ca?: string | undefined;
   /** The certificate of the node itself in PEM format, which is then trusted whatever names it has. @default none */
   readonly certificate?: string | undefined;
+  /** Where else the user may find a node, if none answers here. @default nowhere */
+  readonly otherNode?: string;
   /** The most connections to the node. @default 4 */
   readonly connections?: number;
   /** Timeout of one request in milliseconds. @default 30000 */
@@ -348,7 +350,7 @@ export class ApiClient {
         cause: error,
       });
     return new EngramError('unavailable', `no node answers at ${this.url}: ${describeTransportError(error)}`, {
-      hint: 'Start one with `engram start`, or name another with --url or ENGRAM_URL.',
+      hint: `${this.#options.otherNode ?? 'Start one with `engram start`'}, or name another with --url or ENGRAM_URL.`,
       cause: error,
     });
   }

@@ -293,16 +293,9 @@ describe('remind', () => {
       expect(await engram(['remind', ...argv, '--for', 'codex'])).toEqual({ code: 0, out: '', err: '' });
   });
 
-  test('waits two seconds for the node that the client starts, and never fails', async () => {
-    const none = { ENGRAM_URL: '' };
-    const { code, out, err } = await engram(['remind', 'harbour', '--data-dir', join(directory, 'none')], {
-      env: none,
-      onPause: (before, cli) => {
-        expect(before).toBeLessThan(4);
-        cli.advance(500);
-      },
-    });
-    expect([code, out, err]).toEqual([0, '', expect.stringMatching(/^error: No node .*\nhint: /)]);
+  test('starts no node before the first session, and never fails', async () => {
+    const unused = ['remind', 'harbour', '--data-dir', join(directory, 'none')];
+    expect(await engram(unused, { env: { ENGRAM_URL: '' } })).toEqual({ code: 0, out: '', err: '' });
     expect(await engram(['remind', 'x'], { env: { ENGRAM_URL: 'http://127.0.0.1:1' } })).toMatchObject({
       code: 0,
       out: '',

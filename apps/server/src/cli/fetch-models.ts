@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { modelRoles, type ModelNames } from '../embedding/model-names.js';
+import { knownModels, modelRoles, type ModelNames, type ModelRole } from '../embedding/model-names.js';
 import { print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
 
@@ -17,8 +17,12 @@ export function fetchModelsCommand(program: Command, cli: Cli): void {
 
 export function withModelOptions(command: Command): Command {
   return command
-    .option('--embedder <model>', 'find memories by their meaning too: minilm, e5, or a folder with a model')
-    .option('--reranker <model>', 'rank the best hits again: ms-marco, mxbai, or a folder with a model');
+    .option('--embedder <model>', `find memories by their meaning too: ${choicesFor('embedder')}`)
+    .option('--reranker <model>', `rank the best hits again: ${choicesFor('reranker')}`);
+}
+
+export function choicesFor(role: ModelRole): string {
+  return `${knownModels[role].join(', ')}, or a folder with a model`;
 }
 
 async function fetchModels(cli: Cli, { dataDir, ...names }: FetchModelsOptions): Promise<void> {

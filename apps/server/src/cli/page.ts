@@ -4,6 +4,8 @@ import type { Command } from 'commander';
 import { print, type Cli } from './cli.js';
 import { userDirectory } from './mcp.js';
 
+const startMs = 30_000;
+
 export function pageCommand(program: Command, cli: Cli): void {
   program
     .command('page')
@@ -20,14 +22,14 @@ async function showPage({ env, stdout, stderr, interrupted }: Cli, named: string
   // A mistyped directory would show an empty page.
   if (named !== undefined) await stat(named);
   const dataDirectory = named ?? userDirectory(env);
-  const [{ servePage }, { thisProgram }, { SharedNode }] = await Promise.all([
+  const [{ servePage }, { thisProgram }, { ensureNode, SharedNode }] = await Promise.all([
     import('../mcp/local-page.js'),
-    import('../mcp/node-process.js'),
+    import('../mcp/noted-models.js'),
     import('../mcp/shared-node.js'),
   ]);
-  const node = new SharedNode({ dataDirectory, models: {}, ...thisProgram() });
+  await ensureNode(dataDirectory, startMs, interrupted);
+  const node = new SharedNode({ dataDirectory, models: {}, program: thisProgram() });
   try {
-    await node.fetch('http://node/livez', { signal: interrupted });
     const page = await servePage(node);
     print(stdout, page.url);
     print(

@@ -1,3 +1,4 @@
+import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import { exitCodes, print, type Cli } from './cli.js';
 import { everyMemory, type Unread } from './every-memory.js';
@@ -13,7 +14,7 @@ export function reembedCommand(program: Command, cli: Cli, exit: (code: number) 
     .argument('<new-space>', 'where the copies go')
     .addHelpText(
       'after',
-      '\nThe node needs a model: `engram start --embedder minilm`. Ids, times, tags and metadata stay. After an interruption, run it again.',
+      '\nThe node needs a model: `engram start --embedder minilm`. Ids, times, tags, metadata and the settings of the\nspace stay. What is forgotten later has to be forgotten in both spaces. After an interruption, run it again.',
     )
     .action((from: string, to: string, options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await reembed(cli, client, from, to, options))),
@@ -23,6 +24,12 @@ export function reembedCommand(program: Command, cli: Cli, exit: (code: number) 
 /** @returns the exit code: 3 if something could not be read, 1 if something could not be stored or has no vector */
 async function reembed(cli: Cli, client: ApiClient, from: string, to: string, options: RemoteOptions): Promise<number> {
   if (from === to) throw new UsageError('A space cannot be copied into itself.', 'Name a new space.');
+  // Older nodes do not list their models.
+  const { models } = await client.status();
+  if (models?.some(({ role, state }) => role === 'embedder' && state === 'ready') === false)
+    throw new EngramError('unavailable', 'nothing was copied, because the node has no model that is ready', {
+      hint: 'Start it with --embedder minilm, and wait until `engram status` says so.',
+    });
   const list = async () => ({ spaces: [await client.space(from)], partial: false, missing: [] });
   const memories = everyMemory(cli, client, await list(), list);
   let unread: Unread | undefined;
@@ -37,7 +44,8 @@ async function reembed(cli: Cli, client: ApiClient, from: string, to: string, op
   const code = await importFile(cli, client, { lines: lines() }, { ...options, space: to });
   const missed = unread?.spaces[0];
   if (missed !== undefined) print(cli.stderr, `partial: ${from} was not read to the end: ${missed.reason}`);
-  const { dimension } = await client.space(to);
+  const [{ policy }, { dimension, policy: own }] = await Promise.all([client.space(from), client.space(to)]);
+  if (Object.keys(policy).length > 0 && Object.keys(own).length === 0) await client.setSpacePolicy(to, policy);
   if (dimension === undefined) {
     print(
       cli.stderr,

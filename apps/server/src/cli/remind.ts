@@ -3,6 +3,8 @@ import { homedir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
+import { readLocalAccess } from '../access/local-access.js';
+import { isOfAgents } from '../mcp/own-certificate.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
 import type { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
@@ -17,9 +19,9 @@ interface RemindOptions extends Pick<RemoteOptions, 'url' | 'apiKeyFile' | 'data
 }
 
 /** The client waits for it. */
-const limitMs = 2_000;
-/** A client starts `engram mcp` at the same time, which runs the node. */
-const lookAgainMs = 50;
+const answerMs = 2_000;
+/** The node of agents has usually ended since the last session. It starts in a few seconds. */
+const startMs = 8_000;
 
 /** Every session pays for these words, whatever it is about. */
 const notesMax = 5;
@@ -38,7 +40,7 @@ export function remindCommand(program: Command, cli: Cli): void {
     .addOption(new Option('--for <client>', 'print what this client expects of a hook').choices(clientNames))
     .addHelpText(
       'after',
-      '\n`engram setup` lets a client run this when a session begins. It prints nothing if there is nothing to say, ends within\ntwo seconds, and always exits with 0, because a session has to begin without memories, too.',
+      '\n`engram setup` lets a client run this when a session begins. It prints nothing if there is nothing to say, waits only\nsome seconds, and always exits with 0, because a session has to begin without memories, too.',
     )
     .action(async (project: string | undefined, options: RemindOptions) => {
       const name = project ?? (await projectOf(cli.env));
@@ -60,7 +62,6 @@ async function memoriesOf(
   name: string,
   { url = cli.env['ENGRAM_URL'] || undefined, apiKeyFile, dataDir, space }: RemindOptions,
 ): Promise<readonly RecallHit[]> {
-  const began = cli.now();
   const find = async (client: ApiClient): Promise<readonly RecallHit[]> => {
     const where = { limit: notesMax, ...(space !== undefined && { spaces: [space] }) };
     const [tagged, found] = await Promise.all([
@@ -72,18 +73,16 @@ async function memoriesOf(
     const all = [...tagged.memories, ...saying];
     return all.filter(({ content }, at) => all.findIndex((other) => other.content === content) === at);
   };
-  for (;;) {
-    const timeout = Math.max(1, Math.ceil(limitMs - (cli.now() - began)));
-    try {
-      const place = url === undefined ? { dataDir: dataDir ?? userDirectory(cli.env) } : { url };
-      return await withClient(cli, { ...place, ...(apiKeyFile !== undefined && { apiKeyFile }), timeout }, find);
-    } catch (error) {
-      if (!(error instanceof EngramError) || cli.interrupted.aborted) throw error;
-      if (error.code === 'space_not_found') return [];
-      if (url !== undefined || cli.now() - began + lookAgainMs >= limitMs) throw error;
-      await cli.pause(lookAgainMs, cli.interrupted);
-    }
-  }
+  const directory = dataDir ?? userDirectory(cli.env);
+  // Before the first session, there is nothing to start a node for.
+  if (url === undefined && !(await isOfAgents(directory)) && !(await readLocalAccess(directory))) return [];
+  const place = url === undefined ? { dataDir: directory, timeout: startMs } : { url, timeout: answerMs };
+  return withClient(cli, { ...place, ...(apiKeyFile !== undefined && { apiKeyFile }) }, find).catch(
+    (error: unknown) => {
+      if (error instanceof EngramError && error.code === 'space_not_found') return [];
+      throw error;
+    },
+  );
 }
 
 function describe(name: string, memories: readonly RecallHit[]): string {

@@ -3,8 +3,10 @@ import { readFile } from 'node:fs/promises';
 import { EngramError, parseDuration } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { isOwn, localAccessFile, readLocalAccess, type LocalAccess } from '../access/local-access.js';
+import { isOfAgents } from '../mcp/own-certificate.js';
 import type { ApiClient, ApiClientOptions } from './api-client.js';
 import type { Cli } from './cli.js';
+import { userDirectory } from './mcp.js';
 
 export interface RemoteOptions {
   readonly url?: string;
@@ -55,18 +57,24 @@ export async function withClient<T>(
 
 /** Where the node is, and the key for it. A key is never an argument, because other users could read it there. */
 async function accessOf(
-  { env }: Cli,
-  { url, apiKeyFile, dataDir }: RemoteOptions,
-): Promise<Pick<ApiClientOptions, 'url' | 'key' | 'certificate'>> {
+  { env, interrupted }: Cli,
+  { url, apiKeyFile, dataDir, timeout }: RemoteOptions,
+): Promise<Pick<ApiClientOptions, 'url' | 'key' | 'certificate' | 'otherNode'>> {
   const text = apiKeyFile === undefined ? env['ENGRAM_KEY'] : await readFile(apiKeyFile, 'utf8');
   // The file may have a byte order mark, or a comment below the key.
   const key = text?.trim().split(/\s/, 1)[0] || undefined;
   const named = url ?? (env['ENGRAM_URL'] || undefined);
   if (dataDir !== undefined) {
-    const local = await readLocalAccess(dataDir);
+    let local = await readLocalAccess(dataDir);
+    // The file outlives a node that was killed. One without a certificate was started by hand.
+    const mayBeShared = local === undefined || local.certificate_file !== undefined;
+    if (mayBeShared && (await isOfAgents(dataDir)) && (await isOwn(dataDir))) {
+      await (await import('../mcp/shared-node.js')).ensureNode(dataDir, timeout, interrupted);
+      local = await readLocalAccess(dataDir);
+    }
     if (local) return { ...(await withCertificate(local)), ...(url !== undefined && { url }) };
     throw new EngramError('unavailable', `No node that wants keys runs with the data directory ${dataDir}.`, {
-      hint: 'That of agents runs while one of them does. Any other one needs server.auth_mode set to "keys" or "optional".',
+      hint: 'No agent has used that directory. Any other node must run, with server.auth_mode set to "keys" or "optional".',
     });
   }
   if (named !== undefined || key !== undefined) return { url: named ?? defaultUrl, key };
@@ -74,7 +82,12 @@ async function accessOf(
   const found = env['ENGRAM_NODE_DATA_DIR'] || './data';
   const areOwn = (await isOwn(found)) && (await isOwn(localAccessFile(found)));
   const local = areOwn ? await readLocalAccess(found).catch(() => undefined) : undefined;
-  return local ? withCertificate(local) : { url: defaultUrl, key };
+  if (local) return withCertificate(local);
+  const ofAgents = userDirectory(env);
+  const otherNode =
+    (await isOfAgents(ofAgents)) &&
+    `Add --data-dir ${ofAgents} for the node of your agents, start one with \`engram start\``;
+  return { url: defaultUrl, key, ...(otherNode && { otherNode }) };
 }
 
 /** The certificate may have been renewed since the node started. */

@@ -11,10 +11,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { parse as parseJsonWithComments } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { noteModels } from '../mcp/noted-models.js';
 import { clientNames } from '../setup/client-names.js';
 import { clients } from '../setup/clients.js';
 import { startCommand } from '../setup/start-command.js';
@@ -55,7 +56,7 @@ const npx = { command: 'npx', args: ['-y', '@engram/server', 'mcp', '--space', '
 const hook = (client: string) => ({
   type: 'command',
   command: `npx -y @engram/server remind --for ${client} --space work`,
-  timeout: 10,
+  timeout: 20,
 });
 
 /** Files of a user with habits of their own, and what they mean after the setup. */
@@ -81,7 +82,7 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
         '{"version":1,"hooks":{"stop":[]}}',
         {
           version: 1,
-          hooks: { stop: [], sessionStart: [{ command: hook('cursor').command, timeout: 10 }] },
+          hooks: { stop: [], sessionStart: [{ command: hook('cursor').command, timeout: 20 }] },
         },
       ],
     ],
@@ -281,8 +282,11 @@ describe('with models', () => {
     (JSON.parse(read('.cursor/mcp.json')) as { mcpServers: { engram: typeof npx } }).mcpServers.engram.args.join(' ');
 
   test('they are fetched with the command that the client gets, and the hook shares its packages', async () => {
-    const models = `--embedder e5 --reranker ${resolve('my-model')}`;
-    const done = await setup(['cursor', '--yes', '--embedder', 'e5', '--reranker', './my-model'], npxThat('exit 0'));
+    const models = `--embedder e5 --reranker ${home}`;
+    const done = await setup(
+      ['cursor', '--yes', '--embedder', 'e5', '--reranker', relative('.', home)],
+      npxThat('exit 0'),
+    );
     expect(done.code).toBe(0);
     expect(read('npx-was-called')).toMatch(new RegExp(`^${packages} fetch-models --data-dir /.*engram ${models}\n$`));
     expect(serverArgs()).toBe(`${packages} mcp ${models}`);
@@ -290,7 +294,7 @@ describe('with models', () => {
   });
 
   test('one that cannot be had leaves the client as it was', async () => {
-    const failed = await setup(['cursor', '--yes', '--embedder', 'minlm'], npxThat('echo no such model >&2; exit 1'));
+    const failed = await setup(['cursor', '--yes', '--embedder', 'e5'], npxThat('echo no such model >&2; exit 1'));
     expect(failed).toMatchObject({ code: 1, err: expect.stringMatching(/no such model\nerror: nothing was written/) });
     expect(Object.keys(files()).sort()).toEqual(['bin/npx', 'npx-was-called']);
   });
@@ -300,6 +304,18 @@ describe('with models', () => {
     expect((await setup(['cursor', '--yes', '--embedder', 'none'], npxThat('exit 1'))).code).toBe(0);
     expect(serverArgs()).toBe('-y @engram/server mcp --embedder none');
     expect(read('.cursor/hooks.json')).not.toContain('@engram/embedder');
+  });
+
+  test('a mistyped name is refused before anything is fetched', async () => {
+    const refused = await setup(['cursor', '--yes', '--embedder', 'minlm'], npxThat('exit 0'));
+    expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('minilm, e5') });
+    expect(Object.keys(files())).toEqual(['bin/npx']);
+  });
+
+  test('those that stay in use without being named are mentioned', async () => {
+    await noteModels(home, { models: { reranker: 'mxbai' } });
+    const { out } = await setup(['cursor', '--print', '--data-dir', home]);
+    expect(out).toContain('go on with the reranker mxbai; --reranker none ends that');
   });
 
   test('they are refused for a node at a URL', async () => {

@@ -3,13 +3,14 @@ import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { Argument, type Command } from 'commander';
-import { modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
+import { knownModels, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
+import { readNotedModels } from '../mcp/noted-models.js';
 import type { Change } from '../setup/configuration-file.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
 import type { StartCommand } from '../setup/start-command.js';
 import { ask, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
-import { withModelOptions } from './fetch-models.js';
+import { choicesFor, withModelOptions } from './fetch-models.js';
 import { userDirectory } from './mcp.js';
 import { defaultUrl } from './remote.js';
 
@@ -63,7 +64,8 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   if (!npx && !remove && !existsSync(resolve(programFile, '../../dist/main.js')))
     throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first, or add --npx.');
   const target = targetOf(cli, options);
-  const models = modelsOf(options);
+  const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
+  const models = remove ? [] : modelsOf(options);
   if (models.length > 0 && target.includes('--url'))
     throw new UsageError(
       'a node at a URL has its own models',
@@ -87,6 +89,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   const open = plans.filter(({ change: { before, after } }) => before !== after);
   for (const { part, change } of open) print(cli.stdout, describeChange(part.file, change));
   if (!remove && target.length === 0) await mentionNode(cli);
+  if (!remove && !target.includes('--url')) await mentionModels(cli, dataDirectory, options);
   if (open.length === 0) {
     const state = remove ? 'has nothing of Engram in its configuration' : 'is set up already';
     return print(cli.stdout, `${client.title} ${state}; nothing changed`);
@@ -100,11 +103,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       );
     if (!/^y(es)?$/i.test(await ask(cli, 'Make these changes? [y/N] '))) return print(cli.stdout, 'nothing changed');
   }
-  if (!remove && needed.length > 0)
-    await fetchModels(
-      cli,
-      start('fetch-models', '--data-dir', resolve(options.dataDir ?? userDirectory(cli.env)), ...needed),
-    );
+  if (needed.length > 0) await fetchModels(cli, start('fetch-models', '--data-dir', dataDirectory, ...needed));
   for (const { part } of open) {
     const backup = await makeChange(part, remove);
     print(cli.stdout, `changed ${part.file}${backup === undefined ? '' : `; as it was: ${backup}`}`);
@@ -135,7 +134,10 @@ function targetOf(
 function modelsOf(names: ModelNames): (readonly [option: string, model: string])[] {
   return modelRoles.flatMap((role) => {
     const model = names[role];
-    return model === undefined ? [] : [[`--${role}`, /^\.|[\\/]/.test(model) ? resolve(model) : model] as const];
+    if (model === undefined) return [];
+    if (model === noModel || knownModels[role].includes(model)) return [[`--${role}`, model] as const];
+    if (existsSync(model)) return [[`--${role}`, resolve(model)] as const];
+    throw new UsageError(`--${role} ${model} is neither a known model nor a folder`, `Name ${choicesFor(role)}.`);
   });
 }
 
@@ -161,6 +163,13 @@ async function fetchModels({ stderr, env, interrupted }: Cli, { command, args }:
         hint: 'Mend what is reported above, or leave out --embedder and --reranker.',
       },
     );
+}
+
+async function mentionModels({ stdout }: Cli, dataDirectory: string, named: ModelNames): Promise<void> {
+  const { models } = await readNotedModels(dataDirectory);
+  for (const role of modelRoles)
+    if (named[role] === undefined && models[role] !== undefined)
+      print(stdout, `note: these memories go on with the ${role} ${models[role]}; --${role} ${noModel} ends that.`);
 }
 
 async function mentionNode({ stdout }: Cli): Promise<void> {

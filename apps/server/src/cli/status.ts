@@ -84,7 +84,10 @@ function renderStatus(cli: Cli, shown: SystemStatus): string {
         ],
       ],
     ),
-    ...(shown.models ?? []).map(({ role, name, state }) => `${role}: ${name}, ${state}`),
+    ...(shown.models ?? []).map(
+      ({ role, name, state, memories_without_vector: without = 0 }) =>
+        `${role}: ${name}, ${state}${without > 0 ? `; memories without a vector: ${without}` : ''}`,
+    ),
     ...reasons.map((reason) => `because: ${forPeople(reason)}`),
     ...warnings.map((warning) => `warning: ${warning}`),
     'other nodes',

@@ -290,7 +290,12 @@ export interface SystemStatus {
   readonly reasons: readonly string[];
   /** Absent in the answers of older nodes. */
   readonly warnings?: readonly string[];
-  readonly models?: readonly { readonly role: string; readonly name: string; readonly state: string }[];
+  readonly models?: readonly {
+    readonly role: string;
+    readonly name: string;
+    readonly state: string;
+    readonly memories_without_vector?: number;
+  }[];
   readonly durability: { readonly ack: string; readonly copies: number; readonly copies_wanted: number };
   readonly uptime_ms: number;
   readonly memories: number;

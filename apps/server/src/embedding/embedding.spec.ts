@@ -130,7 +130,10 @@ test('a space from before the model is copied, and its memories are then found i
   const node = await httpNode({}, {}, (engine) => {
     const plain = operationsAlone(engine);
     const embedded = withVectors(plain, { embed }, pino({ level: 'silent' }));
-    return { operationsFor: (caller) => (hasModel ? embedded : plain)(caller) };
+    return {
+      operationsFor: (caller) => (hasModel ? embedded : plain)(caller),
+      models: () => (hasModel ? [{ role: 'embedder', name: 'rule', state: 'ready' }] : []),
+    };
   });
   try {
     await node.server.listen({ host: '127.0.0.1', port: 0 });
@@ -141,12 +144,16 @@ test('a space from before the model is copied, and its memories are then found i
     await client.remember('Ash is a cat', { space: 'old' });
     const copy = (to: string) => run(['reembed', 'old', to, '--url', url]);
     expect(await copy('too-early')).toMatchObject({ code: 1, err: expect.stringContaining('has no model') });
+    await run(['spaces', 'set', 'old', '--ttl', '90d', '--url', url]);
     hasModel = true;
     expect(await copy('new')).toMatchObject({ code: 0, out: expect.stringContaining('2 stored') });
     expect(await copy('new')).toMatchObject({ code: 0, out: expect.stringContaining('2 stored before') });
     const { memories } = await client.recall('boat', { space: 'new', limit: 1 });
     expect(memories[0]!.memory).toMatchObject({ id: old.id, tags: ['travel'], whenMs: 5_000 });
     expect((await copy('old')).code).toBe(2);
+    const { out } = await run(['spaces', '--url', url]);
+    expect(out).toMatch(/ new .*90d/);
+    expect(out).not.toContain('too-early');
   } finally {
     await node.close();
   }

@@ -6,11 +6,13 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
+import { isKnownModel, isKnownReranker } from '@engram/embedder';
 import { pino } from 'pino';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { run } from '../cli/fake-cli.js';
 import { resolveConfig } from '../config/index.js';
 import { startServer } from '../server.js';
+import { knownModels } from './model-names.js';
 
 let dataDirectory: string;
 beforeEach(() => {
@@ -50,7 +52,7 @@ test.each<[string, RequestListener, Record<string, string>, string]>([
     await client.remember('The ferry leaves at nine');
     expect((await client.recall('ferry')).memories).toHaveLength(1);
     const { out } = await run(['status', '--url', url]);
-    expect(out).toContain(`embedder: minilm, ${state}\n`);
+    expect(out).toContain(`embedder: minilm, ${state}; memories without a vector: 1\n`);
     expect(out).toContain(`warning: the embedder minilm ${why}: new memories get no vectors`);
   } finally {
     await node.close('done');
@@ -68,4 +70,9 @@ test('engram fetch-models says what it could not fetch, and where the files belo
   expect(failed).toMatchObject({ code: 1, out: '', err: expect.stringContaining('the answer is 404') });
   expect(failed.err).toContain(join(dataDirectory, 'models', 'ms-marco'));
   expect((await run(['fetch-models', '--data-dir', dataDirectory])).code).toBe(2);
+});
+
+test('the package knows the models that the commands offer', () => {
+  expect(knownModels.embedder.filter(isKnownModel)).toEqual(knownModels.embedder);
+  expect(knownModels.reranker.filter(isKnownReranker)).toEqual(knownModels.reranker);
 });

@@ -1,9 +1,11 @@
 /** The local models of a node: an embedder and a reranker, each if the configuration names one. */
+import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type * as ModelPackage from '@engram/embedder';
-import type { EmbedderOptions } from '@engram/embedder';
-import type { OperationsFor } from '@engram/engine/node';
-import { EngramError } from '@engram/kernel';
+import type { Embedder, EmbedderOptions } from '@engram/embedder';
+import type { Engine, OperationsFor } from '@engram/engine/node';
+import { EngramError, every } from '@engram/kernel';
+import { backgroundClock } from '@engram/kernel/node';
 import type { FastifyBaseLogger } from 'fastify';
 import type { Config } from '../config/index.js';
 import { within } from '../within.js';
@@ -11,12 +13,15 @@ import { withVectors } from './embedded-operations.js';
 import { LateModel, type Closable, type ModelState } from './late-model.js';
 import type { ModelRole } from './model-names.js';
 import { withReranker } from './reranked-operations.js';
+import { VectorFiller } from './vector-filler.js';
 
 export interface ModelStatus {
   readonly role: ModelRole;
   /** Of a folder, only its last name. */
   readonly name: string;
   readonly state: ModelState;
+  /** For the embedder: the memories of this node that are found by their words only. */
+  readonly memories_without_vector?: number;
 }
 
 export interface Models {
@@ -28,6 +33,11 @@ export interface Models {
   close(): Promise<void>;
 }
 
+type Log = Pick<FastifyBaseLogger, 'info' | 'warn'>;
+type Node = Pick<Engine, 'dataDirectory' | 'lateVectors'>;
+
+const fillEveryMs = 10_000;
+
 type Settings = Pick<Config['memory'], ModelRole | 'embedder_wait_ms' | 'reranker_hits' | 'reranker_timeout_ms'>;
 
 const without: Readonly<Record<ModelRole, string>> = {
@@ -37,17 +47,17 @@ const without: Readonly<Record<ModelRole, string>> = {
 
 /**
  * A known model is fetched at the first start. If that fails, the node goes on without it, and tries again every minute. The start waits
- * for the embedder, because a memory gets its vector only when it is stored. Nothing is lost without the reranker.
+ * for the embedder, because a memory gets its vector when it is stored. Nothing is lost without the reranker.
  *
+ * @param runsAlone Whether memories without a vector get one later. Replicas would then answer differently.
  * @throws EngramError `invalid_config` if the package is missing, `unavailable` if the files of a named folder are
  */
-export async function openModels(
-  settings: Settings,
-  dataDirectory: string,
-  log: Pick<FastifyBaseLogger, 'info' | 'warn'>,
-): Promise<Models> {
+export async function openModels(settings: Settings, node: Node, runsAlone: boolean, log: Log): Promise<Models> {
   const all: { readonly role: ModelRole; readonly name: string; readonly model: LateModel<Closable> }[] = [];
-  const close = async (): Promise<void> => void (await Promise.all(all.map(({ model }) => model.close())));
+  let stopFilling: (() => Promise<void>) | undefined;
+  const close = async (): Promise<void> => {
+    await Promise.all([stopFilling?.(), ...all.map(({ model }) => model.close())]);
+  };
 
   async function begin<Model extends Closable>(
     role: ModelRole,
@@ -57,7 +67,7 @@ export async function openModels(
     const name = settings[role];
     if (name === undefined) return undefined;
     const [isKnown, open] = kindIn(await modelPackage(`memory.${role}`));
-    const model = new LateModel(role, () => open(modelOptions(name, dataDirectory)), {
+    const model = new LateModel(role, () => open(modelOptions(name, node.dataDirectory)), {
       onReady: () => log.info({ model: name }, `the ${role} is ready`),
       onFailed: (err) => isKnown(name) && log.warn({ err }, `${without[role]}, until the ${role} can be fetched`),
     });
@@ -70,6 +80,9 @@ export async function openModels(
 
   try {
     const embedder = await begin('embedder', settings.embedder_wait_ms, (of) => [of.isKnownModel, of.openEmbedder]);
+    if (embedder && runsAlone) stopFilling = await keepFilling(embedder, settings.embedder!, node, log);
+    // Nobody would remove the vectors of forgotten memories from it.
+    else await rm(lateVectorsFile(node), { force: true });
     const reranker = await begin('reranker', 0, (of) => [of.isKnownReranker, of.openReranker]);
     const { reranker_timeout_ms: timeoutMs, reranker_hits: hits } = settings;
     return {
@@ -81,7 +94,13 @@ export async function openModels(
         const relevance: ModelPackage.Reranker['relevance'] = async (...given) => reranker.get().relevance(...given);
         return withReranker(embedded, { relevance }, { timeoutMs, hits }, log);
       },
-      status: () => all.map(({ role, name, model }) => ({ role, name, state: model.state })),
+      status: () =>
+        all.map(({ role, name, model }) => ({
+          role,
+          name,
+          state: model.state,
+          ...(role === 'embedder' && { memories_without_vector: node.lateVectors.missing() }),
+        })),
       warnings: () =>
         all
           .filter(({ model }) => model.state !== 'ready')
@@ -97,6 +116,52 @@ export async function openModels(
   }
 }
 
+/** Fills in missing vectors once the model is ready, until the returned function is called. Resolves when those of the last run are back. */
+async function keepFilling(
+  embedder: LateModel<Embedder>,
+  model: string,
+  node: Node,
+  log: Log,
+): Promise<() => Promise<void>> {
+  let filler: VectorFiller | undefined;
+  let running: Promise<void> | undefined;
+  let told: string | undefined;
+  const restore = async (): Promise<void> => {
+    if (filler !== undefined || embedder.state !== 'ready') return;
+    filler = new VectorFiller({
+      vectors: node.lateVectors,
+      model,
+      embedder: embedder.get(),
+      file: lateVectorsFile(node),
+    });
+    await filler.restore();
+  };
+  const tell = ({ code, message }: EngramError): void => {
+    if (code !== 'shutting_down' && message !== told)
+      log.warn({ reason: message }, 'missing vectors were not filled in');
+    told = message;
+  };
+  const fill = (): Promise<void> =>
+    (running ??= restore()
+      .then(() => filler?.fill())
+      .catch(tell)
+      .finally(() => (running = undefined)));
+
+  await restore().catch(tell);
+  void fill();
+  const stopTimer = every(backgroundClock, fillEveryMs, () => void fill());
+  return async () => {
+    stopTimer();
+    filler?.stop();
+    await running;
+    await filler?.fill().catch(tell);
+  };
+}
+
+function lateVectorsFile({ dataDirectory }: Node): string {
+  return join(dataDirectory, 'late-vectors');
+}
+
 type Open<Model> = (options: EmbedderOptions) => Promise<Model>;
 
 /**
@@ -106,7 +171,7 @@ type Open<Model> = (options: EmbedderOptions) => Promise<Model>;
 export function modelPackage(needer: string): Promise<typeof ModelPackage> {
   return import('@engram/embedder').catch((cause: unknown) => {
     throw new EngramError('invalid_config', `${needer} needs a package that is not installed: @engram/embedder`, {
-      hint: 'Run npm install @engram/embedder where the server is installed, or name no model.',
+      hint: 'Install it as you installed the server, or run: npx -p @engram/server -p @engram/embedder engram …',
       cause,
     });
   });

@@ -565,6 +565,11 @@ export const SystemStatus = Type.Object(
         role: oneOf(['embedder', 'reranker'], 'The key of `memory` that names it.'),
         name: Type.String(),
         state: oneOf(['loading', 'ready', 'failed'], 'One that failed is tried again every minute.'),
+        memories_without_vector: Type.Optional(
+          Type.Integer({
+            description: 'For the embedder: the memories of this node that are found by their words only.',
+          }),
+        ),
       }),
       { description: 'The local models of this node.' },
     ),

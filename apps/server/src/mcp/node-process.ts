@@ -4,30 +4,17 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '../access/local-access.js';
-import { noModel, type ModelNames, type ModelRole } from '../embedding/model-names.js';
+import type { ModelNames } from '../embedding/model-names.js';
+import { noteModels, planStart, readNotedModels, type Program } from './noted-models.js';
 import { ownCertificate } from './own-certificate.js';
 
 export interface NodeProcessOptions {
   readonly dataDirectory: string;
   /** A role without a name has the model that an agent has named before. */
   readonly models: ModelNames;
-  /** Whether this installation has the package for models. That of another agent may have it. */
-  readonly canRunModels: boolean;
   /** Further variables of the configuration, for a node that is started here. */
   readonly settings?: Readonly<Record<string, string>> | undefined;
-  /** What runs `engram`: options of Node.js and the script. */
-  readonly program: readonly string[];
-}
-
-/** The program that runs in this process. */
-export function thisProgram(): Pick<NodeProcessOptions, 'program' | 'canRunModels'> {
-  const program = [...process.execArgv, process.argv[1]!];
-  try {
-    import.meta.resolve('@engram/embedder');
-    return { program, canRunModels: true };
-  } catch {
-    return { program, canRunModels: false };
-  }
+  readonly program: Program;
 }
 
 /** The node ends when nobody has called it for this long. */
@@ -46,8 +33,7 @@ const lookEveryMs = 50;
  */
 export async function runNode({
   dataDirectory,
-  models,
-  canRunModels,
+  models: named,
   settings,
   program,
 }: NodeProcessOptions): Promise<EngramError | undefined> {
@@ -56,9 +42,9 @@ export async function runNode({
   if (!(await isMine(turn))) return undefined;
   try {
     const { cert, key } = await ownCertificate(dataDirectory);
-    // Agents that name no model use the same one. Otherwise it would depend on who comes first.
-    const embedder = await noted(dataDirectory, 'embedder', models.embedder, canRunModels);
-    const reranker = await noted(dataDirectory, 'reranker', models.reranker, canRunModels);
+    const noted = await readNotedModels(dataDirectory);
+    const { command, models, note } = planStart(named, noted, program);
+    await noteModels(dataDirectory, note);
     const path = join(dataDirectory, 'agents.log');
     const size = await stat(path).then(
       (found) => found.size,
@@ -69,8 +55,8 @@ export async function runNode({
     // Settings for another node do not belong here.
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ENGRAM_')));
     const child = spawn(
-      process.execPath,
-      [...program, 'start', '--data-dir', dataDirectory, '--stop-when-idle', idle],
+      command[0]!,
+      [...command.slice(1), 'start', '--data-dir', dataDirectory, '--stop-when-idle', idle],
       {
         detached: true,
         windowsHide: true,
@@ -86,8 +72,8 @@ export async function runNode({
           ENGRAM_LIMITS_CONNECTIONS: '1000',
           ENGRAM_LOG_LEVEL: 'warn',
           ENGRAM_MEMORY_EMBEDDER_WAIT_MS: embedderWait,
-          ...(embedder.name !== noModel && { ENGRAM_MEMORY_EMBEDDER: embedder.name }),
-          ...(reranker.name !== noModel && { ENGRAM_MEMORY_RERANKER: reranker.name }),
+          ...(models.embedder && { ENGRAM_MEMORY_EMBEDDER: models.embedder }),
+          ...(models.reranker && { ENGRAM_MEMORY_RERANKER: models.reranker }),
         },
       },
     );
@@ -100,29 +86,15 @@ export async function runNode({
       await pause(lookEveryMs);
     }
     if (child.exitCode === 0) return undefined;
+    const failure = failureIn((await readFile(path)).subarray(before).toString('utf8'), path);
+    // The next try is made with this program, if that of another agent has failed.
+    const isOthersFault = command !== program.command && failure?.retryable === false;
     // A mistyped model must not keep the other agents from starting the node.
-    await Promise.all([embedder.takeBack(), reranker.takeBack()]);
-    return failureIn((await readFile(path)).subarray(before).toString('utf8'), path);
+    await noteModels(dataDirectory, isOthersFault ? { models: noted.models } : noted);
+    return isOthersFault ? undefined : failure;
   } finally {
     await rm(turn, { force: true });
   }
-}
-
-/** Notes the model that is named in a file. Returns it, or else the one that was noted before, if it can be run. */
-async function noted(
-  dataDirectory: string,
-  role: ModelRole,
-  named: string | undefined,
-  canRunModels: boolean,
-): Promise<{ readonly name: string; takeBack(): Promise<void> }> {
-  const file = join(dataDirectory, `agents.${role}`);
-  const before = await readFile(file, 'utf8').catch(() => '');
-  const note = async (name: string): Promise<void> => {
-    if (named !== undefined) await writeFile(file, name, { mode: 0o600 });
-  };
-  const name = (named ?? (canRunModels ? before : '')) || noModel;
-  await note(name);
-  return { name, takeBack: () => note(before) };
 }
 
 /** Whether this process may start the node. A process that has ended leaves its turn to others. */

@@ -15,7 +15,7 @@ const validDays = 36_500;
  * machine; without the key of this certificate, nobody can answer there in the place of the node.
  */
 export async function ownCertificate(dataDirectory: string): Promise<OwnCertificate> {
-  const directory = join(dataDirectory, 'local-tls');
+  const directory = directoryIn(dataDirectory);
   const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
   if (await isThere(files.key)) return files;
   const { createAuthority, issueCertificate } = await import('../certs/authority.js');
@@ -36,6 +36,15 @@ export async function ownCertificate(dataDirectory: string): Promise<OwnCertific
     await rm(made, { recursive: true, force: true });
   }
   return files;
+}
+
+/** Whether agents have started a node with this data directory. */
+export function isOfAgents(dataDirectory: string): Promise<boolean> {
+  return isThere(directoryIn(dataDirectory));
+}
+
+function directoryIn(dataDirectory: string): string {
+  return join(dataDirectory, 'local-tls');
 }
 
 function isThere(path: string): Promise<boolean> {

@@ -7,10 +7,18 @@ import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { createAuthority, issueCertificate } from '../certs/authority.js';
+import { version } from '../version.js';
+import { noteModels, readNotedModels } from './noted-models.js';
 import { SharedNode } from './shared-node.js';
 
 /** The command line from source. */
-const program = ['--conditions=@engram/source', '--import', 'tsx', join(import.meta.dirname, '../main.ts')];
+const command = [
+  process.execPath,
+  '--conditions=@engram/source',
+  '--import',
+  'tsx',
+  join(import.meta.dirname, '../main.ts'),
+];
 let dataDirectory: string;
 const nodes: SharedNode[] = [];
 beforeEach(() => void (dataDirectory = mkdtempSync(join(tmpdir(), 'engram-shared-'))));
@@ -23,7 +31,12 @@ afterEach(async () => {
 function agent(embedder?: string, reranker?: string, canRunModels = true) {
   const warnings: string[] = [];
   const models = { embedder, reranker };
-  const node = new SharedNode({ dataDirectory, models, canRunModels, program, warn: (said) => warnings.push(said) });
+  const node = new SharedNode({
+    dataDirectory,
+    models,
+    program: { command, canRunModels },
+    warn: (said) => warnings.push(said),
+  });
   nodes.push(node);
   return { node, warnings, memory: new EngramClient({ fetch: node.fetch, timeoutMs: 60_000 }) };
 }
@@ -107,11 +120,15 @@ test('an agent that starts gets its models, and one that wants others goes on wi
   expect(known()).not.toHaveProperty('embedder');
 });
 
-test('an agent without the package for models starts the node without those that another agent named', async () => {
-  writeFileSync(join(dataDirectory, 'agents.embedder'), 'minilm');
+test('an agent without the package for models does without them if the program of the other agent fails', async () => {
+  const broken = join(dataDirectory, 'broken.cjs');
+  writeFileSync(broken, `console.error('error: a package is not installed\\nhint: Install it.'); process.exit(1);`);
+  const models = { embedder: 'minilm' };
+  await noteModels(dataDirectory, { models, runner: { command: [process.execPath, broken], version } });
   await agent(undefined, undefined, false).memory.remember('The ferry leaves at nine');
+  expect(readFileSync(join(dataDirectory, 'agents.log'), 'utf8')).toContain('a package is not installed');
   expect(known()).not.toHaveProperty('embedder');
-  expect(readFileSync(join(dataDirectory, 'agents.embedder'), 'utf8')).toBe('minilm');
+  expect(await readNotedModels(dataDirectory)).toEqual({ models });
 });
 
 test('a call ends in its time while the node is still starting', async () => {

@@ -1,8 +1,10 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
-import { EngramError, type Fetch } from '@engram/client';
+import { EngramClient, EngramError, type Fetch } from '@engram/client';
+import { EngramError as CommandError } from '@engram/kernel';
 import { isOwn, readLocalAccess, type LocalAccess } from '../access/local-access.js';
 import { modelRoles, noModel } from '../embedding/model-names.js';
+import { thisProgram } from './noted-models.js';
 import { runNode, type NodeProcessOptions } from './node-process.js';
 import { pinnedFetch } from './pinned-fetch.js';
 
@@ -150,6 +152,25 @@ export class SharedNode {
       throw new EngramError('forbidden', `${dataDirectory} belongs to another user, or others may change it`, {
         hint: 'Name a directory of your own with --data-dir, or take the permissions of others away.',
       });
+  }
+}
+
+/**
+ * For a command that calls the node by itself. Without calls, the node ends after a minute.
+ *
+ * @throws the EngramError of the kernel, which commands know how to report
+ */
+export async function ensureNode(dataDirectory: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
+  const node = new SharedNode({ dataDirectory, models: {}, program: thisProgram() });
+  try {
+    await new EngramClient({ fetch: node.fetch, timeoutMs }).spaces({ signal });
+  } catch (error) {
+    if (!(error instanceof EngramError)) throw error;
+    const isLate = error.code === 'deadline_exceeded';
+    const { message, hint } = isLate ? notFound(dataDirectory) : error;
+    throw new CommandError('unavailable', message, { hint, cause: error });
+  } finally {
+    await node.close();
   }
 }
 

@@ -5,7 +5,7 @@ import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
 import { modelRoles, type ModelNames } from '../embedding/model-names.js';
 import { memoryTools, type ToolMemories } from './memory-tools.js';
-import { thisProgram } from './node-process.js';
+import { thisProgram } from './noted-models.js';
 import { SharedNode } from './shared-node.js';
 
 export interface StdioOptions {
@@ -41,7 +41,9 @@ export async function serveAgent({
 }: StdioOptions): Promise<void> {
   const warn = (message: string): void => log.warn({}, message);
   const shared =
-    remote === undefined ? new SharedNode({ dataDirectory, models, settings, warn, ...thisProgram() }) : undefined;
+    remote === undefined
+      ? new SharedNode({ dataDirectory, models, settings, warn, program: thisProgram() })
+      : undefined;
   for (const role of remote === undefined ? [] : modelRoles)
     if (models[role] !== undefined) warn(`--${role} is ignored: the node at ${remote!.url} has its own models.`);
   const client = new EngramClient({

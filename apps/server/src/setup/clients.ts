@@ -30,8 +30,8 @@ export interface Client {
   readonly parts: (machine: Machine, programs: Programs) => readonly Part[];
 }
 
-/** Seconds that a client waits for the hook. The hook itself takes two at most, and npx may have to start first. */
-const timeout = 10;
+/** Seconds that a client waits for the hook. It may have to start the node, and npx has to start first. */
+const timeout = 20;
 /** A resumed session has its notes already. */
 const matcher = 'startup|clear';
 

@@ -79,6 +79,45 @@ export class SpaceIndex {
     return this.#table.remove(id, memory);
   }
 
+  /** Number of memories that have no vector. */
+  get withoutVector(): number {
+    return this.#table.size - this.#table.vectors.size;
+  }
+
+  /** Up to `limit` of them, the latest first. */
+  idsWithoutVector(limit: number): MemoryId[] {
+    const { timeline, vectors } = this.#table;
+    const wanted = Math.min(limit, this.withoutVector);
+    const ids: MemoryId[] = [];
+    for (const ordinal of timeline.backwardFrom(timeline.firstWhere(() => false))) {
+      if (ids.length >= wanted) break;
+      if (!vectors.has(ordinal)) ids.push(this.#table.id(ordinal));
+    }
+    return ids;
+  }
+
+  /** Whether the index has a memory with this id, and a vector for it. */
+  hasVector(id: MemoryId): boolean {
+    const ordinal = this.#table.ordinalOf(id);
+    return ordinal !== undefined && this.#table.vectors.has(ordinal);
+  }
+
+  /**
+   * Gives a memory a vector that passed `checkEmbedding`, as if it had been added with it. Returns false if the index does not have the
+   * memory, or has a vector for it. Throws EngramError `embedding_dimension_mismatch`.
+   */
+  addVector(id: MemoryId, vector: Float32Array): boolean {
+    const ordinal = this.#table.ordinalOf(id);
+    if (ordinal === undefined || this.#table.vectors.has(ordinal)) return false;
+    this.#table.vectors.add(ordinal, vector);
+    return true;
+  }
+
+  /** Leaves all memories without a vector, so that the next one may have any dimension. */
+  removeVectors(): void {
+    for (let ordinal = 0; ordinal < this.#table.ordinalsEnd; ordinal++) this.#table.vectors.remove(ordinal);
+  }
+
   /** Must be called before an index is dropped that shares `unread`. Otherwise it stays in RAM until its texts are read. */
   release(): void {
     this.#table.release();

@@ -63,6 +63,10 @@ export class Vectors {
     this.#size++;
   }
 
+  has(ordinal: number): boolean {
+    return (this.#slotPlusOne[ordinal] ?? 0) !== 0;
+  }
+
   /** Does nothing for a memory without a vector. */
   remove(ordinal: number): void {
     const slot = (this.#slotPlusOne[ordinal] ?? 0) - 1;

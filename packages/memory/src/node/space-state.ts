@@ -57,6 +57,9 @@ export class SpaceState {
   add(memory: Memory, bytes: number): boolean {
     const first = this.#dimension === undefined && memory.embedding !== undefined;
     if (first) this.#dimension = memory.embedding!.length;
+    // Until now, the index can only have late vectors.
+    if (first && this.#index.dimension !== undefined && this.#index.dimension !== this.#dimension)
+      this.#index.removeVectors();
     this.#index.add(this.#searchable(memory));
     this.#bytes += bytes;
     return first;

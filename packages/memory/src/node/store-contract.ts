@@ -5,6 +5,7 @@ import type { Position } from './overlay.js';
 import type { IdempotencyRecord } from './record-codec.js';
 import type { RecordDigests } from './record-digests.js';
 import type { RecordFingerprint } from './record-fingerprints.js';
+import type { LateVectors } from './late-vectors.js';
 import type { SpaceSummary } from './space-state.js';
 import type { StoreStatus } from './store-options.js';
 
@@ -219,6 +220,8 @@ export interface MemoryStore {
   refreshPatterns(): Promise<void>;
   /** The spaces whose patterns somebody asked for, and the number of patterns in them. */
   readonly knownPatterns: { readonly spaces: number; readonly patterns: number };
+  /** Vectors for memories that were stored without one. */
+  readonly lateVectors: LateVectors;
   /** All spaces ordered by id, always with `default`. */
   spaces(): SpaceSummary[];
   /** The spaces whose policy has a time to live, in milliseconds. Whoever writes to the log forgets what has expired. */

@@ -493,6 +493,11 @@ export class Engine {
     }
   }
 
+  /** Vectors for memories that were stored without one. Only recalls on this node use them. */
+  get lateVectors(): MemoryStore['lateVectors'] {
+    return this.#store.lateVectors;
+  }
+
   /** The spaces of this node. @throws EngramError `shutting_down`. */
   spaces(): readonly SpaceSummary[] {
     this.#checkReadable();

@@ -1,0 +1,55 @@
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import { checkEmbedding, type Memory } from '../core/index.js';
+import type { SpaceState } from './space-state.js';
+
+/**
+ * Vectors for memories that were stored without one. They are only in the index of this process: the memories stay as they are, and
+ * other replicas know nothing of them. They are gone after a restart, and when a space gets a stored vector of another length.
+ */
+export interface LateVectors {
+  /** Number of memories that no vector finds. */
+  missing(): number;
+  /** Up to `limit` of them that can take a vector of this length, in each space the latest first. Each is read when it is iterated. */
+  wanting(dimension: number, limit: number): Iterable<Memory>;
+  /**
+   * Lets recalls find a memory by a vector. Returns false if the memory is gone, has another text or a vector by now, or if its space
+   * has vectors of another length.
+   *
+   * @throws EngramError `invalid_argument` for a vector that could not be stored
+   */
+  add(memory: Pick<Memory, 'space' | 'id' | 'content'>, vector: Float32Array): boolean;
+  /** Whether a memory is there, and a vector finds it. */
+  has(space: SpaceId, id: MemoryId): boolean;
+}
+
+export function lateVectorsOf(
+  spaces: ReadonlyMap<SpaceId, SpaceState>,
+  read: (space: SpaceId, id: MemoryId) => Memory | undefined,
+): LateVectors {
+  const takes = (state: SpaceState, length: number): boolean =>
+    (state.dimension ?? state.index.dimension ?? length) === length;
+  return {
+    missing() {
+      let count = 0;
+      for (const { index } of spaces.values()) count += index.withoutVector;
+      return count;
+    },
+    *wanting(dimension, limit) {
+      let left = limit;
+      for (const [space, state] of spaces) {
+        for (const id of takes(state, dimension) ? state.index.idsWithoutVector(left) : []) {
+          left--;
+          const memory = read(space, id);
+          if (memory !== undefined) yield memory;
+        }
+      }
+    },
+    add({ space, id, content }, vector) {
+      checkEmbedding(vector);
+      const state = spaces.get(space);
+      if (state === undefined || !takes(state, vector.length) || read(space, id)?.content !== content) return false;
+      return state.index.addVector(id, vector);
+    },
+    has: (space, id) => spaces.get(space)?.index.hasVector(id) ?? false,
+  };
+}
