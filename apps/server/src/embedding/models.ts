@@ -2,10 +2,9 @@
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type * as ModelPackage from '@engram/embedder';
-import type { Embedder, EmbedderOptions } from '@engram/embedder';
+import type { EmbedderOptions } from '@engram/embedder';
 import type { Engine, OperationsFor } from '@engram/engine/node';
-import { EngramError, every } from '@engram/kernel';
-import { backgroundClock } from '@engram/kernel/node';
+import { EngramError } from '@engram/kernel';
 import type { FastifyBaseLogger } from 'fastify';
 import type { Config } from '../config/index.js';
 import { within } from '../within.js';
@@ -13,7 +12,7 @@ import { withVectors } from './embedded-operations.js';
 import { LateModel, type Closable, type ModelState } from './late-model.js';
 import type { ModelRole } from './model-names.js';
 import { withReranker } from './reranked-operations.js';
-import { VectorFiller } from './vector-filler.js';
+import { keepFilling } from './vector-filler.js';
 
 export interface ModelStatus {
   readonly role: ModelRole;
@@ -35,8 +34,6 @@ export interface Models {
 
 type Log = Pick<FastifyBaseLogger, 'info' | 'warn'>;
 type Node = Pick<Engine, 'dataDirectory' | 'lateVectors'>;
-
-const fillEveryMs = 10_000;
 
 type Settings = Pick<Config['memory'], ModelRole | 'embedder_wait_ms' | 'reranker_hits' | 'reranker_timeout_ms'>;
 
@@ -80,9 +77,11 @@ export async function openModels(settings: Settings, node: Node, runsAlone: bool
 
   try {
     const embedder = await begin('embedder', settings.embedder_wait_ms, (of) => [of.isKnownModel, of.openEmbedder]);
-    if (embedder && runsAlone) stopFilling = await keepFilling(embedder, settings.embedder!, node, log);
+    const file = join(node.dataDirectory, 'late-vectors');
+    if (embedder && runsAlone)
+      stopFilling = await keepFilling(embedder, { vectors: node.lateVectors, model: settings.embedder!, file }, log);
     // Nobody would remove the vectors of forgotten memories from it.
-    else await rm(lateVectorsFile(node), { force: true });
+    else await rm(file, { force: true });
     const reranker = await begin('reranker', 0, (of) => [of.isKnownReranker, of.openReranker]);
     const { reranker_timeout_ms: timeoutMs, reranker_hits: hits } = settings;
     return {
@@ -114,52 +113,6 @@ export async function openModels(settings: Settings, node: Node, runsAlone: bool
     await close();
     throw error;
   }
-}
-
-/** Fills in missing vectors once the model is ready, until the returned function is called. Resolves when those of the last run are back. */
-async function keepFilling(
-  embedder: LateModel<Embedder>,
-  model: string,
-  node: Node,
-  log: Log,
-): Promise<() => Promise<void>> {
-  let filler: VectorFiller | undefined;
-  let running: Promise<void> | undefined;
-  let told: string | undefined;
-  const restore = async (): Promise<void> => {
-    if (filler !== undefined || embedder.state !== 'ready') return;
-    filler = new VectorFiller({
-      vectors: node.lateVectors,
-      model,
-      embedder: embedder.get(),
-      file: lateVectorsFile(node),
-    });
-    await filler.restore();
-  };
-  const tell = ({ code, message }: EngramError): void => {
-    if (code !== 'shutting_down' && message !== told)
-      log.warn({ reason: message }, 'missing vectors were not filled in');
-    told = message;
-  };
-  const fill = (): Promise<void> =>
-    (running ??= restore()
-      .then(() => filler?.fill())
-      .catch(tell)
-      .finally(() => (running = undefined)));
-
-  await restore().catch(tell);
-  void fill();
-  const stopTimer = every(backgroundClock, fillEveryMs, () => void fill());
-  return async () => {
-    stopTimer();
-    filler?.stop();
-    await running;
-    await filler?.fill().catch(tell);
-  };
-}
-
-function lateVectorsFile({ dataDirectory }: Node): string {
-  return join(dataDirectory, 'late-vectors');
 }
 
 type Open<Model> = (options: EmbedderOptions) => Promise<Model>;

@@ -7,7 +7,11 @@ import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deserialize, serialize } from 'node:v8';
 import type { Embedder } from '@engram/embedder';
+import { every, type EngramError } from '@engram/kernel';
+import { backgroundClock } from '@engram/kernel/node';
 import type { LateVectors, Memory } from '@engram/memory';
+import type { FastifyBaseLogger } from 'fastify';
+import type { LateModel } from './late-model.js';
 
 export interface VectorFillerOptions {
   readonly vectors: LateVectors;
@@ -25,6 +29,44 @@ const textsAtOnce = 8;
 const savedEvery = 1_024;
 const readsPerTurn = 256;
 const checksumBytes = 32;
+const fillEveryMs = 10_000;
+
+/** Fills once the model is ready, until the returned function is called. Resolves when the vectors of the file are back. */
+export async function keepFilling(
+  embedder: LateModel<Embedder>,
+  options: Omit<VectorFillerOptions, 'embedder'>,
+  log: Pick<FastifyBaseLogger, 'warn'>,
+): Promise<() => Promise<void>> {
+  let filler: VectorFiller | undefined;
+  let running: Promise<void> | undefined;
+  let told: string | undefined;
+  const restore = async (): Promise<void> => {
+    if (filler !== undefined || embedder.state !== 'ready') return;
+    filler = new VectorFiller({ ...options, embedder: embedder.get() });
+    await filler.restore();
+  };
+  const tell = ({ code, message }: EngramError): void => {
+    if (code !== 'shutting_down' && message !== told)
+      log.warn({ reason: message }, 'missing vectors were not filled in');
+    told = message;
+  };
+  const fill = (): void => {
+    running ??= restore()
+      .then(() => filler?.fill())
+      .catch(tell)
+      .finally(() => (running = undefined));
+  };
+
+  await restore().catch(tell);
+  fill();
+  const stopTimer = every(backgroundClock, fillEveryMs, fill);
+  return async () => {
+    stopTimer();
+    filler?.stop();
+    await running;
+    await filler?.fill().catch(tell);
+  };
+}
 
 export class VectorFiller {
   readonly #options: VectorFillerOptions;

@@ -5,15 +5,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '../access/local-access.js';
 import type { ModelNames } from '../embedding/model-names.js';
-import { noteModels, planStart, readNotedModels, type Program } from './noted-models.js';
+import { noteModels, planStart, readNotedModels, readNotedSettings, type Program } from './noted-models.js';
 import { ownCertificate } from './own-certificate.js';
 
 export interface NodeProcessOptions {
   readonly dataDirectory: string;
   /** A role without a name has the model that an agent has named before. */
   readonly models: ModelNames;
-  /** Further variables of the configuration, for a node that is started here. */
-  readonly settings?: Readonly<Record<string, string>> | undefined;
   readonly program: Program;
 }
 
@@ -34,7 +32,6 @@ const lookEveryMs = 50;
 export async function runNode({
   dataDirectory,
   models: named,
-  settings,
   program,
 }: NodeProcessOptions): Promise<EngramError | undefined> {
   const turn = join(dataDirectory, 'agents.starting');
@@ -63,7 +60,7 @@ export async function runNode({
         stdio: ['ignore', 'ignore', log.fd],
         env: {
           ...inherited,
-          ...settings,
+          ...(await readNotedSettings(dataDirectory)),
           ENGRAM_SERVER_HTTP_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_GRPC_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_AUTH_MODE: 'keys',

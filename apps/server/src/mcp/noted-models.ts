@@ -43,6 +43,19 @@ export function noteModels(dataDirectory: string, noted: NotedModels): Promise<v
   return writeFile(fileIn(dataDirectory), JSON.stringify(noted), { mode: 0o600 });
 }
 
+/** Variables of the configuration. They have a file of their own, because an agent notes them also if another one starts the node. */
+export type Settings = Readonly<Record<string, string>>;
+
+export function noteSettings(dataDirectory: string, settings: Settings): Promise<void> {
+  return writeFile(join(dataDirectory, 'agents.settings'), JSON.stringify(settings), { mode: 0o600 });
+}
+
+export function readNotedSettings(dataDirectory: string): Promise<Settings> {
+  return readFile(join(dataDirectory, 'agents.settings'), 'utf8')
+    .then((text) => JSON.parse(text) as Settings)
+    .catch(() => ({}));
+}
+
 /** How a node is started. */
 export interface StartPlan {
   readonly command: readonly string[];

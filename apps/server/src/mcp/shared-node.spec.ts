@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { createAuthority, issueCertificate } from '../certs/authority.js';
 import { version } from '../version.js';
 import { noteModels, readNotedModels } from './noted-models.js';
-import { SharedNode } from './shared-node.js';
+import { SharedNode, type SharedNodeOptions } from './shared-node.js';
 
 /** The command line from source. */
 const command = [
@@ -28,13 +28,14 @@ afterEach(async () => {
   rmSync(dataDirectory, { recursive: true, force: true });
 });
 
-function agent(embedder?: string, reranker?: string, canRunModels = true) {
+function agent(embedder?: string, reranker?: string, more: Partial<SharedNodeOptions> = {}) {
   const warnings: string[] = [];
   const models = { embedder, reranker };
   const node = new SharedNode({
     dataDirectory,
     models,
-    program: { command, canRunModels },
+    program: { command, canRunModels: true },
+    ...more,
     warn: (said) => warnings.push(said),
   });
   nodes.push(node);
@@ -55,7 +56,7 @@ function endNode(signal: NodeJS.Signals): void {
 }
 
 test('agents that come at the same time share one node, which outlives the first and is started again when it was killed', async () => {
-  const [first, second] = [agent(), agent()];
+  const [first, second] = [agent(undefined, undefined, { settings: { ENGRAM_MEMORY_RERANKER_HITS: '33' } }), agent()];
   await Promise.all([first.memory.remember('The ferry leaves at nine'), second.memory.remember('Ash is a cat')]);
   const { pid } = known()!;
   await first.node.close();
@@ -65,6 +66,8 @@ test('agents that come at the same time share one node, which outlives the first
   await second.memory.remember('Ada likes tea');
   expect((await second.memory.list()).memories).toHaveLength(3);
   expect(known()!.pid).not.toBe(pid);
+  const config = await (await second.node.fetch('http://node/api/v1/cluster/config', {})).text();
+  expect(config).toMatch(/memory.reranker_hits"[^}]*33/);
 });
 
 test('another program at the port of a node that was killed learns nothing', async () => {
@@ -125,7 +128,9 @@ test('an agent without the package for models does without them if the program o
   writeFileSync(broken, `console.error('error: a package is not installed\\nhint: Install it.'); process.exit(1);`);
   const models = { embedder: 'minilm' };
   await noteModels(dataDirectory, { models, runner: { command: [process.execPath, broken], version } });
-  await agent(undefined, undefined, false).memory.remember('The ferry leaves at nine');
+  await agent(undefined, undefined, { program: { command, canRunModels: false } }).memory.remember(
+    'The ferry leaves at nine',
+  );
   expect(readFileSync(join(dataDirectory, 'agents.log'), 'utf8')).toContain('a package is not installed');
   expect(known()).not.toHaveProperty('embedder');
   expect(await readNotedModels(dataDirectory)).toEqual({ models });

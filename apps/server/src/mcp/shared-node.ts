@@ -4,7 +4,7 @@ import { EngramClient, EngramError, type Fetch } from '@engram/client';
 import { EngramError as CommandError } from '@engram/kernel';
 import { isOwn, readLocalAccess, type LocalAccess } from '../access/local-access.js';
 import { modelRoles, noModel } from '../embedding/model-names.js';
-import { thisProgram } from './noted-models.js';
+import { noteSettings, thisProgram, type Settings } from './noted-models.js';
 import { runNode, type NodeProcessOptions } from './node-process.js';
 import { pinnedFetch } from './pinned-fetch.js';
 
@@ -18,6 +18,8 @@ const answerMs = 2_000;
 const signOfLifeMs = 20_000;
 
 export interface SharedNodeOptions extends NodeProcessOptions {
+  /** How the reranker works, from the next start of the node on, whoever starts it. */
+  readonly settings?: Settings | undefined;
   /** Is told when the node has other models than this agent has named. */
   readonly warn?: (message: string) => void;
 }
@@ -87,10 +89,12 @@ export class SharedNode {
   }
 
   async #find(): Promise<Found> {
-    const { dataDirectory } = this.#options;
+    const { dataDirectory, models, settings = {} } = this.#options;
     const mayReplace = !this.#hasLooked;
     this.#hasLooked = true;
     await this.#prepare();
+    if (mayReplace && (models.reranker !== undefined || Object.keys(settings).length > 0))
+      await noteSettings(dataDirectory, settings);
     let starting = false;
     let failure: EngramError | undefined;
     for (const began = performance.now(); !this.#isClosed; await pause(lookEveryMs)) {
