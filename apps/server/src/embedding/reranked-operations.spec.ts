@@ -1,6 +1,6 @@
 import { EngramClient } from '@engram/client';
 import type { Reranker } from '@engram/embedder';
-import { operationsAlone, type Engine } from '@engram/engine/node';
+import { operationsAlone, type Caller, type Engine } from '@engram/engine/node';
 import { createMemoryClient } from '@engram/rpc';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { httpNode } from '../../test/http-node.js';
@@ -37,6 +37,28 @@ test('a memory from beyond the limit comes first, and its parts say why', async 
   expect(parts!.lexical + parts!.neighbours + parts!.reranker!).toBe(score);
   expect(confidence).toBe(memories[0]!.confidence);
   expect(rerankSkipped).toBeUndefined();
+});
+
+test('a hit that the model takes below min_confidence is left out, also if it is the last', async () => {
+  relevance = async (_, texts) => texts.map(() => 0);
+  const before = await client.recall('ferry', { limit: 1 });
+  const options = { minConfidence: before.confidence - 0.01 };
+  expect((await client.recall('ferry', options)).memories).toHaveLength(1);
+  relevance = likesNine;
+  expect(await client.recall('ferry', options)).toMatchObject({ memories: [], confidence: 0 });
+});
+
+test('the confidence of a partial answer is that of its best hit after the model, less the penalty', async () => {
+  const recall: Engine['recall'] = async (request) => ({ ...(await node.engine.recall(request)), penalty: 0.25 });
+  const operations = withReranker(
+    () => ({ recall }) as Engine,
+    { relevance },
+    { timeoutMs: 200, hits: 20 },
+    log as never,
+  );
+  const caller = { remainingMs: () => 1_000 } as Caller;
+  const { memories, confidence } = await operations(caller).recall({ spaces: '*', cue: { text: 'ferry' }, limit: 5 });
+  expect(confidence).toBe(0.75 * Math.max(...memories.map((hit) => hit.confidence)));
 });
 
 test('a model that is still loading is no reason for a warning', async () => {

@@ -11,8 +11,8 @@ const toldEveryMs = 60_000;
 const leftShare = 0.8;
 
 /**
- * Lets a model rank the best `hits` of each recall by text again. If it fails or takes more than `timeoutMs`, the answer has the first
- * ranking and says why in `rerankSkipped`.
+ * Lets a model rank the best `hits` of each recall by text again, which also changes their confidences. If it fails or takes more than
+ * `timeoutMs`, the answer has the first ranking and says why in `rerankSkipped`.
  */
 export function withReranker(
   operationsFor: OperationsFor,
@@ -27,7 +27,7 @@ export function withReranker(
     caller: Caller,
     request: Parameters<MemoryOperations['recall']>[0],
   ): Promise<RecallAnswer> {
-    const { cue, limit, patterns, onImproved } = request;
+    const { cue, limit, minConfidence = 0, patterns, onImproved } = request;
     const { text = '' } = cue;
     if (text.trim() === '' || !(Number.isInteger(limit) && limit >= 1)) return operations.recall(request);
     const beganMs = performance.now();
@@ -43,7 +43,8 @@ export function withReranker(
     const tookMs = (): number => first.tookMs + performance.now() - askedMs;
     try {
       const memories = reranked(first.memories, await relevances(text, first, budgetMs, caller.signal));
-      return cut({ ...first, memories, tookMs: tookMs() }, limit);
+      const certain = memories.filter(({ confidence }) => confidence >= minConfidence);
+      return cut({ ...first, memories: certain, tookMs: tookMs() }, limit);
     } catch (error) {
       const isFailure = caller.signal?.aborted !== true && !(error instanceof StillLoading);
       if (isFailure && askedMs - toldAtMs >= toldEveryMs) {
@@ -90,8 +91,7 @@ class TooSlow extends Error {}
 
 /** The answer with its first hits, and their confidence. */
 function cut(answer: RecallAnswer, limit: number): RecallAnswer {
-  if (answer.memories.length <= limit) return answer;
   const memories = answer.memories.slice(0, limit);
-  const highest = Math.max(...memories.map(({ confidence }) => confidence));
+  const highest = Math.max(0, ...memories.map(({ confidence }) => confidence));
   return { ...answer, memories, confidence: highest * (1 - answer.penalty) };
 }
