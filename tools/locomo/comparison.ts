@@ -19,8 +19,8 @@ export function byWords(): System[] {
   return [
     { name: 'plain BM25', search: searchPlain() },
     { name: 'BM25 with stems and the previous turn', search: searchStemmed() },
-    { name: 'Engram by words, no memory tagged', search: searchTagged(() => false) },
-    { name: 'Engram by words, a third tagged', search: searchTagged((at) => at % 3 === 0) },
+    { name: 'Engram by words, no memory tagged', search: searchInProcess({}, { isTagged: () => false }) },
+    { name: 'Engram by words, a third tagged', search: searchInProcess({}, { isTagged: (at) => at % 3 === 0 }) },
     { name: 'Engram by words', search: searchInProcess() },
   ];
 }
@@ -68,13 +68,4 @@ function searchStemmed(): Search {
     turns.map(({ id, content }, at) => ({ id, content: stemmed(`${turns[at - 1]?.content ?? ''}\n${content}`) })),
   );
   return (conversation, question) => search(conversation, { ...question, text: stemmed(question.text) });
-}
-
-function searchTagged(isTagged: (at: number) => boolean): Search {
-  const search = searchInProcess();
-  return ({ turns, ...conversation }, question) =>
-    search(
-      { ...conversation, turns: turns.map((turn, at) => (isTagged(at) ? turn : { ...turn, tags: [] })) },
-      question,
-    );
 }

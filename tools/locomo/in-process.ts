@@ -1,12 +1,19 @@
 import type { Reranker } from '@engram/embedder';
 import { parseMemoryId, parseSpaceId, type SpaceId } from '@engram/kernel';
-import { reranked, rerankLimits, SpaceIndex, textsToRerank, type RecallTuning } from '@engram/memory/core';
+import {
+  reranked,
+  rerankLimits,
+  SpaceIndex,
+  textsToRerank,
+  type RecallHit,
+  type RecallTuning,
+} from '@engram/memory/core';
 import type { Conversation } from './dataset.js';
 import { cutOff, vectorOf, type Asked, type Search, type Vectors } from './measure.js';
 
 export interface InProcessOptions {
-  /** @default true */
-  readonly withTags?: boolean;
+  /** Whether the turn at this place is stored with its tags. @default all */
+  readonly isTagged?: (at: number) => boolean;
   /** @default 'text' */
   readonly asked?: Asked;
   /** The vectors of all turns and questions. Required if the cue contains a vector. */
@@ -17,46 +24,62 @@ export interface InProcessOptions {
   readonly rerankerHits?: number;
 }
 
+/** Like a `Search`, but with the confidence of each hit. */
+export type Recall = (...asked: Parameters<Search>) => Promise<readonly RecallHit[]>;
+
 /** Recall from the index itself, without a server. Used for tuning, and to disable parts one at a time. */
-export function searchInProcess(
+export function searchInProcess(tuning?: RecallTuning, options?: InProcessOptions): Search {
+  return searchBy(recallInProcess(tuning, options));
+}
+
+export function searchBy(recall: Recall): Search {
+  return async (...asked) => (await recall(...asked)).map((hit) => hit.id);
+}
+
+/** An index is kept as long as its conversation. */
+export function recallInProcess(
   tuning: RecallTuning = {},
-  { withTags = true, asked = 'text', vectors, reranker, rerankerHits }: InProcessOptions = {},
-): Search {
-  const indexes = new Map<string, SpaceIndex>();
-  return (conversation, { text }) => {
-    let index = indexes.get(conversation.name);
-    if (index === undefined) indexes.set(conversation.name, (index = indexOf(conversation, tuning, withTags, vectors)));
+  { isTagged = () => true, asked = 'text', vectors, reranker, rerankerHits }: InProcessOptions = {},
+): Recall {
+  const indexes = new WeakMap<Conversation, SpaceIndex>();
+  return async (conversation, { text }) => {
+    let index = indexes.get(conversation);
+    if (index === undefined) indexes.set(conversation, (index = indexOf(conversation, tuning, isTagged, vectors)));
     const embedding = asked === 'text' ? undefined : vectorOf(vectors, text);
     const cue = { ...(asked !== 'vector' && { text }), ...(embedding && { embedding }) };
-    if (reranker === undefined) return index.recall(cue, { limit: cutOff }).hits.map((hit) => hit.id);
+    if (reranker === undefined) return index.recall(cue, { limit: cutOff }).hits;
     const hits = index.recall(cue, { limit: rerankLimits.wanted }).hits.map((hit) => ({
       ...hit,
-      memory: { ...conversation.turns.find(({ id }) => id === hit.id)!, space: spaceOf(conversation) },
+      memory: {
+        ...conversation.turns.find(({ id }) => id === hit.id)!,
+        space: spaceOf(conversation),
+        confidence: statedConfidence,
+      },
     }));
-    return reranker
-      .relevance(text, textsToRerank(hits, rerankerHits))
-      .then((relevances) => reranked(hits, relevances).map((hit) => hit.id));
+    return reranked(hits, await reranker.relevance(text, textsToRerank(hits, rerankerHits)));
   };
 }
+
+const statedConfidence = 0.7;
 
 const spaceOf = ({ name }: Conversation): SpaceId => parseSpaceId(`locomo-${name}`);
 
 function indexOf(
   conversation: Conversation,
   tuning: RecallTuning,
-  withTags: boolean,
+  isTagged: (at: number) => boolean,
   vectors: Vectors | undefined,
 ): SpaceIndex {
   const index = new SpaceIndex(tuning);
   const space = spaceOf(conversation);
-  for (const { id, content, tags, whenMs } of conversation.turns) {
+  for (const [at, { id, content, tags, whenMs }] of conversation.turns.entries()) {
     const embedding = vectorOf(vectors, content);
     index.add({
       id: parseMemoryId(id),
       space,
       content,
-      tags: withTags ? tags : [],
-      confidence: 0.7,
+      tags: isTagged(at) ? tags : [],
+      confidence: statedConfidence,
       whenMs,
       storedAtMs: whenMs,
       ...(embedding && { embedding }),

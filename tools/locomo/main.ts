@@ -5,6 +5,7 @@
  *   npm run locomo -- [--dir DIRECTORY] [--vectors FILE] [--url http://127.0.0.1:7432] [--json]
  *   npm run locomo -- --compare [--dir DIRECTORY]... [--with EMBEDDER[,RERANKER[,HITS]]]... [--cache DIRECTORY]
  *                                       prints one table of all folders and of ./records instead, also with the local models
+ *   npm run locomo -- --not-stored ...  with the same options: prints how well a confidence tells that an answer is not stored
  *   npm run locomo -- --patterns 12     prints the largest patterns of each conversation instead
  *   npm run locomo -- --expand          prints what the topics of a recall add instead
  *
@@ -23,9 +24,10 @@ import { parseArgs } from 'node:util';
 import { readVectors } from '../minilm/vectors.js';
 import { byWords, comparisonOf } from './comparison.js';
 import { readConversations } from './dataset.js';
-import { searchInProcess } from './in-process.js';
+import { recallInProcess, searchBy, searchInProcess } from './in-process.js';
 import type { Asked } from './measure.js';
 import { withModels } from './models.js';
+import { notStoredOf } from './not-stored.js';
 import { expansionOf } from './expansion.js';
 import { largestPatterns } from './largest-patterns.js';
 import { overHttp } from './over-http.js';
@@ -37,6 +39,7 @@ const { values } = parseArgs({
   options: {
     dir: { type: 'string', multiple: true },
     compare: { type: 'boolean', default: false },
+    'not-stored': { type: 'boolean', default: false },
     with: {
       type: 'string',
       multiple: true,
@@ -60,13 +63,16 @@ const directory = resolve(
 const conversations = readConversations(directory);
 const vectors = values.vectors === undefined ? undefined : readVectors(values.vectors);
 
-if (values.compare) {
+if (values.compare || values['not-stored']) {
   const folders = [...(values.dir ?? [resolve(directory, '../vague'), directory]), join(root, 'tools/locomo/records')];
   const sets = folders.map((folder) => ({ name: basename(folder), conversations: readConversations(folder) ?? [] }));
   const all = sets.flatMap((set) => set.conversations);
   const models = await withModels(values.with, all, values.cache);
   try {
-    console.log(await comparisonOf(sets, [...byWords(), ...models.systems]));
+    const searches = models.systems.map(({ name, recall }) => ({ name, search: searchBy(recall) }));
+    if (values.compare) console.log(await comparisonOf(sets, [...byWords(), ...searches]));
+    if (values['not-stored'])
+      console.log(await notStoredOf(sets, [{ name: 'Engram by words', recall: recallInProcess() }, ...models.systems]));
   } finally {
     await models.close();
   }

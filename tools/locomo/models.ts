@@ -3,9 +3,8 @@ import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openEmbedder, openReranker, type Reranker } from '@engram/embedder';
-import type { System } from './comparison.js';
 import type { Conversation } from './dataset.js';
-import { searchInProcess } from './in-process.js';
+import { recallInProcess, type Recall } from './in-process.js';
 import type { Vectors } from './measure.js';
 
 /** Engram with each choice of models, which is written `EMBEDDER[,RERANKER[,HITS]]`. */
@@ -13,9 +12,9 @@ export async function withModels(
   choices: readonly string[],
   conversations: readonly Conversation[],
   cacheDirectory: string,
-): Promise<{ readonly systems: System[]; close(): Promise<unknown> }> {
+): Promise<{ readonly systems: { name: string; recall: Recall }[]; close(): Promise<unknown> }> {
   const rerankers = new Map<string, Reranker>();
-  const systems: System[] = [];
+  const systems = [];
   for (const choice of choices) {
     const [, embedder, model, hits] = /^([^,]+)(?:,([^,]+)(?:,(\d+))?)?$/.exec(choice) ?? [];
     if (embedder === undefined) throw new Error(`${choice} is not EMBEDDER[,RERANKER[,HITS]], such as e5,mxbai,30`);
@@ -26,7 +25,7 @@ export async function withModels(
       ...(model !== undefined && { reranker: rerankers.get(model)! }),
       ...(hits !== undefined && { rerankerHits: Number(hits) }),
     } as const;
-    systems.push({ name: `Engram with ${choice}`, search: searchInProcess({}, options) });
+    systems.push({ name: `Engram with ${choice}`, recall: recallInProcess({}, options) });
   }
   return { systems, close: () => Promise.all([...rerankers.values()].map((reranker) => reranker.close())) };
 }

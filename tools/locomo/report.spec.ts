@@ -26,10 +26,10 @@ test('a conversation that was not used for tuning is marked as held out', async 
   expect(report.systems[1]!.tuned.questions).toBe(0);
 });
 
-test('with vectors, an answer is found that shares no word with its question', () => {
+test('with vectors, an answer is found that shares no word with its question', async () => {
   const question = { text: 'Did the parcel come?', category: 2, evidence: ['D1:2'] };
-  expect(searchInProcess()(example, question)).toContain('D1:2');
-  expect(searchInProcess({ neighbourWeight: 0 })(example, question)).not.toContain('D1:2');
+  expect(await searchInProcess()(example, question)).toContain('D1:2');
+  expect(await searchInProcess({ neighbourWeight: 0 })(example, question)).not.toContain('D1:2');
 });
 
 test('a report is printed as aligned tables', async () => {

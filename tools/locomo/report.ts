@@ -41,7 +41,7 @@ export async function reportOn(
   for (const { name, search } of engram) systems.push({ name, outcomes: await askAll(conversations, search) });
   const steps: Row[] = [];
   for (const { name, tuning, withTags = true } of ablation) {
-    steps.push(rowOf(name, await askAll(conversations, searchInProcess(tuning, { withTags }))));
+    steps.push(rowOf(name, await askAll(conversations, searchInProcess(tuning, { isTagged: () => withTags }))));
   }
   const sum = (of: (conversation: Conversation) => number): number =>
     conversations.reduce((total, conversation) => total + of(conversation), 0);
