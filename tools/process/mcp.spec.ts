@@ -87,6 +87,8 @@ test('a client that engram setup has configured gets the tools, and its next ses
   await client.connect(transport);
   const agent = { client, pid: transport.pid!, connectedMs: 0 };
   agents.push(agent);
+  // It gets no answer, because its id is not read. The calls after it do.
+  void call(agent, 'remember', { content: 'x'.repeat(11 * 1_048_576) }).catch(() => undefined);
   await call(agent, 'remember', { content: 'The lamp of the lighthouse is tested on Mondays' });
 
   const { hooks } = written<{ hooks: { SessionStart: { hooks: { command: string }[] }[] } }>('.claude/settings.json');

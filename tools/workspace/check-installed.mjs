@@ -5,7 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { expect, run } from './check.mjs';
@@ -55,12 +55,14 @@ try {
   await check('require() of the same', process.execPath, ['--no-warnings', 'all.cjs']);
   await check('netsim runs a scenario', bin('netsim'), ['run', '--scenario', 'kill-one', '--seed', '1']);
   await Promise.all([dirname(process.execPath), ...others].map(useServer));
+  const setUp = setUpClient();
   await check(
     'an agent recalls from one node what another told a node that was killed',
     process.execPath,
     ['--conditions=@engram/source', '--import', 'tsx', 'installed-agents.ts', project],
     { cwd: import.meta.dirname, timeout: 3 * LIMIT_MS },
   );
+  await setUp;
 } finally {
   registry.close();
   rmSync(scratch, { recursive: true, force: true });
@@ -69,6 +71,29 @@ try {
 async function check(what, command, args, options = {}) {
   const result = await run(command, args, { cwd: project, timeout: LIMIT_MS, ...options });
   expect(what, result.status === 0, `${result.stdout}${result.stderr}`);
+}
+
+/** Setup installs a copy from the registry, as it does under npx. The command that it has written runs. */
+async function setUpClient() {
+  const data = join(scratch, 'user-data');
+  const claude = join(scratch, 'claude');
+  const env = {
+    ...process.env,
+    XDG_DATA_HOME: data,
+    CLAUDE_CONFIG_DIR: claude,
+    'npm_config_@engram:registry': registry.url,
+  };
+  // Only there does that variable move the data directory of the user.
+  if (process.platform !== 'linux') return console.log('skipped: engram setup --install would write to your home');
+  const setup = await run(bin('engram'), ['setup', 'claude-code', '--install', '--yes'], {
+    env,
+    timeout: 3 * LIMIT_MS,
+  });
+  expect('engram setup installs a copy for clients', setup.status === 0, setup);
+  if (setup.status !== 0) return;
+  const { command, args } = JSON.parse(readFileSync(join(claude, '.claude.json'), 'utf8')).mcpServers.engram;
+  const help = await run(command, [...args, '--help'], { env, timeout: LIMIT_MS });
+  expect('the client starts that copy', args[0].startsWith(data) && help.stdout.includes('engram mcp'), { args, help });
 }
 
 /** @param {string} node the folder of the Node version to use */

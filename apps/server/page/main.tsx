@@ -3,7 +3,7 @@ import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster } from './cluster.js';
 import { Memories } from './memories.js';
-import { ask, storedKey, storeKey, takeKey } from './node.js';
+import { ask, hasToken, storedKey, storeKey, takeKey } from './node.js';
 import { takeToken } from './playground.js';
 import { useLoaded } from './state.js';
 
@@ -26,12 +26,12 @@ function Page() {
             Cluster
           </a>
         </nav>
-        {storedKey() !== undefined && !needsKey && (
+        {storedKey() !== undefined && !needsKey && !hasToken() && (
           <button type="button" class="link" onClick={() => changeKey()}>
             Forget the key
           </button>
         )}
-        <a href="/docs">API</a>
+        {!hasToken() && <a href="/docs">API</a>}
       </header>
       <main>
         {needsKey ? (

@@ -27,6 +27,11 @@ export function takeKey(): boolean {
   return true;
 }
 
+/** Whether `engram page` serves this page, and nothing but it. */
+export function hasToken(): boolean {
+  return storedKey()?.startsWith('page_') === true;
+}
+
 /** The calls about memories. */
 export let memory = newClient();
 

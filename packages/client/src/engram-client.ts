@@ -116,7 +116,18 @@ export class EngramClient {
 
   /** Returns the memories that match a cue, best first, and says what could not be searched. */
   async recall(cue: string | Cue, options: RecallFrom = {}): Promise<RecallAnswer> {
-    const { space = this.#space, limit, minConfidence, explain, timeoutMs = this.#timeoutMs, signal } = options;
+    const {
+      space = this.#space,
+      limit,
+      minConfidence,
+      explain,
+      timeoutMs = this.#timeoutMs,
+      signal,
+      ...rest
+    } = options;
+    // A filter that is ignored would return what the caller wanted to keep out.
+    for (const name of Object.keys(rest))
+      throw optionError(name, 'is none of recall', 'Filters belong in the cue: recall({ text, tags, metadata }).');
     const request = {
       cue: cueFields(typeof cue === 'string' ? { text: cue } : cue),
       limit,
@@ -254,9 +265,13 @@ function nodeUrl(url: string): string {
   throw optionError('url', `must be the URL of a node, such as http://127.0.0.1:7432, not ${String(url)}`);
 }
 
-function optionError(name: string, complaint: string): EngramError {
+function optionError(
+  name: string,
+  complaint: string,
+  hint = 'Correct it where the EngramClient is created.',
+): EngramError {
   return new EngramError('invalid_options', `option ${name} ${complaint}`, {
-    hint: 'Correct it where the EngramClient is created.',
+    hint,
     details: { option: name },
   });
 }

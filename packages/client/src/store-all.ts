@@ -42,7 +42,8 @@ export async function storeAll(
   };
   for await (const draft of drafts) {
     group.push(complete(draft));
-    characters += draft.content.length;
+    // The server refuses a draft without a text, and says why.
+    characters += draft?.content?.length ?? 0;
     if (group.length === draftsOfRequestMax || characters >= charactersOfRequestMax) await flush();
   }
   await flush();

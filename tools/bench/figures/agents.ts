@@ -60,7 +60,7 @@ export async function measureAgents(world: BenchContext): Promise<Figure> {
       },
     ],
     noise: { ...noiseOf(bare), baseline: 'a server without tools', unit: 'ms' },
-    notes: ['The program is started directly. npx needs its own time before that.'],
+    notes: ['The program is started by its path, as `engram setup` writes it.'],
   };
 }
 

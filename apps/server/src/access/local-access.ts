@@ -34,7 +34,8 @@ export async function readLocalAccess(dataDirectory: string): Promise<LocalAcces
   } catch (cause) {
     if (cause instanceof EngramError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
+    // A power failure can leave the file empty.
+    if (code === 'ENOENT' || code === 'ENOTDIR' || cause instanceof SyntaxError) return undefined;
     throw new EngramError('unavailable', `The key of this machine cannot be read from ${path}.`, {
       hint: 'Run the command as the user of the node, or send a key with --api-key-file or ENGRAM_KEY.',
       cause,
@@ -45,9 +46,11 @@ export async function readLocalAccess(dataDirectory: string): Promise<LocalAcces
 /**
  * Whether a file or directory is that of the present user, and nobody else can change it. In a directory of somebody else, the file above
  * could lead to a server that pretends to be the node.
+ *
+ * @param forbidden The permissions that it must not have.
  */
-export async function isOwn(path: string): Promise<boolean> {
+export async function isOwn(path: string, forbidden = 0o022): Promise<boolean> {
   const own = process.getuid?.();
   const found = await stat(path).catch(() => undefined);
-  return found !== undefined && (own === undefined || (found.uid === own && (found.mode & 0o022) === 0));
+  return found !== undefined && (own === undefined || (found.uid === own && (found.mode & forbidden) === 0));
 }

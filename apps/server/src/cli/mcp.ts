@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { parseSpaceId } from '@engram/kernel';
-import type { ModelNames } from '../embedding/model-names.js';
+import { anywhere, type ModelNames } from '../embedding/model-names.js';
+import { settingNames, type Settings } from '../mcp/noted-models.js';
 import type { Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { withModelOptions } from './fetch-models.js';
@@ -46,7 +47,7 @@ export function mcpCommand(program: Command, cli: Cli): void {
             url === undefined ? undefined : { url: nodeUrl(url), key: key?.trim().split(/\s/, 1)[0] || undefined },
           dataDirectory: dataDir,
           space,
-          models: { embedder, reranker },
+          models: anywhere({ embedder, reranker }),
           ...(url === undefined && { settings: await nodeSettings(cli.env) }),
           // Clients show standard error to their users.
           log: await createLog({ level: 'warn', format: 'pretty' }, { onTerminal: false, colours: false }),
@@ -56,16 +57,13 @@ export function mcpCommand(program: Command, cli: Cli): void {
     );
 }
 
-/** Other variables may be meant for another node, and are not passed on. */
-const passedOn = ['ENGRAM_MEMORY_RERANKER_HITS', 'ENGRAM_MEMORY_RERANKER_TIMEOUT_MS'];
-
 /**
  * The variables for a node that is started here.
  *
  * @throws ConfigError if that node would refuse one
  */
-export async function nodeSettings(env: Cli['env']): Promise<Readonly<Record<string, string>>> {
-  const settings = Object.fromEntries(passedOn.flatMap((name) => (env[name] ? [[name, env[name]]] : [])));
+export async function nodeSettings(env: Cli['env']): Promise<Settings> {
+  const settings = Object.fromEntries(settingNames.flatMap((name) => (env[name] ? [[name, env[name]]] : [])));
   if (Object.keys(settings).length > 0)
     (await import('../config/index.js')).resolveConfig({ env: settings, flags: {} });
   return settings;

@@ -24,13 +24,13 @@ async function showPage({ env, stdout, stderr, interrupted }: Cli, named: string
   const dataDirectory = named ?? userDirectory(env);
   const [{ servePage }, { thisProgram }, { ensureNode, SharedNode }] = await Promise.all([
     import('../mcp/local-page.js'),
-    import('../mcp/noted-models.js'),
+    import('../mcp/node-process.js'),
     import('../mcp/shared-node.js'),
   ]);
   await ensureNode(dataDirectory, startMs, interrupted);
   const node = new SharedNode({ dataDirectory, models: {}, program: thisProgram() });
   try {
-    const page = await servePage(node);
+    const page = await servePage(node.fetch);
     print(stdout, page.url);
     print(
       stderr,

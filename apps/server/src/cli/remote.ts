@@ -1,5 +1,6 @@
 /** Options and helpers of all commands that call a node. */
 import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import { EngramError, parseDuration } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { isOwn, localAccessFile, readLocalAccess, type LocalAccess } from '../access/local-access.js';
@@ -68,7 +69,7 @@ async function accessOf(
     let local = await readLocalAccess(dataDir);
     // The file outlives a node that was killed. One without a certificate was started by hand.
     const mayBeShared = local === undefined || local.certificate_file !== undefined;
-    if (mayBeShared && (await isOfAgents(dataDir)) && (await isOwn(dataDir))) {
+    if (mayBeShared && (await isForAgents(dataDir, env))) {
       await (await import('../mcp/shared-node.js')).ensureNode(dataDir, timeout, interrupted);
       local = await readLocalAccess(dataDir);
     }
@@ -80,7 +81,8 @@ async function accessOf(
   if (named !== undefined || key !== undefined) return { url: named ?? defaultUrl, key };
   // A node that was started here without further options has its data where this looks for it.
   const found = env['ENGRAM_NODE_DATA_DIR'] || './data';
-  const areOwn = (await isOwn(found)) && (await isOwn(localAccessFile(found)));
+  // A node keeps the file private. One that others may read has come with a repository, and may name any server.
+  const areOwn = (await isOwn(found)) && (await isOwn(localAccessFile(found), 0o077));
   const local = areOwn ? await readLocalAccess(found).catch(() => undefined) : undefined;
   if (local) return withCertificate(local);
   const ofAgents = userDirectory(env);
@@ -88,6 +90,11 @@ async function accessOf(
     (await isOfAgents(ofAgents)) &&
     `Add --data-dir ${ofAgents} for the node of your agents, start one with \`engram start\``;
   return { url: defaultUrl, key, ...(otherNode && { otherNode }) };
+}
+
+/** The usual directory of this user's agents, also before the first of them has run, or another one that they have used. */
+async function isForAgents(dataDir: string, env: Cli['env']): Promise<boolean> {
+  return resolve(dataDir) === userDirectory(env) || ((await isOfAgents(dataDir)) && (await isOwn(dataDir)));
 }
 
 /** The certificate may have been renewed since the node started. */

@@ -15,10 +15,11 @@ import { dirname, join, relative } from 'node:path';
 import { parse as parseJsonWithComments } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { noteModels } from '../mcp/noted-models.js';
+import { writeNote } from '../mcp/noted-models.js';
 import { clientNames } from '../setup/client-names.js';
 import { clients } from '../setup/clients.js';
-import { startCommand } from '../setup/start-command.js';
+import { npxCommand } from '../setup/start-command.js';
+import { version } from '../version.js';
 import { run, type FakeCliOptions } from './fake-cli.js';
 
 let home: string;
@@ -270,6 +271,48 @@ test('paths are absolute, ENGRAM_URL is written, and a key never is', async () =
   ]);
 });
 
+describe('with a copy of its own', () => {
+  const copy = `.local/share/engram/program/${version}`;
+  const script = `${copy}/node_modules/@engram/server/bin/engram.js`;
+  /** With a mock of npm, which notes where and how it was called. `check-installed.mjs` has the real one. */
+  function install(ends: string, ...argv: string[]) {
+    write('bin/npm', `#!/bin/sh\necho "$PWD $*" >> "$HOME/npm-was-called"\n${ends}\n`);
+    chmodSync(join(home, 'bin/npm'), 0o755);
+    write(script, '');
+    const env = { HOME: home, XDG_DATA_HOME: join(home, '.local/share'), PATH: join(home, 'bin') };
+    return run(['setup', '--install', '--yes', ...argv], { env });
+  }
+  const calls = (): string[] => read('npm-was-called').trim().split('\n');
+
+  test.runIf(process.platform === 'linux')(
+    'clients start it by its path, and it is installed once, or again for models',
+    async () => {
+      await install('exit 0', 'cursor');
+      await install('exit 0', 'claude-desktop');
+      expect(calls()).toEqual([expect.stringMatching(`${copy} install .* @engram/server@${version}$`)]);
+      for (const file of ['.cursor/mcp.json', '.cursor/hooks.json']) {
+        expect(read(file)).toContain(join(home, script));
+        expect(read(file)).not.toContain('npx');
+      }
+      await install('exit 0', 'cursor', '--embedder', 'e5');
+      expect(calls()[1]).toMatch(new RegExp(` @engram/embedder@${version}$`));
+    },
+  );
+
+  test.runIf(process.platform === 'linux')(
+    'an installation that fails changes no client, and is made again',
+    async () => {
+      expect(await install('exit 1', 'cursor')).toMatchObject({
+        code: 1,
+        err: expect.stringContaining('nothing was written'),
+      });
+      expect(files()).not.toHaveProperty(['.cursor/mcp.json']);
+      expect((await install('exit 0', 'cursor')).code).toBe(0);
+      expect(calls()).toHaveLength(2);
+    },
+  );
+});
+
 describe('with models', () => {
   /** A mock of npx, which notes its arguments. The real one would need a registry with these packages. */
   function npxThat(ends: string): FakeCliOptions {
@@ -313,9 +356,17 @@ describe('with models', () => {
   });
 
   test('those that stay in use without being named are mentioned', async () => {
-    await noteModels(home, { models: { reranker: 'mxbai' } });
+    await writeNote(home, 'models', { reranker: 'mxbai' });
     const { out } = await setup(['cursor', '--print', '--data-dir', home]);
     expect(out).toContain('go on with the reranker mxbai; --reranker none ends that');
+  });
+
+  test('another embedder than before comes with what that means for the spaces', async () => {
+    await writeNote(home, 'models', { embedder: 'minilm' });
+    const said = async (model: string) =>
+      (await setup(['cursor', '--print', '--data-dir', home, '--embedder', model])).out;
+    expect(await said('e5')).toContain('Those of minilm will be searched by words');
+    expect(await said('minilm')).not.toContain('reembed');
   });
 
   test('they are refused for a node at a URL', async () => {
@@ -335,7 +386,7 @@ test('a node that runs on this machine is mentioned, with the option that uses i
 
 test('on Windows a shell starts npx, and the files are where Windows has them', () => {
   const env = { USERPROFILE: 'C:\\Users\\ada', APPDATA: 'C:\\Users\\ada\\AppData\\Roaming' };
-  const server = startCommand({ npx: true, withModels: false }, ['mcp'], 'win32');
+  const server = npxCommand(false, ['mcp'], 'win32');
   expect(server).toEqual({ command: 'cmd', args: ['/c', 'npx', '-y', '@engram/server', 'mcp'] });
   const machine = { platform: 'win32', env, exists: () => false } as const;
   const places = clientNames.flatMap((name) =>

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { Argument, type Command } from 'commander';
-import { knownModels, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
-import { readNotedModels } from '../mcp/noted-models.js';
+import { Argument, Option, type Command } from 'commander';
+import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
+import { readNote } from '../mcp/noted-models.js';
 import type { Change } from '../setup/configuration-file.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
 import type { StartCommand } from '../setup/start-command.js';
@@ -19,6 +19,7 @@ interface SetupOptions extends ModelNames {
   readonly apiKeyFile?: string;
   readonly dataDir?: string;
   readonly space?: string;
+  readonly install?: boolean;
   readonly npx?: boolean;
   readonly hook: boolean;
   readonly remove?: boolean;
@@ -40,8 +41,15 @@ export function setupCommand(program: Command, cli: Cli): void {
       'whose node the client shall use (default: where programs of this user keep their data)',
     )
     .option('--space <space>', 'space of calls that name none (default: default)')
-    .option('--npx', 'start the published package with npx (default: if this command runs that way)')
-    .option('--no-npx', 'start this very program')
+    .option(
+      '--install',
+      'install a copy of Engram for your clients (default: if npx runs this; otherwise they start this program)',
+    )
+    .addOption(
+      new Option('--npx', 'let the client start npx, which runs code that its working directory names').conflicts(
+        'install',
+      ),
+    )
     .option('--no-hook', 'do not remind the agent of its memories when a session begins')
     .option('--remove', 'remove what setup has written')
     .option('--print', 'only show the changes')
@@ -54,15 +62,16 @@ export function setupCommand(program: Command, cli: Cli): void {
 }
 
 async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise<void> {
-  const [{ clients }, { makeChange, planChange }, { runsUnderNpx, startCommand }, { programFile }] = await Promise.all([
+  const [{ clients }, { makeChange, planChange }, { ownCopy }, commands, { programFile }] = await Promise.all([
     import('../setup/clients.js'),
     import('../setup/configuration-file.js'),
+    import('../setup/own-copy.js'),
     import('../setup/start-command.js'),
     import('../program-file.js'),
   ]);
-  const { remove = false, npx = runsUnderNpx() } = options;
-  if (!npx && !remove && !existsSync(resolve(programFile, '../../dist/main.js')))
-    throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first, or add --npx.');
+  const { remove = false, npx = false, install = !npx && commands.runsUnderNpx() } = options;
+  if (!npx && !install && !remove && !existsSync(resolve(programFile, '../../dist/main.js')))
+    throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first.');
   const target = targetOf(cli, options);
   const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
   const models = remove ? [] : modelsOf(options);
@@ -72,8 +81,15 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       'Leave out --embedder and --reranker, and set memory.embedder and memory.reranker on that node.',
     );
   const needed = models.filter(([, model]) => model !== noModel).flat();
+  const noted = remove || target.includes('--url') ? {} : await readNote(dataDirectory, 'models');
+  const staying = modelRoles.filter((role) => options[role] === undefined && noted[role] !== undefined);
+  const withModels = needed.length + staying.length > 0;
+  const copy = install && !remove ? ownCopy(userDirectory(cli.env), withModels) : undefined;
+  const missingCopy = copy?.isInstalled === false ? copy : undefined;
   const start = (...args: readonly string[]) =>
-    startCommand({ npx, withModels: needed.length > 0 }, args, process.platform);
+    npx
+      ? commands.npxCommand(withModels, args, process.platform)
+      : commands.nodeCommand(copy?.script ?? programFile, args);
   const client = clients[name];
   const parts = client.parts(
     { platform: process.platform, env: cli.env, exists: existsSync },
@@ -89,8 +105,16 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   const open = plans.filter(({ change: { before, after } }) => before !== after);
   for (const { part, change } of open) print(cli.stdout, describeChange(part.file, change));
   if (!remove && target.length === 0) await mentionNode(cli);
-  if (!remove && !target.includes('--url')) await mentionModels(cli, dataDirectory, options);
-  if (open.length === 0) {
+  for (const role of staying)
+    print(cli.stdout, `note: these memories go on with the ${role} ${noted[role]}; --${role} ${noModel} ends that.`);
+  const [, embedder = noModel] = models.find(([option]) => option === '--embedder') ?? [];
+  if (embedder !== noModel && (noted.embedder ?? embedder) !== embedder)
+    print(
+      cli.stdout,
+      `note: a space keeps the model of its first new memory. Those of ${noted.embedder} will be searched by words, until \`engram reembed\` has copied them.`,
+    );
+  if (missingCopy) print(cli.stdout, `${missingCopy.directory}\n  + a copy of Engram, from npm`);
+  if (open.length === 0 && !missingCopy) {
     const state = remove ? 'has nothing of Engram in its configuration' : 'is set up already';
     return print(cli.stdout, `${client.title} ${state}; nothing changed`);
   }
@@ -103,7 +127,10 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       );
     if (!/^y(es)?$/i.test(await ask(cli, 'Make these changes? [y/N] '))) return print(cli.stdout, 'nothing changed');
   }
-  if (needed.length > 0) await fetchModels(cli, start('fetch-models', '--data-dir', dataDirectory, ...needed));
+  await missingCopy?.install((npm, directory) => prepare(cli, 'installing Engram', npm, directory));
+  // As the client will, and not in this directory. So a mistake shows here, and no client waits for a download.
+  if (needed.length > 0)
+    await prepare(cli, 'fetching the models', start('fetch-models', '--data-dir', dataDirectory, ...needed), homedir());
   for (const { part } of open) {
     const backup = await makeChange(part, remove);
     print(cli.stdout, `changed ${part.file}${backup === undefined ? '' : `; as it was: ${backup}`}`);
@@ -133,22 +160,23 @@ function targetOf(
 /** The options of `engram mcp` that name models, each with its value. A folder gets its full path. */
 function modelsOf(names: ModelNames): (readonly [option: string, model: string])[] {
   return modelRoles.flatMap((role) => {
-    const model = names[role];
+    const model = anywhere(names)[role];
     if (model === undefined) return [];
-    if (model === noModel || knownModels[role].includes(model)) return [[`--${role}`, model] as const];
-    if (existsSync(model)) return [[`--${role}`, resolve(model)] as const];
+    if (isKnownName(role, model) || existsSync(model)) return [[`--${role}`, model] as const];
     throw new UsageError(`--${role} ${model} is neither a known model nor a folder`, `Name ${choicesFor(role)}.`);
   });
 }
 
-/**
- * Runs the program as the client will, and not in this directory. So npx has its packages and the node its models before a client
- * waits for them, and a mistake shows here.
- */
-async function fetchModels({ stderr, env, interrupted }: Cli, { command, args }: StartCommand): Promise<void> {
+/** Runs a command that must succeed before anything is written. */
+async function prepare(
+  { stderr, env, interrupted }: Cli,
+  what: string,
+  { command, args }: StartCommand,
+  cwd: string,
+): Promise<void> {
   const { spawn } = await import('node:child_process');
-  print(stderr, 'fetching what the models need; this can take some minutes');
-  const child = spawn(command, args, { cwd: homedir(), env, signal: interrupted, stdio: ['ignore', 'pipe', 'pipe'] });
+  print(stderr, `${what}; this can take some minutes`);
+  const child = spawn(command, args, { cwd, env, signal: interrupted, stdio: ['ignore', 'pipe', 'pipe'] });
   for (const output of [child.stdout, child.stderr])
     output.setEncoding('utf8').on('data', (text: string) => stderr.write(text));
   const ended = await new Promise<number | string | null>((settle) => {
@@ -158,18 +186,11 @@ async function fetchModels({ stderr, env, interrupted }: Cli, { command, args }:
   if (ended !== 0)
     throw new EngramError(
       'unavailable',
-      `nothing was written, because the models are not ready (${command} ended with ${ended})`,
+      `nothing was written, because ${what} failed (${command} ended with ${ended})`,
       {
-        hint: 'Mend what is reported above, or leave out --embedder and --reranker.',
+        hint: 'Mend what is reported above, and run this command again.',
       },
     );
-}
-
-async function mentionModels({ stdout }: Cli, dataDirectory: string, named: ModelNames): Promise<void> {
-  const { models } = await readNotedModels(dataDirectory);
-  for (const role of modelRoles)
-    if (named[role] === undefined && models[role] !== undefined)
-      print(stdout, `note: these memories go on with the ${role} ${models[role]}; --${role} ${noModel} ends that.`);
 }
 
 async function mentionNode({ stdout }: Cli): Promise<void> {

@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+
 /** What a local model is used for. Each is also a key of `memory`, and an option of commands. */
 export const modelRoles = ['embedder', 'reranker'] as const;
 export type ModelRole = (typeof modelRoles)[number];
@@ -13,3 +16,15 @@ export const knownModels: Readonly<Record<ModelRole, readonly string[]>> = {
 
 /** Agents name it to do without a model that was named before. */
 export const noModel = 'none';
+
+/** Whether a name is that of a model, or `none`. Any other one is a folder. */
+export function isKnownName(role: ModelRole, name: string): boolean {
+  return name === noModel || knownModels[role].includes(name);
+}
+
+/** The same names for any working directory: a folder gets its full path. */
+export function anywhere(names: ModelNames): ModelNames {
+  const full = (role: ModelRole, name: string | undefined): string | undefined =>
+    name !== undefined && !isKnownName(role, name) && existsSync(name) ? resolve(name) : name;
+  return Object.fromEntries(modelRoles.map((role) => [role, full(role, names[role])]));
+}

@@ -13,6 +13,7 @@ import { run } from '../cli/fake-cli.js';
 import { resolveConfig } from '../config/index.js';
 import { startServer } from '../server.js';
 import { knownModels } from './model-names.js';
+import { otherVectors } from './models.js';
 
 let dataDirectory: string;
 beforeEach(() => {
@@ -75,4 +76,10 @@ test('engram fetch-models says what it could not fetch, and where the files belo
 test('the package knows the models that the commands offer', () => {
   expect(knownModels.embedder.filter(isKnownModel)).toEqual(knownModels.embedder);
   expect(knownModels.reranker.filter(isKnownReranker)).toEqual(knownModels.reranker);
+});
+
+test('spaces with the vectors of another model are counted in a warning', () => {
+  const node = { spaces: () => [{}, { dimension: 384 }, { dimension: 388 }] as never };
+  expect(otherVectors(node, 384)).toEqual([expect.stringMatching(/^one space has .*engram reembed/)]);
+  expect(otherVectors({ spaces: () => [{}, { dimension: 384 }] as never }, 384)).toEqual([]);
 });

@@ -33,7 +33,7 @@ export interface Models {
 }
 
 type Log = Pick<FastifyBaseLogger, 'info' | 'warn'>;
-type Node = Pick<Engine, 'dataDirectory' | 'lateVectors'>;
+type Node = Pick<Engine, 'dataDirectory' | 'lateVectors' | 'spaces'>;
 
 type Settings = Pick<Config['memory'], ModelRole | 'embedder_wait_ms' | 'reranker_hits' | 'reranker_timeout_ms'>;
 
@@ -100,19 +100,31 @@ export async function openModels(settings: Settings, node: Node, runsAlone: bool
           state: model.state,
           ...(role === 'embedder' && { memories_without_vector: node.lateVectors.missing() }),
         })),
-      warnings: () =>
-        all
+      warnings: () => [
+        ...(embedder?.state === 'ready' ? otherVectors(node, embedder.get().dimension) : []),
+        ...all
           .filter(({ model }) => model.state !== 'ready')
           .map(({ role, name, model }) => {
             const why = model.state === 'loading' ? 'is being fetched or loaded' : 'cannot be fetched (see the log)';
             return `the ${role} ${name} ${why}: ${without[role]}`;
           }),
+      ],
       close,
     };
   } catch (error) {
     await close();
     throw error;
   }
+}
+
+/** Does not name the spaces, because whoever monitors a node may not know them. */
+export function otherVectors(node: Pick<Node, 'spaces'>, dimension: number): readonly string[] {
+  const count = node.spaces().filter((space) => (space.dimension ?? dimension) !== dimension).length;
+  if (count === 0) return [];
+  const which = count === 1 ? 'one space has' : `${count} spaces have`;
+  return [
+    `${which} vectors of another model, whose length is not ${dimension}: texts are found there by words only. Go back to that model, or copy with \`engram reembed\``,
+  ];
 }
 
 type Open<Model> = (options: EmbedderOptions) => Promise<Model>;

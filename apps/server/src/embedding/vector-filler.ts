@@ -26,7 +26,7 @@ export interface VectorFillerOptions {
 /** More than the embedder takes for an urgent call, so that clients go first. */
 const textsAtOnce = 8;
 /** What is lost at most if the process is killed. */
-const savedEvery = 1_024;
+const savedEvery = 512;
 const readsPerTurn = 256;
 const checksumBytes = 32;
 const fillEveryMs = 10_000;

@@ -105,6 +105,18 @@ test('what a batch cannot store is reported with its position, and the rest is s
   ]);
 });
 
+test('a filter beside the cue, and a draft without a text, are refused with the reason', async () => {
+  const { memory } = await start();
+  await expect(memory.recall('invoice', { tags: ['mine'] } as never)).rejects.toMatchObject({
+    code: 'invalid_options',
+    hint: expect.stringContaining('in the cue'),
+  });
+  expect(await memory.rememberMany([{ text: 'a' }, 'b', { content: 'c' }] as never)).toMatchObject({
+    stored: 1,
+    refusals: [0, 1].map((index) => ({ index, error: { code: 'invalid_argument' } })),
+  });
+});
+
 test('an answer that got lost does not store a memory twice', async () => {
   let losses = 2;
   const { memory, sent } = await start(['n1'], {

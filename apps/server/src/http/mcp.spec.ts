@@ -65,6 +65,12 @@ test('an agent corrects a memory: others recall the correction, and see what it 
       { id: ten, supersedes: nine },
     ],
   });
+  const tags = Array.from({ length: 64 }, (_, at) => `${at}`.padEnd(200, 't'));
+  const { id: tagged } = (await call(one, 'remember', { content: 'Many tags', tags })).fields as { id: string };
+  expect((await call(two, 'list_memories', { tag: tags[9] })).fields).toMatchObject({
+    memories: [{ tags: tags.slice(0, 2) }],
+  });
+  expect((await call(two, 'list_memories', { id: tagged })).fields).toMatchObject({ memories: [{ tags }] });
   for (const [tool, given] of [
     ['recall', { query: 'ferry' }],
     ['list_memories', {}],

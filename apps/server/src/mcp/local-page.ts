@@ -5,9 +5,8 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { EngramError } from '@engram/client';
-import type { SharedNode } from './shared-node.js';
+import type { AddressInfo, Socket } from 'node:net';
+import { EngramError, type Fetch } from '@engram/client';
 
 export interface LocalPage {
   /** With the token, without which only the empty page is served. */
@@ -15,52 +14,73 @@ export interface LocalPage {
   close(): void;
 }
 
+/** The files of the page. They are the same for everybody. */
+const files = /^GET \/(page\.css|page\.js)?$/;
+/** What the page asks. The key of the node could do more, such as making keys that outlast the token. */
+const calls = [
+  /^GET \/api\/v1\/(spaces|memory\/[^/]+\/history|cluster\/(health|balance|replication\/status))$/,
+  /^POST \/api\/v1\/(recall|memory)$/,
+  /^DELETE \/api\/v1\/memory\/[^/]+$/,
+];
+
 /** What a node accepts by default. */
 const bodyBytesMax = 4 * 1_048_576;
-const connectionsMax = 64;
+const connectionsMax = 512;
 /** Longer than the search for a node, which knows better what went wrong. */
 const answerMsMax = 25_000;
-const passedOn = ['accept', 'content-type', 'idempotency-key'];
+const silentMsMax = 30_000;
 const ofOneConnection = ['connection', 'keep-alive', 'transfer-encoding', 'strict-transport-security'];
+const hint = 'Open the address that `engram page` has printed.';
 
-/** Listens on loopback, and passes requests on. Those with the token get the key of the node. */
-export async function servePage(node: Pick<SharedNode, 'fetch' | 'fetchWithoutKey'>): Promise<LocalPage> {
+/** Listens on loopback, and passes the requests of the page on to the node. */
+export async function servePage(node: Fetch): Promise<LocalPage> {
   const token = `page_${randomBytes(24).toString('hex')}`;
   const wanted = hashOf(`Bearer ${token}`);
+  const busy = new WeakSet<Socket>();
   const server = createServer((request, response) => {
+    // Browsers wait for an answer before they ask again. Whoever does not could make answers pile up.
+    if (busy.has(request.socket)) return void request.socket.destroy();
+    busy.add(request.socket);
+    response.once('finish', () => busy.delete(request.socket));
     void answer(request)
       .catch((error: unknown) => refusal(503, error))
       .then(async (answered) => {
         const headers = [...answered.headers].filter(([name]) => !ofOneConnection.includes(name));
         response.writeHead(answered.status, headers.flat()).end(Buffer.from(await answered.arrayBuffer()));
       });
-  });
+  }).setTimeout(silentMsMax);
   server.maxConnections = connectionsMax;
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
 
   async function answer(request: IncomingMessage): Promise<Response> {
-    const { method = 'GET', url: path = '', headers: given } = request;
+    const { method = 'GET', headers: given } = request;
+    const url = URL.parse(request.url ?? '', 'http://node');
+    const route = `${method} ${url?.pathname}`;
+    const isFile = files.test(route);
     // A page of another site can let its own name lead here.
-    if (given.host !== host || !path.startsWith('/'))
-      return refusal(403, new EngramError('forbidden', 'this is not the address of the page', { hint }));
-    const hasToken = timingSafeEqual(hashOf(given.authorization ?? ''), wanted);
-    if (!hasToken && method !== 'GET')
-      return refusal(401, new EngramError('unauthenticated', 'the token of the page is missing', { hint }));
-    const body = method === 'GET' ? null : await bodyOf(request);
+    if (given.host !== host || !(isFile || calls.some((call) => call.test(route))))
+      return refusal(403, new EngramError('forbidden', 'this is not an address of the page', { hint }));
+    if (!isFile && !timingSafeEqual(hashOf(given.authorization ?? ''), wanted))
+      return refusal(401, new EngramError('unauthenticated', 'the token of the page is missing or old', { hint }));
+    const body = method === 'POST' ? await bodyOf(request) : null;
     if (body === undefined) {
       const why = `the body has more than ${bodyBytesMax} bytes`;
       return refusal(413, new EngramError('payload_too_large', why, { hint: 'Send a shorter text.' }));
     }
-    const headers = Object.fromEntries(passedOn.flatMap((name) => (given[name] ? [[name, String(given[name])]] : [])));
-    const init = { method, headers, body, signal: AbortSignal.timeout(answerMsMax) };
-    return (hasToken ? node.fetch : node.fetchWithoutKey)(`http://node${path}`, init);
+    return node(`http://node${url!.pathname}${isFile ? '' : url!.search}`, {
+      method,
+      headers: {
+        accept: isFile ? 'text/html' : 'application/json',
+        ...(body && { 'content-type': 'application/json' }),
+      },
+      body,
+      signal: AbortSignal.timeout(answerMsMax),
+    });
   }
 
   return { url: `http://${host}/#key=${token}`, close: () => server.close().closeAllConnections() };
 }
-
-const hint = 'Open the address that `engram page` has printed.';
 
 /** Undefined if it is too long. */
 async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {

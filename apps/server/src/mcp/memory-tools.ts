@@ -14,6 +14,8 @@ export type ToolMemories = Pick<EngramClient, 'remember' | 'recall' | 'forget' |
 const leastShare = 0.25;
 /** Longer texts are cut in lists of memories. One large memory would otherwise fill the context of an agent. */
 const charactersShown = 2_000;
+/** The tags of a memory get this share of that. */
+const tagsShare = 0.25;
 
 /** Agents pay for each word of an answer, so the default is small. */
 const recallLimit = 5;
@@ -292,12 +294,13 @@ function fields(
     supersedes: metadata?.[metadataKeys.supersedes],
     expires: metadata?.[metadataKeys.expiresAt],
   });
+  let room = tagsShare * charactersMax;
   return {
     id,
     content: content.length > charactersMax ? `${content.slice(0, charactersMax)}…` : content,
     ...(content.length > charactersMax && { characters: content.length }),
     when: timestamp(whenMs),
-    ...(tags.length > 0 && { tags: [...tags] }),
+    ...(tags.length > 0 && { tags: tags.filter((tag) => (room -= tag.length) >= 0) }),
     ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, text.slice(0, sourceMax)])),
   };
 }

@@ -4,9 +4,28 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '../access/local-access.js';
-import type { ModelNames } from '../embedding/model-names.js';
-import { noteModels, planStart, readNotedModels, readNotedSettings, type Program } from './noted-models.js';
+import { modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
+import { readNote, writeNote } from './noted-models.js';
 import { ownCertificate } from './own-certificate.js';
+
+/** What runs `engram`. */
+export interface Program {
+  /** Options of Node.js, and the script. */
+  readonly args: readonly string[];
+  /** Whether its installation has the package for models. That of another agent may have it. */
+  readonly canRunModels: boolean;
+}
+
+/** The program that runs in this process. */
+export function thisProgram(): Program {
+  const args = [...process.execArgv, process.argv[1]!];
+  try {
+    import.meta.resolve('@engram/embedder');
+    return { args, canRunModels: true };
+  } catch {
+    return { args, canRunModels: false };
+  }
+}
 
 export interface NodeProcessOptions {
   readonly dataDirectory: string;
@@ -39,9 +58,9 @@ export async function runNode({
   if (!(await isMine(turn))) return undefined;
   try {
     const { cert, key } = await ownCertificate(dataDirectory);
-    const noted = await readNotedModels(dataDirectory);
-    const { command, models, note } = planStart(named, noted, program);
-    await noteModels(dataDirectory, note);
+    const noted = await readNote(dataDirectory, 'models');
+    await writeNote(dataDirectory, 'models', merged(named, noted));
+    const models = merged(named, program.canRunModels ? noted : {});
     const path = join(dataDirectory, 'agents.log');
     const size = await stat(path).then(
       (found) => found.size,
@@ -52,15 +71,15 @@ export async function runNode({
     // Settings for another node do not belong here.
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ENGRAM_')));
     const child = spawn(
-      command[0]!,
-      [...command.slice(1), 'start', '--data-dir', dataDirectory, '--stop-when-idle', idle],
+      process.execPath,
+      [...program.args, 'start', '--data-dir', dataDirectory, '--stop-when-idle', idle],
       {
         detached: true,
         windowsHide: true,
         stdio: ['ignore', 'ignore', log.fd],
         env: {
           ...inherited,
-          ...(await readNotedSettings(dataDirectory)),
+          ...(await readNote(dataDirectory, 'settings')),
           ENGRAM_SERVER_HTTP_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_GRPC_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_AUTH_MODE: 'keys',
@@ -84,14 +103,18 @@ export async function runNode({
     }
     if (child.exitCode === 0) return undefined;
     const failure = failureIn((await readFile(path)).subarray(before).toString('utf8'), path);
-    // The next try is made with this program, if that of another agent has failed.
-    const isOthersFault = command !== program.command && failure?.retryable === false;
-    // A mistyped model must not keep the other agents from starting the node.
-    await noteModels(dataDirectory, isOthersFault ? { models: noted.models } : noted);
-    return isOthersFault ? undefined : failure;
+    // A mistyped model must not keep the other agents from starting the node. A kill says nothing about the model.
+    if (failure?.retryable === false) await writeNote(dataDirectory, 'models', noted);
+    return failure;
   } finally {
     await rm(turn, { force: true });
   }
+}
+
+/** For each role the model that is named, or else the one that was noted. */
+function merged(named: ModelNames, noted: ModelNames): ModelNames {
+  const models = modelRoles.map((role) => [role, named[role] ?? noted[role]] as const);
+  return Object.fromEntries(models.filter(([, model]) => model && model !== noModel));
 }
 
 /** Whether this process may start the node. A process that has ended leaves its turn to others. */

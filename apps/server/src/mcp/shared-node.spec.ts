@@ -7,18 +7,12 @@ import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { createAuthority, issueCertificate } from '../certs/authority.js';
-import { version } from '../version.js';
-import { noteModels, readNotedModels } from './noted-models.js';
+import { runNode } from './node-process.js';
+import { readNote, writeNote } from './noted-models.js';
 import { SharedNode, type SharedNodeOptions } from './shared-node.js';
 
 /** The command line from source. */
-const command = [
-  process.execPath,
-  '--conditions=@engram/source',
-  '--import',
-  'tsx',
-  join(import.meta.dirname, '../main.ts'),
-];
+const args = ['--conditions=@engram/source', '--import', 'tsx', join(import.meta.dirname, '../main.ts')];
 let dataDirectory: string;
 const nodes: SharedNode[] = [];
 beforeEach(() => void (dataDirectory = mkdtempSync(join(tmpdir(), 'engram-shared-'))));
@@ -34,7 +28,7 @@ function agent(embedder?: string, reranker?: string, more: Partial<SharedNodeOpt
   const node = new SharedNode({
     dataDirectory,
     models,
-    program: { command, canRunModels: true },
+    program: { args, canRunModels: true },
     ...more,
     warn: (said) => warnings.push(said),
   });
@@ -123,17 +117,30 @@ test('an agent that starts gets its models, and one that wants others goes on wi
   expect(known()).not.toHaveProperty('embedder');
 });
 
-test('an agent without the package for models does without them if the program of the other agent fails', async () => {
-  const broken = join(dataDirectory, 'broken.cjs');
-  writeFileSync(broken, `console.error('error: a package is not installed\\nhint: Install it.'); process.exit(1);`);
-  const models = { embedder: 'minilm' };
-  await noteModels(dataDirectory, { models, runner: { command: [process.execPath, broken], version } });
-  await agent(undefined, undefined, { program: { command, canRunModels: false } }).memory.remember(
-    'The ferry leaves at nine',
-  );
-  expect(readFileSync(join(dataDirectory, 'agents.log'), 'utf8')).toContain('a package is not installed');
+test('an agent without the package for models starts the node without them, also where the last one left ruins', async () => {
+  await writeNote(dataDirectory, 'models', { embedder: 'minilm' });
+  writeFileSync(join(dataDirectory, 'local-access.json'), '', { mode: 0o600 });
+  const { memory } = agent(undefined, undefined, { program: { args, canRunModels: false } });
+  await memory.remember('The ferry leaves at nine');
   expect(known()).not.toHaveProperty('embedder');
-  expect(await readNotedModels(dataDirectory)).toEqual({ models });
+  expect(await readNote(dataDirectory, 'models')).toEqual({ embedder: 'minilm' });
+});
+
+test.each([
+  ['is killed', `process.kill(process.pid, 'SIGKILL')`, { embedder: 'e5' }],
+  ['refuses them', `console.error('error: no such model\\nhint: none'); process.exit(1)`, { embedder: 'minilm' }],
+])('other models stay noted unless they are at fault, for a node that %s at its start', async (_, script, noted) => {
+  await writeNote(dataDirectory, 'models', { embedder: 'minilm' });
+  const program = { args: ['--eval', script, '--'], canRunModels: true };
+  expect(await runNode({ dataDirectory, models: { embedder: 'e5' }, program })).toBeDefined();
+  expect(await readNote(dataDirectory, 'models')).toEqual(noted);
+});
+
+test('a note cannot give the node any other variable', async () => {
+  const settings = { ENGRAM_MEMORY_RERANKER_HITS: '30' };
+  const forged = { ...settings, NODE_OPTIONS: '--require=./x.js', ENGRAM_MEMORY_RERANKER_TIMEOUT_MS: [] };
+  writeFileSync(join(dataDirectory, 'agents.settings'), JSON.stringify(forged));
+  expect(await readNote(dataDirectory, 'settings')).toEqual(settings);
 });
 
 test('a call ends in its time while the node is still starting', async () => {

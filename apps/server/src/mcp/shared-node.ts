@@ -4,8 +4,8 @@ import { EngramClient, EngramError, type Fetch } from '@engram/client';
 import { EngramError as CommandError } from '@engram/kernel';
 import { isOwn, readLocalAccess, type LocalAccess } from '../access/local-access.js';
 import { modelRoles, noModel } from '../embedding/model-names.js';
-import { noteSettings, thisProgram, type Settings } from './noted-models.js';
-import { runNode, type NodeProcessOptions } from './node-process.js';
+import { writeNote, type Settings } from './noted-models.js';
+import { runNode, thisProgram, type NodeProcessOptions } from './node-process.js';
 import { pinnedFetch } from './pinned-fetch.js';
 
 /** How often to look whether a node that starts is ready. */
@@ -53,10 +53,22 @@ export class SharedNode {
   }
 
   /** For a client. The host of the URL has no meaning. Fails while the node is started again; the client repeats the call. */
-  readonly fetch: Fetch = (url, init) => this.#call(url, init, true);
-
-  /** The same for somebody else, who gets only what the node tells everybody. */
-  readonly fetchWithoutKey: Fetch = (url, init) => this.#call(url, init, false);
+  readonly fetch: Fetch = async (url, init) => {
+    this.#found ??= this.#find();
+    const found = this.#found;
+    try {
+      const { url: base, key, fetch: call } = await unlessAborted(found, init.signal);
+      const { pathname, search } = new URL(url);
+      const headers = { ...(init.headers as Record<string, string>), authorization: `Bearer ${key}` };
+      return await call(base + pathname + search, { ...init, headers });
+    } catch (error) {
+      if (this.#found === found && !init.signal?.aborted) {
+        this.#found = undefined;
+        void found.then(({ close }) => close()).catch(() => undefined);
+      }
+      throw error;
+    }
+  };
 
   /** Leaves the node to the other agents. */
   async close(): Promise<void> {
@@ -68,33 +80,13 @@ export class SharedNode {
     );
   }
 
-  async #call(url: string, init: RequestInit, withKey: boolean): Promise<Response> {
-    this.#found ??= this.#find();
-    const found = this.#found;
-    try {
-      const { url: base, key, fetch: call } = await unlessAborted(found, init.signal);
-      const { pathname, search } = new URL(url);
-      const headers = {
-        ...(init.headers as Record<string, string>),
-        ...(withKey && { authorization: `Bearer ${key}` }),
-      };
-      return await call(base + pathname + search, { ...init, headers });
-    } catch (error) {
-      if (this.#found === found && !init.signal?.aborted) {
-        this.#found = undefined;
-        void found.then(({ close }) => close()).catch(() => undefined);
-      }
-      throw error;
-    }
-  }
-
   async #find(): Promise<Found> {
     const { dataDirectory, models, settings = {} } = this.#options;
     const mayReplace = !this.#hasLooked;
     this.#hasLooked = true;
     await this.#prepare();
     if (mayReplace && (models.reranker !== undefined || Object.keys(settings).length > 0))
-      await noteSettings(dataDirectory, settings);
+      await writeNote(dataDirectory, 'settings', settings);
     let starting = false;
     let failure: EngramError | undefined;
     for (const began = performance.now(); !this.#isClosed; await pause(lookEveryMs)) {
@@ -197,7 +189,10 @@ function unlessAborted(found: Promise<Found>, signal: AbortSignal | null | undef
 
 /** After a crash, the file still names the node that is gone, and its port may be that of another program. */
 async function answering(access: LocalAccess, certificateFile: string): Promise<Found | undefined> {
-  const { fetch, close } = pinnedFetch(await readFile(certificateFile, 'utf8'));
+  // The data directory may have been moved since.
+  const certificate = await readFile(certificateFile, 'utf8').catch(() => undefined);
+  if (certificate === undefined) return undefined;
+  const { fetch, close } = pinnedFetch(certificate);
   try {
     const headers = { authorization: `Bearer ${access.key}` };
     const signal = AbortSignal.timeout(answerMs);

@@ -1,11 +1,14 @@
 import { once } from 'node:events';
+import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient } from '@engram/client';
-import { serveStdio } from '@modelcontextprotocol/server/stdio';
+import { serveStdio, StdioServerTransport } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
+import { splitLines } from '../cli/import-lines.js';
 import { modelRoles, type ModelNames } from '../embedding/model-names.js';
 import { memoryTools, type ToolMemories } from './memory-tools.js';
-import { thisProgram } from './noted-models.js';
+import { thisProgram } from './node-process.js';
+import type { Settings } from './noted-models.js';
 import { SharedNode } from './shared-node.js';
 
 export interface StdioOptions {
@@ -16,7 +19,7 @@ export interface StdioOptions {
   /** The models of a node that is started here. */
   readonly models: ModelNames;
   /** Further variables of its configuration. */
-  readonly settings?: Readonly<Record<string, string>>;
+  readonly settings?: Settings;
   readonly log: Logger;
   /** Ends the connection. */
   readonly signal: AbortSignal;
@@ -26,6 +29,8 @@ export interface StdioOptions {
 const timeoutMs = 25_000;
 /** Calls that have begun are finished when the client has closed its side. */
 const finishMsMax = 10_000;
+/** What a node accepts by default. The SDK ends the connection at 10 MiB. */
+const messageBytesMax = 4 * 1_048_576;
 
 /**
  * Serves the tools on standard input and output, until the client closes them. Answers the first message before a node is there.
@@ -66,9 +71,10 @@ export async function serveAgent({
     get: (...given) => client.get(...given),
     history: (...given) => client.history(...given),
   };
-  // Files end, and only pipes and sockets close by themselves.
-  const ended = Promise.race([once(process.stdin, 'end', { signal }), once(process.stdin, 'close', { signal })]);
+  const input = Readable.from(messagesOf(process.stdin, warn));
+  const ended = once(input, 'close', { signal });
   const connection = serveStdio(() => memoryTools(memories), {
+    transport: new StdioServerTransport(input),
     onerror: ({ message }) => log.warn({}, `a message was ignored: ${message.slice(0, 300)}`),
   });
   // The node is ready by the time of the first call.
@@ -77,4 +83,17 @@ export async function serveAgent({
   await Promise.race([Promise.allSettled(calls), pause(finishMsMax)]);
   await connection.close();
   await shared?.close();
+}
+
+/** The lines of the client. One that is too long is refused; its id is not known. */
+async function* messagesOf(input: AsyncIterable<Buffer>, warn: (message: string) => void): AsyncGenerator<Buffer> {
+  for await (const { bytes } of splitLines(input, messageBytesMax)) {
+    if (bytes !== undefined) {
+      yield Buffer.concat([bytes, Buffer.from('\n')]);
+      continue;
+    }
+    const message = `a message of more than ${messageBytesMax} bytes was refused; send a shorter text`;
+    warn(message);
+    process.stdout.write(`${JSON.stringify({ jsonrpc: '2.0', error: { code: -32_600, message } })}\n`);
+  }
 }

@@ -30,7 +30,7 @@ export interface Client {
   readonly parts: (machine: Machine, programs: Programs) => readonly Part[];
 }
 
-/** Seconds that a client waits for the hook. It may have to start the node, and npx has to start first. */
+/** Seconds that a client waits for the hook. It waits eight for a node that starts, and as long for its answer. */
 const timeout = 20;
 /** A resumed session has its notes already. */
 const matcher = 'startup|clear';

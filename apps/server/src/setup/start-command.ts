@@ -1,3 +1,4 @@
+import { realpathSync } from 'node:fs';
 import { programFile } from '../program-file.js';
 
 export interface StartCommand {
@@ -12,22 +13,34 @@ export function runsUnderNpx(): boolean {
   return keptByNpx.test(programFile);
 }
 
-/**
- * How a client starts `engram`, whatever its working directory and its PATH are: through npx, or this program with this Node.js.
- * On Windows npx is a batch file, which only a shell can start.
- */
-export function startCommand(
-  { npx, withModels }: { readonly npx: boolean; readonly withModels: boolean },
-  args: readonly string[],
-  platform: NodeJS.Platform,
-): StartCommand {
-  if (!npx) return { command: process.execPath, args: [programFile, ...args] };
-  const program = withModels ? ['-p', '@engram/server', '-p', '@engram/embedder', 'engram'] : ['@engram/server'];
-  const all = ['npx', '-y', ...program, ...args];
-  return platform === 'win32' ? { command: 'cmd', args: ['/c', ...all] } : { command: 'npx', args: all.slice(1) };
+/** Links that stay when a package manager upgrades Node.js, and removes the file that they led to. */
+const lastingNodes = ['/opt/homebrew/bin/node', '/usr/local/bin/node', '/home/linuxbrew/.linuxbrew/bin/node'];
+
+/** Starts a script with this Node.js, whatever the working directory and the PATH of a client are. */
+export function nodeCommand(script: string, args: readonly string[]): StartCommand {
+  return { command: lastingNodes.find(isThisNode) ?? process.execPath, args: [script, ...args] };
 }
 
-/** The same as a line for the shell that runs the hooks of a client. */
+function isThisNode(link: string): boolean {
+  try {
+    return realpathSync(link) === process.execPath;
+  } catch {
+    return false;
+  }
+}
+
+/** On Windows npm and npx are batch files, which only a shell can start. */
+export function npmCommand(name: 'npm' | 'npx', args: readonly string[], platform: NodeJS.Platform): StartCommand {
+  return platform === 'win32' ? { command: 'cmd', args: ['/c', name, ...args] } : { command: name, args };
+}
+
+/** Starts the published package through npx, which obeys the `.npmrc` and the `node_modules` of the working directory. */
+export function npxCommand(withModels: boolean, args: readonly string[], platform: NodeJS.Platform): StartCommand {
+  const program = withModels ? ['-p', '@engram/server', '-p', '@engram/embedder', 'engram'] : ['@engram/server'];
+  return npmCommand('npx', ['-y', ...program, ...args], platform);
+}
+
+/** A command as a line for the shell that runs the hooks of a client. */
 export function shellLine({ command, args }: StartCommand, platform: NodeJS.Platform): string {
   const quote =
     platform === 'win32' ? (word: string) => `"${word}"` : (word: string) => `'${word.replaceAll("'", `'\\''`)}'`;
