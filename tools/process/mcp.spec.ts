@@ -72,6 +72,27 @@ test('eight agents start at once and lose nothing, while one of them is suspende
   process.kill(nodeOfAgents(), 'SIGTERM');
 });
 
+test('a backup goes into a new data directory, and calls are answered although the input ends behind them', () => {
+  const engram = (input: string, ...args: string[]): string =>
+    execFileSync(process.execPath, [...engramCommand('build'), ...args, '--data-dir', join(root, 'data')], {
+      input,
+      stdio: 'pipe',
+    }).toString();
+  expect(engram('{"content":"The ferry leaves at nine"}', 'import', '-')).toContain('1 stored');
+  const clientInfo = { name: 'script', version: '1' };
+  const messages = [
+    { id: 1, method: 'initialize', params: { protocolVersion: '2025-06-18', capabilities: {}, clientInfo } },
+    { method: 'notifications/initialized' },
+    { id: 2, method: 'tools/call', params: { name: 'recall', arguments: { query: 'ferry' } } },
+  ];
+  const input = messages.map((message) => JSON.stringify({ jsonrpc: '2.0', ...message })).join('\n');
+  expect(engram(input, 'mcp').trim().split('\n')).toEqual([
+    expect.any(String),
+    expect.stringContaining('leaves at nine'),
+  ]);
+  process.kill(nodeOfAgents(), 'SIGKILL');
+});
+
 test('a client that engram setup has configured gets the tools, and its next session begins with what it remembered', async () => {
   const [home, project] = [join(root, 'home of Ada'), join(root, 'lighthouse')];
   mkdirSync(home, { recursive: true });

@@ -57,7 +57,9 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
       '\nA line without an id gets one made from what it says. Importing a file again, or the rest of it after an\ninterruption, is therefore harmless: what is stored already, or has expired since, is recognised.\nBad lines are reported and left out.',
     )
     .action((file: string, options: ImportOptions) =>
-      withClient(cli, options, async (client) => exit(await importFile(cli, client, file, options))),
+      withClient(cli, { ...options, mayBegin: options.dryRun !== true }, async (client) =>
+        exit(await importFile(cli, client, file, options)),
+      ),
     );
 }
 

@@ -1,18 +1,21 @@
 /** Options and helpers of all commands that call a node. */
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { EngramError, parseDuration } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { isOwn, localAccessFile, readLocalAccess, type LocalAccess } from '../access/local-access.js';
 import { isOfAgents } from '../mcp/own-certificate.js';
 import type { ApiClient, ApiClientOptions } from './api-client.js';
-import type { Cli } from './cli.js';
+import { print, type Cli } from './cli.js';
 import { userDirectory } from './mcp.js';
 
 export interface RemoteOptions {
   readonly url?: string;
   readonly apiKeyFile?: string;
   readonly dataDir?: string;
+  /** Whether a data directory that no node has used becomes one of agents. */
+  readonly mayBegin?: boolean;
   readonly ca?: string;
   readonly timeout: number;
   readonly json?: boolean;
@@ -58,8 +61,8 @@ export async function withClient<T>(
 
 /** Where the node is, and the key for it. A key is never an argument, because other users could read it there. */
 async function accessOf(
-  { env, interrupted }: Cli,
-  { url, apiKeyFile, dataDir, timeout }: RemoteOptions,
+  { env, stderr, interrupted }: Cli,
+  { url, apiKeyFile, dataDir, mayBegin, timeout }: RemoteOptions,
 ): Promise<Pick<ApiClientOptions, 'url' | 'key' | 'certificate' | 'otherNode'>> {
   const text = apiKeyFile === undefined ? env['ENGRAM_KEY'] : await readFile(apiKeyFile, 'utf8');
   // The file may have a byte order mark, or a comment below the key.
@@ -69,7 +72,9 @@ async function accessOf(
     let local = await readLocalAccess(dataDir);
     // The file outlives a node that was killed. One without a certificate was started by hand.
     const mayBeShared = local === undefined || local.certificate_file !== undefined;
-    if (mayBeShared && (await isForAgents(dataDir, env))) {
+    const begins = mayBegin === true && local === undefined && !existsSync(join(dataDir, 'node.json'));
+    if (begins) print(stderr, `note: ${resolve(dataDir)} is a new data directory`);
+    if (begins || (mayBeShared && (await isForAgents(dataDir, env)))) {
       await (await import('../mcp/shared-node.js')).ensureNode(dataDir, timeout, interrupted);
       local = await readLocalAccess(dataDir);
     }

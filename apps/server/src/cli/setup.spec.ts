@@ -15,7 +15,7 @@ import { dirname, join, relative } from 'node:path';
 import { parse as parseJsonWithComments } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { writeNote } from '../mcp/noted-models.js';
+import { readNote, writeNote } from '../mcp/noted-models.js';
 import { clientNames } from '../setup/client-names.js';
 import { clients } from '../setup/clients.js';
 import { npxCommand } from '../setup/start-command.js';
@@ -271,6 +271,13 @@ test('paths are absolute, ENGRAM_URL is written, and a key never is', async () =
   ]);
 });
 
+test('a setup that leaves out where the memories were warns of it', async () => {
+  await setup(['codex', '--yes', '--space', 'work', '--data-dir', home]);
+  expect((await setup(['codex', '--print', '--space', 'other'])).out.match(/^warning: without \S+/gm)).toEqual([
+    'warning: without --data-dir,',
+  ]);
+});
+
 describe('with a copy of its own', () => {
   const copy = `.local/share/engram/program/${version}`;
   const script = `${copy}/node_modules/@engram/server/bin/engram.js`;
@@ -365,8 +372,13 @@ describe('with models', () => {
     await writeNote(home, 'models', { embedder: 'minilm' });
     const said = async (model: string) =>
       (await setup(['cursor', '--print', '--data-dir', home, '--embedder', model])).out;
-    expect(await said('e5')).toContain('Those of minilm will be searched by words');
+    expect(await said('e5')).toContain('vectors of minilm will be searched by words');
     expect(await said('minilm')).not.toContain('reembed');
+  });
+
+  test('they hold for all clients at once', async () => {
+    await setup(['cursor', '--yes', '--embedder', 'e5', '--data-dir', home], npxThat('exit 0'));
+    expect(await readNote(home, 'models')).toEqual({ embedder: 'e5' });
   });
 
   test('they are refused for a node at a URL', async () => {

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { Argument, Option, type Command } from 'commander';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
-import { readNote } from '../mcp/noted-models.js';
+import { merged, readNote, writeNote } from '../mcp/noted-models.js';
 import type { Change } from '../setup/configuration-file.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
 import type { StartCommand } from '../setup/start-command.js';
@@ -82,8 +82,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     );
   const needed = models.filter(([, model]) => model !== noModel).flat();
   const noted = remove || target.includes('--url') ? {} : await readNote(dataDirectory, 'models');
-  const staying = modelRoles.filter((role) => options[role] === undefined && noted[role] !== undefined);
-  const withModels = needed.length + staying.length > 0;
+  const withModels = Object.keys(merged(options, noted)).length > 0;
   const copy = install && !remove ? ownCopy(userDirectory(cli.env), withModels) : undefined;
   const missingCopy = copy?.isInstalled === false ? copy : undefined;
   const start = (...args: readonly string[]) =>
@@ -105,14 +104,8 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   const open = plans.filter(({ change: { before, after } }) => before !== after);
   for (const { part, change } of open) print(cli.stdout, describeChange(part.file, change));
   if (!remove && target.length === 0) await mentionNode(cli);
-  for (const role of staying)
-    print(cli.stdout, `note: these memories go on with the ${role} ${noted[role]}; --${role} ${noModel} ends that.`);
-  const [, embedder = noModel] = models.find(([option]) => option === '--embedder') ?? [];
-  if (embedder !== noModel && (noted.embedder ?? embedder) !== embedder)
-    print(
-      cli.stdout,
-      `note: a space keeps the model of its first new memory. Those of ${noted.embedder} will be searched by words, until \`engram reembed\` has copied them.`,
-    );
+  for (const note of remove ? [] : [...droppedOptions(open), ...modelNotes(anywhere(options), noted)])
+    print(cli.stdout, note);
   if (missingCopy) print(cli.stdout, `${missingCopy.directory}\n  + a copy of Engram, from npm`);
   if (open.length === 0 && !missingCopy) {
     const state = remove ? 'has nothing of Engram in its configuration' : 'is set up already';
@@ -135,7 +128,14 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     const backup = await makeChange(part, remove);
     print(cli.stdout, `changed ${part.file}${backup === undefined ? '' : `; as it was: ${backup}`}`);
   }
-  if (remove) return;
+  if (remove)
+    return print(
+      cli.stdout,
+      `kept for other clients: memories and models in ${dataDirectory}, and any copy of Engram in ${join(userDirectory(cli.env), 'program')}`,
+    );
+  // They hold from the next start of the node on, also if another client starts it.
+  if (models.length > 0 && existsSync(dataDirectory))
+    await writeNote(dataDirectory, 'models', merged(anywhere(options), noted));
   print(cli.stdout, `next: ${client.next}`);
   if (cli.env['ENGRAM_KEY'] && options.apiKeyFile === undefined)
     print(
@@ -191,6 +191,33 @@ async function prepare(
         hint: 'Mend what is reported above, and run this command again.',
       },
     );
+}
+
+/** A setup replaces the one before, with all its options. */
+function droppedOptions(plans: readonly { readonly change: Change }[]): string[] {
+  const timesIn = (option: string, text = ''): number => text.split(option).length;
+  return ['--url', '--data-dir', '--space']
+    .filter((option) => plans.some(({ change }) => timesIn(option, change.after) < timesIn(option, change.before)))
+    .map(
+      (option) =>
+        `warning: without ${option}, the client gets other memories than until now. To keep them, name it again.`,
+    );
+}
+
+function modelNotes(named: ModelNames, noted: ModelNames): string[] {
+  const staying = modelRoles.filter((role) => named[role] === undefined && noted[role] !== undefined);
+  const { embedder } = merged(named, noted);
+  const isOther = embedder !== undefined && noted.embedder !== undefined && embedder !== noted.embedder;
+  return [
+    ...staying.map(
+      (role) => `note: these memories go on with the ${role} ${noted[role]}; --${role} ${noModel} ends that.`,
+    ),
+    ...(isOther
+      ? [
+          `note: spaces with vectors of ${noted.embedder} will be searched by words, until \`engram reembed\` has copied them.`,
+        ]
+      : []),
+  ];
 }
 
 async function mentionNode({ stdout }: Cli): Promise<void> {

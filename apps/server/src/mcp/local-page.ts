@@ -43,6 +43,10 @@ export async function servePage(node: Fetch): Promise<LocalPage> {
     busy.add(request.socket);
     response.once('finish', () => busy.delete(request.socket));
     void answer(request)
+      // The first request after a kill finds out that the node is gone, and the second one starts it.
+      .catch((error: Error) =>
+        request.method === 'GET' && !(error instanceof EngramError) ? answer(request) : Promise.reject(error),
+      )
       .catch((error: unknown) => refusal(503, error))
       .then(async (answered) => {
         const headers = [...answered.headers].filter(([name]) => !ofOneConnection.includes(name));
@@ -91,7 +95,7 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {
   return bytes <= bodyBytesMax ? Buffer.concat(parts) : undefined;
 }
 
-/** An error as a node sends it. A node that was killed is started again by the next request. */
+/** An error as a node sends it. The page repeats the call. */
 function refusal(status: number, error: unknown): Response {
   const { code, message, hint, retryable } =
     error instanceof EngramError

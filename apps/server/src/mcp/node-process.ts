@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '../access/local-access.js';
-import { modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
-import { readNote, writeNote } from './noted-models.js';
+import type { ModelNames } from '../embedding/model-names.js';
+import { merged, readNote, writeNote } from './noted-models.js';
 import { ownCertificate } from './own-certificate.js';
 
 /** What runs `engram`. */
@@ -111,12 +111,6 @@ export async function runNode({
   }
 }
 
-/** For each role the model that is named, or else the one that was noted. */
-function merged(named: ModelNames, noted: ModelNames): ModelNames {
-  const models = modelRoles.map((role) => [role, named[role] ?? noted[role]] as const);
-  return Object.fromEntries(models.filter(([, model]) => model && model !== noModel));
-}
-
 /** Whether this process may start the node. A process that has ended leaves its turn to others. */
 async function isMine(turn: string): Promise<boolean> {
   for (let tries = 0; tries < 2; tries++) {
@@ -148,7 +142,11 @@ function isRunning(pid: number): boolean {
 
 /** The last error that `engram start` has printed. Undefined if another process has the data directory. */
 function failureIn(output: string, path: string): EngramError | undefined {
-  const [, message, hint] = /(?:^|\n)error: (.*)\nhint: (.*)(?![\s\S]*\nerror: )/.exec(output) ?? [];
+  const [, message, hint] =
+    /(?:^|\n)error: (.*)\nhint: (.*)(?![\s\S]*\nerror: )/.exec(output) ??
+    // Node.js itself, for example about a missing module.
+    /^(\w*Error\b.*)/m.exec(output) ??
+    [];
   if (message?.includes('in use by another engram process') === true) return undefined;
   return new EngramError('unavailable', `the node of the memories has ended: ${message ?? 'it was killed'}`, {
     hint: hint ?? `${path} may say why.`,

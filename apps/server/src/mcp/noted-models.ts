@@ -1,7 +1,7 @@
 /** The models that agents have named for a data directory, and their settings. Otherwise they would depend on who starts the node. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ModelNames } from '../embedding/model-names.js';
+import { modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
 
 /** The variables of the configuration that an agent may give to the node. Others may be meant for another node. */
 export const settingNames = ['ENGRAM_MEMORY_RERANKER_HITS', 'ENGRAM_MEMORY_RERANKER_TIMEOUT_MS'] as const;
@@ -12,7 +12,7 @@ interface Notes {
   readonly settings: Settings;
 }
 
-const keys = { models: ['embedder', 'reranker'], settings: settingNames } as const;
+const keys = { models: modelRoles, settings: settingNames } as const;
 
 /** Only known keys with a text are read. A missing or damaged note is empty. */
 export async function readNote<Name extends keyof Notes>(dataDirectory: string, name: Name): Promise<Notes[Name]> {
@@ -30,6 +30,12 @@ export function writeNote<Name extends keyof Notes>(
   note: Notes[Name],
 ): Promise<void> {
   return writeFile(fileOf(dataDirectory, name), JSON.stringify(note), { mode: 0o600 });
+}
+
+/** For each role the model that is named, or else the one that was noted. */
+export function merged(named: ModelNames, noted: ModelNames): ModelNames {
+  const models = modelRoles.map((role) => [role, named[role] ?? noted[role]] as const);
+  return Object.fromEntries(models.filter(([, model]) => model && model !== noModel));
 }
 
 function fileOf(dataDirectory: string, name: keyof Notes): string {

@@ -128,6 +128,7 @@ test('an agent without the package for models starts the node without them, also
 
 test.each([
   ['is killed', `process.kill(process.pid, 'SIGKILL')`, { embedder: 'e5' }],
+  ['crashes', `require('not-there')`, { embedder: 'minilm' }],
   ['refuses them', `console.error('error: no such model\\nhint: none'); process.exit(1)`, { embedder: 'minilm' }],
 ])('other models stay noted unless they are at fault, for a node that %s at its start', async (_, script, noted) => {
   await writeNote(dataDirectory, 'models', { embedder: 'minilm' });

@@ -1,12 +1,9 @@
-import { once } from 'node:events';
-import { Readable } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient } from '@engram/client';
-import { serveStdio, StdioServerTransport } from '@modelcontextprotocol/server/stdio';
+import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
-import { splitLines } from '../cli/import-lines.js';
 import { modelRoles, type ModelNames } from '../embedding/model-names.js';
-import { memoryTools, type ToolMemories } from './memory-tools.js';
+import { Lines } from './lines.js';
+import { memoryTools } from './memory-tools.js';
 import { thisProgram } from './node-process.js';
 import type { Settings } from './noted-models.js';
 import { SharedNode } from './shared-node.js';
@@ -27,10 +24,6 @@ export interface StdioOptions {
 
 /** Agents wait a minute or less. It is longer than the search for a shared node, which knows better what went wrong. */
 const timeoutMs = 25_000;
-/** Calls that have begun are finished when the client has closed its side. */
-const finishMsMax = 10_000;
-/** What a node accepts by default. The SDK ends the connection at 10 MiB. */
-const messageBytesMax = 4 * 1_048_576;
 
 /**
  * Serves the tools on standard input and output, until the client closes them. Answers the first message before a node is there.
@@ -57,43 +50,14 @@ export async function serveAgent({
     ...(shared && { fetch: shared.fetch }),
     ...(space !== undefined && { space }),
   });
-  const calls = new Set<Promise<unknown>>();
-  const noted = <Result>(call: Promise<Result>): Promise<Result> => {
-    calls.add(call);
-    void call.catch(() => undefined).finally(() => calls.delete(call));
-    return call;
-  };
-  const memories: ToolMemories = {
-    remember: (...given) => noted(client.remember(...given)),
-    forget: (...given) => noted(client.forget(...given)),
-    recall: (...given) => client.recall(...given),
-    list: (...given) => client.list(...given),
-    get: (...given) => client.get(...given),
-    history: (...given) => client.history(...given),
-  };
-  const input = Readable.from(messagesOf(process.stdin, warn));
-  const ended = once(input, 'close', { signal });
-  const connection = serveStdio(() => memoryTools(memories), {
-    transport: new StdioServerTransport(input),
+  const lines = new Lines(warn);
+  const connection = serveStdio(() => memoryTools(client), {
+    transport: lines.transport,
     onerror: ({ message }) => log.warn({}, `a message was ignored: ${message.slice(0, 300)}`),
   });
   // The node is ready by the time of the first call.
   if (shared) void client.spaces().catch(({ message }: Error) => warn(message));
-  await ended.catch(() => undefined);
-  await Promise.race([Promise.allSettled(calls), pause(finishMsMax)]);
+  await lines.ended(signal);
   await connection.close();
   await shared?.close();
-}
-
-/** The lines of the client. One that is too long is refused; its id is not known. */
-async function* messagesOf(input: AsyncIterable<Buffer>, warn: (message: string) => void): AsyncGenerator<Buffer> {
-  for await (const { bytes } of splitLines(input, messageBytesMax)) {
-    if (bytes !== undefined) {
-      yield Buffer.concat([bytes, Buffer.from('\n')]);
-      continue;
-    }
-    const message = `a message of more than ${messageBytesMax} bytes was refused; send a shorter text`;
-    warn(message);
-    process.stdout.write(`${JSON.stringify({ jsonrpc: '2.0', error: { code: -32_600, message } })}\n`);
-  }
 }
