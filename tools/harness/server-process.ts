@@ -1,6 +1,6 @@
 /** A real engram server in its own process, on free loopback ports. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { appendFileSync, existsSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { request } from 'undici';
 import { endWithThisProcess } from './end-with-this-process.js';
@@ -110,6 +110,12 @@ export function engramCommand(from: Program): readonly string[] {
   return from === 'build'
     ? [resolve(root, 'apps/server/bin/engram.js')]
     : ['--conditions=@engram/source', '--import', 'tsx', resolve(root, 'apps/server/src/main.ts')];
+}
+
+/** The process of the node that the agents of a data directory share. It is no child of this one. */
+export function nodeOfAgents(dataDirectory: string): number {
+  return (JSON.parse(readFileSync(resolve(dataDirectory, 'local-access.json'), 'utf8')) as { readonly pid: number })
+    .pid;
 }
 
 /** Keeps the last 64 KiB of a process's output. A log file, if there is one, receives all of it. */

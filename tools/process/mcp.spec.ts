@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Client } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { afterEach, expect, test } from 'vitest';
-import { engramCommand } from '../harness/server-process.js';
+import { engramCommand, nodeOfAgents } from '../harness/server-process.js';
 
 const root = mkdtempSync(join(tmpdir(), 'engram-mcp-'));
 const agents: Agent[] = [];
@@ -42,11 +42,6 @@ async function call({ client }: Agent, name: string, given: Record<string, unkno
   return structuredContent as Record<string, unknown>;
 }
 
-/** The process of the node that all agents share. */
-function nodeOfAgents(data = join(root, 'data')): number {
-  return (JSON.parse(readFileSync(join(data, 'local-access.json'), 'utf8')) as { readonly pid: number }).pid;
-}
-
 test('eight agents start at once and lose nothing, while one of them is suspended and their node is killed', async () => {
   const all = await Promise.all(Array.from({ length: 8 }, (_, at) => start(`agent-${at}`)));
   console.log(`connected after ${all.map(({ connectedMs }) => Math.round(connectedMs)).join(', ')} ms`);
@@ -59,7 +54,7 @@ test('eight agents start at once and lose nothing, while one of them is suspende
   const during = others.map(async (agent, at) => {
     for (let round = 1; round <= 5; round++) await remember(agent, at + 1, round);
   });
-  process.kill(nodeOfAgents(), 'SIGKILL');
+  process.kill(nodeOfAgents(join(root, 'data')), 'SIGKILL');
   await Promise.all(during);
   process.kill(suspended.pid, 'SIGCONT');
   await remember(suspended, 0, 1);
@@ -69,7 +64,7 @@ test('eight agents start at once and lose nothing, while one of them is suspende
   expect(memories).toContainEqual(expect.objectContaining({ written_by: 'agent-7' }));
   const found = await call(others[6]!, 'recall', { query: 'which ships are in the harbour?', limit: 100 });
   expect(found['memories']).toHaveLength(8 + 7 * 5 + 1);
-  process.kill(nodeOfAgents(), 'SIGTERM');
+  process.kill(nodeOfAgents(join(root, 'data')), 'SIGTERM');
 });
 
 test('a backup goes into a new data directory, and calls are answered although the input ends behind them', () => {
@@ -90,7 +85,7 @@ test('a backup goes into a new data directory, and calls are answered although t
     expect.any(String),
     expect.stringContaining('leaves at nine'),
   ]);
-  process.kill(nodeOfAgents(), 'SIGKILL');
+  process.kill(nodeOfAgents(join(root, 'data')), 'SIGKILL');
 });
 
 test('a client that engram setup has configured gets the tools, and its next session begins with what it remembered', async () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { missingBrowser, startBrowser } from '../harness/browser.js';
-import { engramCommand, startServerProcess, type ServerProcess } from '../harness/server-process.js';
+import { engramCommand, nodeOfAgents, startServerProcess, type ServerProcess } from '../harness/server-process.js';
 
 if (missingBrowser !== undefined) console.warn(`skipped: ${missingBrowser}`);
 const inBrowser = test.skipIf(missingBrowser !== undefined);
@@ -187,7 +187,7 @@ inBrowser('engram page shows the memories of agents to whoever has its address, 
   const command = spawn(process.execPath, [...engramCommand('build'), 'page', '--data-dir', data]);
   onTestFinished(() => {
     command.kill('SIGKILL');
-    process.kill((JSON.parse(readFileSync(join(data, 'local-access.json'), 'utf8')) as { pid: number }).pid, 'SIGKILL');
+    process.kill(nodeOfAgents(data), 'SIGKILL');
   });
   const { origin: url, hash } = new URL(String(await once(command.stdout, 'data')));
   await store({ url }, { content: 'The lamp is tested on Mondays' }, hash.slice('#key='.length));

@@ -126,8 +126,9 @@ export class EngramClient {
       ...rest
     } = options;
     // A filter that is ignored would return what the caller wanted to keep out.
-    for (const name of Object.keys(rest))
-      throw optionError(name, 'is none of recall', 'Filters belong in the cue: recall({ text, tags, metadata }).');
+    const [misplaced] = Object.keys(rest);
+    if (misplaced !== undefined)
+      throw optionError(misplaced, 'is none of recall', 'Filters belong in the cue: recall({ text, tags, metadata }).');
     const request = {
       cue: cueFields(typeof cue === 'string' ? { text: cue } : cue),
       limit,

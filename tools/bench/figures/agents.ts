@@ -1,9 +1,8 @@
 /** What an agent waits for after it has started `engram mcp`, compared with a server of the same SDK that has no tools. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
-import { engramCommand } from '../../harness/server-process.js';
+import { engramCommand, nodeOfAgents } from '../../harness/server-process.js';
 import type { BenchContext } from '../bench-context.js';
 import type { Figure } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
@@ -32,8 +31,7 @@ export async function measureAgents(world: BenchContext): Promise<Figure> {
     try {
       laterStores.push((await remember(directory)).storedMs);
     } finally {
-      const { pid } = JSON.parse(readFileSync(join(directory, 'local-access.json'), 'utf8')) as { pid: number };
-      process.kill(pid, 'SIGKILL');
+      process.kill(nodeOfAgents(directory), 'SIGKILL');
     }
     answers.push(first.connectedMs);
     firstStores.push(first.storedMs);

@@ -1,5 +1,6 @@
 /** Files of other memory products, read as lines of our own format. */
-import { draftOf, readObject, splitLines, type DraftLine, type SourceLine } from './import-lines.js';
+import { splitLines, type SourceLine } from '../split-lines.js';
+import { draftOf, readObject, type DraftLine } from './import-lines.js';
 import { UsageError } from './failures.js';
 
 export const importFormats = ['engram', 'server-memory', 'mem0'] as const;

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { chunkDrafts, draftOf, readObject, splitLines, type Chunk, type SourceLine } from './import-lines.js';
+import { splitLines, type SourceLine } from '../split-lines.js';
+import { chunkDrafts, draftOf, readObject, type Chunk } from './import-lines.js';
 
 async function linesOf(
   pieces: readonly (string | Buffer)[],

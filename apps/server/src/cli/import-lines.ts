@@ -1,14 +1,6 @@
 /** Splits a JSON Lines file into chunks of drafts. Holds at most one chunk and one line in memory. */
 import { createHash } from 'node:crypto';
-
-export interface SourceLine {
-  /** Counts from 1. */
-  readonly number: number;
-  /** Position after the line, in bytes from the start of the file. */
-  readonly end: number;
-  /** Undefined when the line is too long. Its bytes were skipped. */
-  readonly bytes: Buffer | undefined;
-}
+import type { SourceLine } from '../split-lines.js';
 
 export interface ChunkBounds {
   readonly lines: number;
@@ -31,44 +23,6 @@ export interface Chunk {
   readonly bad: readonly Extract<DraftLine, { kind: 'bad' }>[];
   /** How much of the file was read, in bytes. */
   readonly end: number;
-}
-
-/** Lines end with LF or CRLF. The last line needs no line end. Empty lines are counted but not returned. */
-export async function* splitLines(
-  source: AsyncIterable<Buffer | string>,
-  lineBytesMax: number,
-): AsyncGenerator<SourceLine> {
-  let pending: Buffer[] = [];
-  let pendingBytes = 0;
-  let tooLong = false;
-  let number = 0;
-  let position = 0;
-  const take = (): SourceLine | undefined => {
-    number += 1;
-    const bytes = tooLong ? undefined : withoutEnd(Buffer.concat(pending), number === 1);
-    [pending, pendingBytes, tooLong] = [[], 0, false];
-    return bytes?.length === 0 ? undefined : { number, end: position, bytes };
-  };
-  for await (const piece of source) {
-    const chunk = typeof piece === 'string' ? Buffer.from(piece) : piece;
-    let start = 0;
-    for (let end = chunk.indexOf(0x0a); ; end = chunk.indexOf(0x0a, start)) {
-      const part = chunk.subarray(start, end === -1 ? chunk.length : end);
-      pendingBytes += part.length;
-      position += part.length;
-      if (pendingBytes > lineBytesMax) [pending, tooLong] = [[], true];
-      else if (part.length > 0) pending.push(part);
-      if (end === -1) break;
-      position += 1;
-      start = end + 1;
-      const line = take();
-      if (line !== undefined) yield line;
-    }
-  }
-  if (pendingBytes > 0) {
-    const line = take();
-    if (line !== undefined) yield line;
-  }
 }
 
 /** Groups drafts for sending. */
@@ -137,11 +91,4 @@ const utf8 = new TextDecoder('utf-8', { fatal: true });
 /** Lines with equal content get the same id. The space is left out, because ids are unique per space only. */
 function idOf({ memory_space: _space, ...said }: Record<string, unknown>): string {
   return `line-${createHash('sha256').update(JSON.stringify(said)).digest('hex').slice(0, 32)}`;
-}
-
-function withoutEnd(line: Buffer, first: boolean): Buffer {
-  const start = first && line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? 3 : 0;
-  const end = line.at(-1) === 0x0d ? line.length - 1 : line.length;
-  const content = line.subarray(start, Math.max(start, end));
-  return content.every((byte) => byte === 0x20 || byte === 0x09) ? content.subarray(0, 0) : content;
 }

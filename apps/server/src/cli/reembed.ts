@@ -31,7 +31,8 @@ async function reembed(cli: Cli, client: ApiClient, from: string, to: string, op
       hint: 'Start it with --embedder minilm, and wait until `engram status` says so.',
     });
   const list = async () => ({ spaces: [await client.space(from)], partial: false, missing: [] });
-  const memories = everyMemory(cli, client, await list(), list);
+  const listed = await list();
+  const memories = everyMemory(cli, client, listed, list);
   let unread: Unread | undefined;
   async function* lines(): AsyncGenerator<string> {
     let next = await memories.next();
@@ -44,7 +45,8 @@ async function reembed(cli: Cli, client: ApiClient, from: string, to: string, op
   const code = await importFile(cli, client, { lines: lines() }, { ...options, space: to });
   const missed = unread?.spaces[0];
   if (missed !== undefined) print(cli.stderr, `partial: ${from} was not read to the end: ${missed.reason}`);
-  const [{ policy }, { dimension, policy: own }] = await Promise.all([client.space(from), client.space(to)]);
+  const { policy } = listed.spaces[0]!;
+  const { dimension, policy: own } = await client.space(to);
   if (Object.keys(policy).length > 0 && Object.keys(own).length === 0) await client.setSpacePolicy(to, policy);
   if (dimension === undefined) {
     print(

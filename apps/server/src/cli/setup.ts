@@ -74,7 +74,8 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first.');
   const target = targetOf(cli, options);
   const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
-  const models = remove ? [] : modelsOf(options);
+  const named = anywhere(options);
+  const models = remove ? [] : modelsOf(named);
   if (models.length > 0 && target.includes('--url'))
     throw new UsageError(
       'a node at a URL has its own models',
@@ -82,7 +83,8 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     );
   const needed = models.filter(([, model]) => model !== noModel).flat();
   const noted = remove || target.includes('--url') ? {} : await readNote(dataDirectory, 'models');
-  const withModels = Object.keys(merged(options, noted)).length > 0;
+  const inUse = merged(named, noted);
+  const withModels = Object.keys(inUse).length > 0;
   const copy = install && !remove ? ownCopy(userDirectory(cli.env), withModels) : undefined;
   const missingCopy = copy?.isInstalled === false ? copy : undefined;
   const start = (...args: readonly string[]) =>
@@ -104,8 +106,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   const open = plans.filter(({ change: { before, after } }) => before !== after);
   for (const { part, change } of open) print(cli.stdout, describeChange(part.file, change));
   if (!remove && target.length === 0) await mentionNode(cli);
-  for (const note of remove ? [] : [...droppedOptions(open), ...modelNotes(anywhere(options), noted)])
-    print(cli.stdout, note);
+  for (const note of remove ? [] : [...droppedOptions(open), ...modelNotes(named, noted)]) print(cli.stdout, note);
   if (missingCopy) print(cli.stdout, `${missingCopy.directory}\n  + a copy of Engram, from npm`);
   if (open.length === 0 && !missingCopy) {
     const state = remove ? 'has nothing of Engram in its configuration' : 'is set up already';
@@ -134,8 +135,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       `kept for other clients: memories and models in ${dataDirectory}, and any copy of Engram in ${join(userDirectory(cli.env), 'program')}`,
     );
   // They hold from the next start of the node on, also if another client starts it.
-  if (models.length > 0 && existsSync(dataDirectory))
-    await writeNote(dataDirectory, 'models', merged(anywhere(options), noted));
+  if (models.length > 0 && existsSync(dataDirectory)) await writeNote(dataDirectory, 'models', inUse);
   print(cli.stdout, `next: ${client.next}`);
   if (cli.env['ENGRAM_KEY'] && options.apiKeyFile === undefined)
     print(
@@ -157,10 +157,10 @@ function targetOf(
   ];
 }
 
-/** The options of `engram mcp` that name models, each with its value. A folder gets its full path. */
+/** The options of `engram mcp` that name models, each with its value. */
 function modelsOf(names: ModelNames): (readonly [option: string, model: string])[] {
   return modelRoles.flatMap((role) => {
-    const model = anywhere(names)[role];
+    const model = names[role];
     if (model === undefined) return [];
     if (isKnownName(role, model) || existsSync(model)) return [[`--${role}`, model] as const];
     throw new UsageError(`--${role} ${model} is neither a known model nor a folder`, `Name ${choicesFor(role)}.`);

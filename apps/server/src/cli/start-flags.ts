@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { choicesFor } from './fetch-models.js';
 import { collect } from './remote.js';
 
 /** The flags that override the configuration, for `start` and for `config check`, which shows their effect. */
@@ -9,11 +10,8 @@ export function withStartFlags(command: Command): Command {
     .option('--grpc-port <port>', 'port of gRPC; 0 takes any free one (default: 50051)')
     .option('-d, --data-dir <dir>', 'where the data lives (default: ./data)')
     .option('--node-id <id>', 'name of the node (default: made up at the first start and kept)')
-    .option(
-      '--embedder <model>',
-      'find memories by their meaning too: minilm, e5, or a folder with a model (default: by words)',
-    )
-    .option('--reranker <model>', 'rank the best hits again: ms-marco, mxbai, or a folder with a model')
+    .option('--embedder <model>', `find memories by their meaning too: ${choicesFor('embedder')} (default: by words)`)
+    .option('--reranker <model>', `rank the best hits again: ${choicesFor('reranker')}`)
     .option('--log-level <level>', 'least severe message that is written (default: info)')
     .option(
       '--cluster-mode <mode>',

@@ -79,7 +79,8 @@ test('the package knows the models that the commands offer', () => {
 });
 
 test('spaces with the vectors of another model are counted in a warning', () => {
-  const node = { spaces: () => [{}, { dimension: 384 }, { dimension: 388 }] as never };
-  expect(otherVectors(node, 384)).toEqual([expect.stringMatching(/^one space has .*engram reembed/)]);
-  expect(otherVectors({ spaces: () => [{}, { dimension: 384 }] as never }, 384)).toEqual([]);
+  expect(otherVectors({ spacesRefusing: () => 1 }, 384)).toEqual([
+    expect.stringMatching(/^one space has .*engram reembed/),
+  ]);
+  expect(otherVectors({ spacesRefusing: () => 0 }, 384)).toEqual([]);
 });

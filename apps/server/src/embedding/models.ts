@@ -5,6 +5,7 @@ import type * as ModelPackage from '@engram/embedder';
 import type { EmbedderOptions } from '@engram/embedder';
 import type { Engine, OperationsFor } from '@engram/engine/node';
 import { EngramError } from '@engram/kernel';
+import type { LateVectors } from '@engram/memory';
 import type { FastifyBaseLogger } from 'fastify';
 import type { Config } from '../config/index.js';
 import { within } from '../within.js';
@@ -33,7 +34,7 @@ export interface Models {
 }
 
 type Log = Pick<FastifyBaseLogger, 'info' | 'warn'>;
-type Node = Pick<Engine, 'dataDirectory' | 'lateVectors' | 'spaces'>;
+type Node = Pick<Engine, 'dataDirectory' | 'lateVectors'>;
 
 type Settings = Pick<Config['memory'], ModelRole | 'embedder_wait_ms' | 'reranker_hits' | 'reranker_timeout_ms'>;
 
@@ -101,7 +102,7 @@ export async function openModels(settings: Settings, node: Node, runsAlone: bool
           ...(role === 'embedder' && { memories_without_vector: node.lateVectors.missing() }),
         })),
       warnings: () => [
-        ...(embedder?.state === 'ready' ? otherVectors(node, embedder.get().dimension) : []),
+        ...(embedder?.state === 'ready' ? otherVectors(node.lateVectors, embedder.get().dimension) : []),
         ...all
           .filter(({ model }) => model.state !== 'ready')
           .map(({ role, name, model }) => {
@@ -118,8 +119,8 @@ export async function openModels(settings: Settings, node: Node, runsAlone: bool
 }
 
 /** Does not name the spaces, because whoever monitors a node may not know them. */
-export function otherVectors(node: Pick<Node, 'spaces'>, dimension: number): readonly string[] {
-  const count = node.spaces().filter((space) => (space.dimension ?? dimension) !== dimension).length;
+export function otherVectors(vectors: Pick<LateVectors, 'spacesRefusing'>, dimension: number): readonly string[] {
+  const count = vectors.spacesRefusing(dimension);
   if (count === 0) return [];
   const which = count === 1 ? 'one space has' : `${count} spaces have`;
   return [

@@ -111,6 +111,8 @@ test('a vector of a client fixes the dimension of a space as ever, and the late 
   await running.fill();
   expect(await best(Float32Array.of(1, 2, 3))).toBe('own');
   expect([embedded.length, engine.lateVectors.missing()]).toEqual([2, 2]);
+  // The space `default` has no vectors, and takes any.
+  expect([2, 3].map((length) => engine.lateVectors.spacesRefusing(length))).toEqual([1, 0]);
 });
 
 test('beyond the limit, the latest memories get a vector and the others are counted', async () => {

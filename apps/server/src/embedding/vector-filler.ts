@@ -4,11 +4,10 @@
  */
 import { createHash } from 'node:crypto';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deserialize, serialize } from 'node:v8';
 import type { Embedder } from '@engram/embedder';
 import { every, type EngramError } from '@engram/kernel';
-import { backgroundClock } from '@engram/kernel/node';
+import { backgroundClock, nextTurn } from '@engram/kernel/node';
 import type { LateVectors, Memory } from '@engram/memory';
 import type { FastifyBaseLogger } from 'fastify';
 import type { LateModel } from './late-model.js';

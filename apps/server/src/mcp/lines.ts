@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { StdioServerTransport } from '@modelcontextprotocol/server/stdio';
-import { splitLines } from '../cli/import-lines.js';
+import { splitLines } from '../split-lines.js';
 
 /** What a node accepts by default. */
 const messageBytesMax = 4 * 1_048_576;

@@ -2,11 +2,12 @@
  * Lets a browser of this user open the page of the node that agents share. A browser cannot call that node: it changes its port, has a
  * certificate of its own, and wants a key from a file.
  */
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { EngramError, type Fetch } from '@engram/client';
+import { hashOfSecret } from '../access/secret-key.js';
 
 export interface LocalPage {
   /** With the token, without which only the empty page is served. */
@@ -35,7 +36,7 @@ const hint = 'Open the address that `engram page` has printed.';
 /** Listens on loopback, and passes the requests of the page on to the node. */
 export async function servePage(node: Fetch): Promise<LocalPage> {
   const token = `page_${randomBytes(24).toString('hex')}`;
-  const wanted = hashOf(`Bearer ${token}`);
+  const wanted = hashOfSecret(`Bearer ${token}`);
   const busy = new WeakSet<Socket>();
   const server = createServer((request, response) => {
     // Browsers wait for an answer before they ask again. Whoever does not could make answers pile up.
@@ -65,7 +66,7 @@ export async function servePage(node: Fetch): Promise<LocalPage> {
     // A page of another site can let its own name lead here.
     if (given.host !== host || !(isFile || calls.some((call) => call.test(route))))
       return refusal(403, new EngramError('forbidden', 'this is not an address of the page', { hint }));
-    if (!isFile && !timingSafeEqual(hashOf(given.authorization ?? ''), wanted))
+    if (!isFile && !timingSafeEqual(hashOfSecret(given.authorization ?? ''), wanted))
       return refusal(401, new EngramError('unauthenticated', 'the token of the page is missing or old', { hint }));
     const body = method === 'POST' ? await bodyOf(request) : null;
     if (body === undefined) {
@@ -105,8 +106,4 @@ function refusal(status: number, error: unknown): Response {
           retryable: true,
         });
   return Response.json({ error: { code, message, hint, retryable } }, { status });
-}
-
-function hashOf(text: string): Buffer {
-  return createHash('sha256').update(text).digest();
 }

@@ -2,6 +2,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient, EngramError, type Fetch } from '@engram/client';
 import { EngramError as CommandError } from '@engram/kernel';
+import { unlessAborted } from '@engram/kernel/node';
 import { isOwn, readLocalAccess, type LocalAccess } from '../access/local-access.js';
 import { modelRoles, noModel } from '../embedding/model-names.js';
 import { writeNote, type Settings } from './noted-models.js';
@@ -57,6 +58,7 @@ export class SharedNode {
     this.#found ??= this.#find();
     const found = this.#found;
     try {
+      // A call ends in time, also while the search for the node goes on.
       const { url: base, key, fetch: call } = await unlessAborted(found, init.signal);
       const { pathname, search } = new URL(url);
       const headers = { ...(init.headers as Record<string, string>), authorization: `Bearer ${key}` };
@@ -174,16 +176,6 @@ function notFound(dataDirectory: string): EngramError {
   return new EngramError('unavailable', `the node of ${dataDirectory} is still starting, or another program has it`, {
     hint: 'Call again. If you started a node on that directory yourself, name it with --url, or use another --data-dir.',
     retryable: true,
-  });
-}
-
-/** A call ends in time, also while the search for the node goes on. */
-function unlessAborted(found: Promise<Found>, signal: AbortSignal | null | undefined): Promise<Found> {
-  return new Promise((resolve, reject) => {
-    const giveUp = (): void => reject(signal!.reason as Error);
-    signal?.addEventListener('abort', giveUp);
-    void found.then(resolve, reject).finally(() => signal?.removeEventListener('abort', giveUp));
-    if (signal?.aborted) giveUp();
   });
 }
 

@@ -42,8 +42,9 @@ export async function serveAgent({
     remote === undefined
       ? new SharedNode({ dataDirectory, models, settings, warn, program: thisProgram() })
       : undefined;
-  for (const role of remote === undefined ? [] : modelRoles)
-    if (models[role] !== undefined) warn(`--${role} is ignored: the node at ${remote!.url} has its own models.`);
+  for (const role of modelRoles)
+    if (remote && models[role] !== undefined)
+      warn(`--${role} is ignored: the node at ${remote.url} has its own models.`);
   const client = new EngramClient({
     timeoutMs,
     ...(remote && { url: remote.url, key: remote.key }),

@@ -1,5 +1,6 @@
 import { Transform, pipeline, type Readable } from 'node:stream';
 import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
+import { unlessAborted } from '@engram/kernel/node';
 import { defaultPort } from '../core/endpoint.js';
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
 import { apiAddress } from './api-address.js';
@@ -112,6 +113,7 @@ class AwsSource implements DiscoverySource {
           : 'was aborted before the answer arrived',
         'Check that the EC2 API and the source of the credentials can be reached from here.',
       );
+    // The SDK ignores the signal while it looks for credentials, so the wait is ended here.
     return await unlessAborted(this.#describe(both), both, late);
   }
 
@@ -236,22 +238,4 @@ function cutOff(): Transform {
       else done(null, part);
     },
   });
-}
-
-/** The SDK ignores the signal while it looks for credentials, so the wait is ended here. */
-async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal, late: () => Error): Promise<Result> {
-  let stop = (): void => undefined;
-  const aborted = new Promise<never>((_, reject) => {
-    stop = () => reject(late());
-    if (signal.aborted) stop();
-    else signal.addEventListener('abort', stop, { once: true });
-  });
-  // The promise that loses the race must not cause an unhandled rejection.
-  work.catch(() => undefined);
-  aborted.catch(() => undefined);
-  try {
-    return await Promise.race([aborted, work]);
-  } finally {
-    signal.removeEventListener('abort', stop);
-  }
 }

@@ -6,6 +6,7 @@
 
 export { backgroundClock, systemClock, systemRandom, wallClockMs } from './system-clock.js';
 export { abortAfter } from './abort-after.js';
+export { unlessAborted } from './unless-aborted.js';
 export { sleep } from './sleep.js';
 export { runAsync } from './run-async.js';
 export { LongWork, nextTurn, turnForShortWork } from './long-work.js';

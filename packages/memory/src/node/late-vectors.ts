@@ -9,7 +9,9 @@ import type { SpaceState } from './space-state.js';
 export interface LateVectors {
   /** Number of memories that no vector finds. */
   missing(): number;
-  /** Up to `limit` of them that can take a vector of this length, in each space the latest first. Each is read when it is iterated. */
+  /** Number of spaces whose vectors have another length than this. */
+  spacesRefusing(dimension: number): number;
+  /** Up to `limit` memories without a vector that can take one of this length, in each space the latest first. Each is read when it is iterated. */
   wanting(dimension: number, limit: number): Iterable<Memory>;
   /**
    * Lets recalls find a memory by a vector. Returns false if the memory is gone, has another text or a vector by now, or if its space
@@ -32,6 +34,11 @@ export function lateVectorsOf(
     missing() {
       let count = 0;
       for (const { index } of spaces.values()) count += index.withoutVector;
+      return count;
+    },
+    spacesRefusing(dimension) {
+      let count = 0;
+      for (const state of spaces.values()) if (!takes(state, dimension)) count++;
       return count;
     },
     *wanting(dimension, limit) {

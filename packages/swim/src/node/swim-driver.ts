@@ -12,6 +12,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
+import { unlessAborted } from '@engram/kernel/node';
 import {
   SwimCore,
   type Address,
@@ -218,7 +219,7 @@ export class SwimDriver<M> implements SwimNode<M> {
       (request) => ({ kind: 'leave', request }),
       undefined,
     ).finally(() => (this.#leaving = undefined));
-    return abortable(this.#leaving, signal);
+    return unlessAborted(this.#leaving, signal);
   }
 
   close(): Promise<void> {
@@ -511,7 +512,7 @@ export class SwimDriver<M> implements SwimNode<M> {
       this.#requests.set(request, { resolve, reject });
       this.#dispatch(eventOf(request));
     });
-    return abortable(answer, signal);
+    return unlessAborted(answer, signal);
   }
 
   #settle(id: RequestId): Request | undefined {
@@ -557,16 +558,6 @@ export class SwimDriver<M> implements SwimNode<M> {
   #endFeedsWhenClosed(): void {
     if (this.#closing) for (const feed of this.#feeds) feed.end();
   }
-}
-
-/** Settles like `work`, or rejects as soon as the signal is aborted. */
-function abortable<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (!signal) return work;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    signal.addEventListener('abort', abort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
 }
 
 /** Catches exceptions of wakes. They run in timers, where no caller could catch them. */

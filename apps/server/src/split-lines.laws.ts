@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { splitLines } from './import-lines.js';
+import { splitLines } from './split-lines.js';
 
 async function* from<T>(items: readonly T[]): AsyncGenerator<T> {
   yield* items;
