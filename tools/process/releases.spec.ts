@@ -1,0 +1,108 @@
+import { execFile, execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { openMemoryNode } from '@engram/engine';
+import { openMemories } from '@engram/memory';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { ClusterProcesses } from '../harness/cluster-processes.js';
+import { engramCommand, startServerProcess } from '../harness/server-process.js';
+import { linesOf, recordOf, releases, root } from '../releases/releases.js';
+import { call, contentsOf, engineOptions, startCluster } from '../releases/stored-data.js';
+import { surfaceOf } from '../releases/surface.js';
+
+test('every command, flag, route, field, key and metric of a release is still there, but for its listed exceptions', async () => {
+  const today = new Set(await surfaceOf(root));
+  for (const release of releases) {
+    const gone = linesOf(recordOf(release, 'surface.txt')).filter((line) => !today.has(line));
+    const exceptions = recordOf(release, 'surface-exceptions.txt');
+    expect.soft(gone, release).toEqual(existsSync(exceptions) ? linesOf(exceptions).sort() : []);
+  }
+});
+
+describe.each(releases.filter((release) => existsSync(recordOf(release, 'data.tar.gz'))))(
+  'what %s stored',
+  (release) => {
+    let directory;
+    let contents;
+    beforeAll(() => {
+      directory = mkdtempSync(join(tmpdir(), 'engram-released-'));
+      execFileSync('tar', ['-xzf', '-'], { cwd: directory, input: readFileSync(recordOf(release, 'data.tar.gz')) });
+      contents = JSON.parse(readFileSync(join(directory, 'contents.json'), 'utf8'));
+    });
+    afterAll(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+
+    async function start(name) {
+      const node = await startServerProcess({ dataDirectory: join(directory, name), from: 'build' });
+      onTestFinished(() => node.kill('SIGKILL'));
+      return node;
+    }
+
+    const engram = ({ url }, ...args) =>
+      promisify(execFile)(process.execPath, [...engramCommand('build'), ...args, '--url', url]);
+
+    async function expectWhole(url, expected) {
+      expect(expected.travel.memories).toHaveLength(6);
+      expect(await contentsOf(url)).toMatchObject(expected);
+      expect(await call(url, 'GET', '/recall?q=ferry&spaces=travel&limit=1')).toMatchObject({
+        memories: [{ id: 'ferry' }],
+      });
+      await expect(call(url, 'POST', '/memory?space=travel', { id: 'secret', content: 'Again' })).rejects.toThrow(
+        'id_forgotten',
+      );
+    }
+
+    test('a node that was killed opens whole, and takes writes', async () => {
+      const { url } = await start('single');
+      await expectWhole(url, contents.single);
+      expect(await call(url, 'POST', '/memory?space=travel', { id: 'new', content: 'New' })).toMatchObject({
+        id: 'new',
+      });
+    });
+
+    test('a cluster that was killed opens whole, and takes writes', async () => {
+      const cluster = new ClusterProcesses(join(directory, 'cluster'));
+      onTestFinished(() => cluster.close());
+      const [, { url }] = await startCluster(cluster);
+      await expectWhole(url, contents.cluster);
+      expect(await call(url, 'POST', '/memory?space=travel&ack=all', { content: 'New' })).toMatchObject({
+        durability: { reached: 'all' },
+      });
+    });
+
+    test('a backup restores whole', async () => {
+      const node = await start('restored');
+      await engram(node, 'restore', '--from', join(directory, 'backup'));
+      await expectWhole(node.url, contents.copied);
+    });
+
+    test('an export imports whole', async () => {
+      const node = await start('imported');
+      await engram(node, 'import', join(directory, 'export.jsonl'));
+      for (const space of ['travel', 'code']) {
+        // An import is a new write: it has its own time of storing and its own origin.
+        const expected = contents.copied[space].memories.map(
+          ({ id, content, tags, confidence, when, embedding, metadata }) =>
+            JSON.parse(JSON.stringify({ id, content, tags, confidence, when, embedding, metadata })),
+        );
+        expect(await call(node.url, 'GET', `/memory?space=${space}&include=embedding`)).toMatchObject(expected);
+      }
+    });
+
+    test.each([
+      ['memory', () => openMemories({ directory: join(directory, 'memory') })],
+      ['engine', () => openMemoryNode(engineOptions(directory))],
+    ])('a store of @engram/%s opens whole', async (name, open) => {
+      const store = await open();
+      onTestFinished(() => store.close());
+      await store.ready?.();
+      const { memories } = await store.list({ space: 'travel' });
+      expect(memories).toHaveLength(6);
+      expect(JSON.parse(JSON.stringify(memories))).toMatchObject(contents[name]);
+      await expect(store.remember('Again', { space: 'travel', id: 'secret' })).rejects.toMatchObject({
+        code: 'id_forgotten',
+      });
+    });
+  },
+);

@@ -1,0 +1,57 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { brokenDeclarations } from './broken-declarations.js';
+import { entryPointsOf, linesOf, recordOf, releases, root } from './releases.js';
+
+test('every declaration of a release still holds, but for its listed exceptions', () => {
+  const records = releases.map((release) => readFileSync(recordOf(release, 'declarations.txt'), 'utf8'));
+  const broken = brokenDeclarations(records, entryPointsOf(root));
+  for (const [index, release] of releases.entries()) {
+    const exceptions = recordOf(release, 'declarations-exceptions.txt');
+    expect.soft(broken[index], release).toEqual(existsSync(exceptions) ? linesOf(exceptions).sort() : []);
+  }
+});
+
+test('the comparison reports what breaks a program, and accepts additions and renames with an alias', () => {
+  const released = `declare module 'released:@engram/tea' {
+    export interface Options { size?: number; milk?: boolean }
+    export interface Cup { full: boolean; epoch: number; owner: string }
+    export type Event = { kind: 'poured'; ml: number } | { kind: 'spilled' };
+    export function brew(options: Options): Promise<Cup>;
+    export function pour(cup: string): Event[];
+    export function steep(minutes: number): void;
+    export class Pot { warm(): void }
+    export class Kettle { boil(): void }
+    export const leaves: number;
+  }`;
+  const today = `
+    export interface Options { size?: number; sugar?: number; water: number }
+    export interface Cup { full: boolean; generation: number; owner?: string }
+    export type Event = { kind: 'poured'; ml: number; hot: boolean } | { kind: 'cooled' };
+    export declare function brew(options: Options): Promise<Cup>;
+    export declare function pour(cup: string, saucer: string, spoon?: string): Event[];
+    export declare function steep(minutes: string): void;
+    export declare class Teapot { warm(): void; rinse(): void }
+    export { Teapot as Pot };
+    declare class Kettle { boil(): void }
+    export type { Kettle };`;
+  const directory = mkdtempSync(join(tmpdir(), 'engram-declarations-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'tea.ts'), today);
+
+  expect(brokenDeclarations([released], [{ name: '@engram/tea', source: join(directory, 'tea.ts') }])).toEqual([
+    [
+      '@engram/tea Cup.epoch is gone',
+      '@engram/tea Cup.owner may be undefined',
+      '@engram/tea Event lacks spilled',
+      '@engram/tea Kettle is not a value',
+      '@engram/tea Options.milk is gone',
+      '@engram/tea Options.water is required',
+      '@engram/tea leaves is gone',
+      '@engram/tea pour(saucer) is required',
+      '@engram/tea steep(minutes) is not number',
+    ],
+  ]);
+});

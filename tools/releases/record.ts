@@ -1,0 +1,35 @@
+/**
+ * Records what a release offers and stores: `npm run release:record -- CHECKOUT`, with the root of a built checkout of
+ * the release. A record is written once and never changed.
+ */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { declarationsOf } from './declarations.js';
+import { recordOf } from './releases.js';
+import { writeStoredData } from './stored-data.js';
+import { surfaceOf } from './surface.js';
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { name: { type: 'string' }, 'without-data': { type: 'boolean' } },
+});
+if (positionals.length !== 1) throw new Error('Name the root of a built checkout of the release.');
+const checkout = resolve(positionals[0]!);
+const release =
+  values.name ?? execFileSync('git', ['rev-parse', '--short=8', 'HEAD'], { cwd: checkout, encoding: 'utf8' }).trim();
+
+const declarations = recordOf(release, 'declarations.txt');
+mkdirSync(dirname(declarations), { recursive: true });
+writeFileSync(declarations, await declarationsOf(checkout));
+writeFileSync(recordOf(release, 'surface.txt'), `${(await surfaceOf(checkout)).join('\n')}\n`);
+
+if (values['without-data'] !== true) {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-record-'));
+  await writeStoredData(checkout, directory);
+  execFileSync('tar', ['-czf', recordOf(release, 'data.tar.gz'), '.'], { cwd: directory });
+  rmSync(directory, { recursive: true });
+}
+console.log(`Recorded in ${dirname(declarations)}`);
