@@ -1,3 +1,3 @@
-import { library } from '../../tsup.library.mjs';
+import { application } from '../../tsup.library.mjs';
 
-export default { ...library(['src/main.ts']), dts: false };
+export default application(['src/main.ts']);

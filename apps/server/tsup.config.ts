@@ -1,13 +1,13 @@
 import { copyFileSync } from 'node:fs';
 import type { PluginBuild } from 'esbuild';
-import { library } from '../../tsup.library.mjs';
+import { application } from '../../tsup.library.mjs';
 import { bundlePage } from './src/page/bundle.js';
 
-const options = library(['src/main.ts']);
-
 export default {
-  ...options,
-  dts: false,
+  ...application(['src/main.ts'], () => {
+    copyFileSync('../../node_modules/typebox/license', 'dist/typebox-license.txt');
+    copyFileSync('../../node_modules/preact/LICENSE', 'dist/preact-license.txt');
+  }),
   // It consists of hundreds of modules. Loading them one by one would take a fifth of the time of a start.
   noExternal: ['typebox'],
   esbuildPlugins: [
@@ -19,9 +19,4 @@ export default {
         })),
     },
   ],
-  onSuccess: async () => {
-    copyFileSync('../../node_modules/typebox/license', 'dist/typebox-license.txt');
-    copyFileSync('../../node_modules/preact/LICENSE', 'dist/preact-license.txt');
-    await (options.onSuccess as () => Promise<void>)();
-  },
 };

@@ -4,7 +4,7 @@ FROM node:22-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 # Everything is what the lock file says, and no package runs a script of its own.
-RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build -- --no-dts
+RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build
 # Then only what the server needs. What Node never reads is more than half of that: TypeScript, source maps, and the runtime of
 # the models for browsers.
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --workspace @engram/server \

@@ -1,0 +1,36 @@
+/**
+ * Writes the type declarations of a library with TypeScript 7, which needs a twentieth of the CPU time of tsup's `dts`.
+ * It does not check types: `npm run typecheck` does.
+ */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const tsc = join(import.meta.dirname, '../../node_modules/typescript-native/bin/tsc');
+
+/**
+ * Needs the declarations of the library's dependencies.
+ *
+ * @param {string} directory of the library
+ * @param {readonly string[]} entry its public entry points
+ */
+export function emitDeclarations(directory, entry) {
+  const project = join(directory, 'out-tsc/dist.json');
+  mkdirSync(join(project, '..'), { recursive: true });
+  writeFileSync(
+    project,
+    JSON.stringify({
+      extends: '../tsconfig.lib.json',
+      compilerOptions: {
+        outDir: '../dist',
+        noCheck: true,
+        composite: false,
+        tsBuildInfoFile: null,
+        customConditions: [],
+      },
+      files: entry.map((file) => `../${file}`),
+      include: [],
+    }),
+  );
+  execFileSync(process.execPath, [tsc, '--project', project, '--singleThreaded'], { stdio: 'inherit' });
+}
