@@ -1,3 +1,5 @@
+import { copyFileSync, existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { emitDeclarations } from './tools/workspace/emit-declarations.mjs';
 import { recordBuild } from './tools/workspace/require-build.mjs';
 
@@ -7,10 +9,11 @@ import { recordBuild } from './tools/workspace/require-build.mjs';
  * packaging checks pass; `require()` of ESM works from Node 20.19 on.
  *
  * @param {readonly string[]} entry Entry points, e.g. `['src/index.ts', 'src/core/index.ts']`.
+ * @param {readonly string[]} [bundled] Development dependencies that become part of the build. Their licenses are copied.
  * @param {() => void} [finish] Adds further files to `dist`.
  * @returns {import('tsup').Options}
  */
-export function application(entry, finish) {
+export function application(entry, bundled = [], finish = undefined) {
   return {
     entry: Object.fromEntries(entry.map((file) => [file.replace(/^src\//, '').replace(/\.ts$/, ''), file])),
     format: ['esm'],
@@ -18,7 +21,9 @@ export function application(entry, finish) {
     clean: true,
     sourcemap: true,
     dts: false,
+    noExternal: [...bundled],
     onSuccess: async () => {
+      bundled.forEach(copyLicense);
       finish?.();
       recordBuild(process.cwd());
     },
@@ -29,8 +34,15 @@ export function application(entry, finish) {
  * A library is built like an application, with type declarations beside the code.
  *
  * @param {readonly string[]} entry Public entry points.
+ * @param {readonly string[]} [bundled]
  * @returns {import('tsup').Options}
  */
-export function library(entry) {
-  return application(entry, () => emitDeclarations(process.cwd(), entry));
+export function library(entry, bundled) {
+  return application(entry, bundled, () => emitDeclarations(process.cwd(), entry));
+}
+
+function copyLicense(name) {
+  const directory = ['.', '../..'].map((from) => join(from, 'node_modules', name)).find((path) => existsSync(path));
+  const license = readdirSync(directory).find((file) => /^licen[sc]e/i.test(file));
+  copyFileSync(join(directory, license), `dist/${name}-license.txt`);
 }
