@@ -1,5 +1,5 @@
 # One Engram node. Build from the root of the clone:
-#   docker build -f deployments/docker/Dockerfile -t engram/engram:latest .
+#   docker build -f deployments/docker/Dockerfile -t localhost/engram:latest .
 FROM node:22-bookworm-slim AS build
 WORKDIR /src
 COPY . .

@@ -2,7 +2,7 @@
 #   docker compose -f deployments/docker/compose.yaml up --build
 services:
   engram:
-    image: engram/engram:latest
+    image: localhost/engram:latest
     build:
       context: ../..
       dockerfile: deployments/docker/Dockerfile

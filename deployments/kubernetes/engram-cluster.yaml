@@ -105,7 +105,7 @@ spec:
           value: "true"
         - name: ENGRAM_CLUSTER_ALLOW_KEYLESS
           value: "true"
-        image: engram/engram:latest
+        image: localhost/engram:latest
         imagePullPolicy: IfNotPresent
         lifecycle:
           preStop:

@@ -14,7 +14,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: rescue
-      image: engram/engram:latest
+      image: localhost/engram:latest
       imagePullPolicy: IfNotPresent
       command: [sleep, infinity]
       securityContext:

@@ -12,15 +12,18 @@ test.each(readdirSync(packages))(
   'the README of %s starts with the packages to install, and its first example needs no others',
   (name) => {
     const readme = readFileSync(join(packages, name, 'README.md'), 'utf8');
-    const installed = /^```sh\nnpm install (.*)\n```$/m.exec(readme);
+    const installed = /^```sh\n#.*\nnpm run tarballs -- (.*)\n(?:#.*\nnpm install (.*)\n)?```$/m.exec(readme);
     const example = /```(?:ts|js)\n([\s\S]*?)```/.exec(readme);
-    expect(installed?.[1]?.split(' ')[0]).toBe(`@engram/${name}`);
+    expect(installed?.[1]?.split(' ')[0]).toBe(name);
     expect(installed?.index).toBeLessThan(example?.index ?? 0);
 
     const imported = [...(example?.[1] ?? '').matchAll(/ from '([^']+)'/g)]
       .map(([, from = '']) => from)
       .filter((from) => !from.startsWith('node:'));
-    const known = installed?.[1]?.split(' ').map((name) => name.replace(/(?<=.)@[^@\/]+$/, '')) ?? [];
+    const known = [
+      ...(installed?.[1]?.split(' ').map((name) => `@engram/${name}`) ?? []),
+      ...(installed?.[2]?.split(' ').map((name) => name.replace(/(?<=.)@[^@\/]+$/, '')) ?? []),
+    ];
     expect(imported.filter((from) => !known.some((one) => from === one || from.startsWith(`${one}/`)))).toEqual([]);
   },
 );

@@ -2,7 +2,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePorts } from '../harness/free-ports.js';
 
@@ -26,6 +26,7 @@ beforeAll(async () => {
   // These values apply where the first node sets none. The flags of the other nodes override them.
   environment = {
     ...process.env,
+    PATH: `${join(root, 'node_modules/.bin')}${delimiter}${process.env['PATH']}`,
     ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '1024',
     ENGRAM_URL: `http://127.0.0.1:${ports[0]}`,
     ENGRAM_SERVER_HTTP_BIND: `127.0.0.1:${ports[0]}`,
@@ -35,7 +36,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  // npx starts the node as its child, so the whole process group is ended.
+  // The shell may start the node as its child, so the whole process group is ended.
   await Promise.all(
     started.map(
       (child) =>
@@ -71,7 +72,7 @@ test('three nodes form one cluster and keep three replicas; without a majority, 
     lines.filter((line) => line.includes(' start ')),
     lines.filter((line) => !line.includes(' start ')),
   ];
-  expect([starts.length, others]).toEqual([3, ['npx engram cluster init', 'npx engram members']]);
+  expect([starts.length, others]).toEqual([3, ['engram cluster init', 'engram members']]);
   for (const line of starts) await startNode(here(line));
   const [init, members] = others.map(
     (line) => () =>
@@ -80,7 +81,7 @@ test('three nodes form one cluster and keep three replicas; without a majority, 
   expect(init!()).toMatchObject({ status: 0, stdout: expect.stringContaining('formed cluster engram') as string });
   await expect.poll(() => members!().stdout.match(/│ alive /g)?.length, { timeout: 60_000 }).toBe(3);
   const status = (): { code: number | null; stdout: string } => {
-    const { status: code, stdout } = spawnSync('sh', ['-c', here('npx engram status')], {
+    const { status: code, stdout } = spawnSync('sh', ['-c', here('engram status')], {
       cwd: root,
       env: environment,
       encoding: 'utf8',

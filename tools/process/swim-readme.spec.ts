@@ -2,8 +2,8 @@
  * Runs what the README of @engram/swim shows in two terminals, as printed, with the package installed as from npm,
  * outside the workspace.
  */
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -53,20 +53,9 @@ class Terminal {
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'engram-terminals-'));
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ name: 'terminals', private: true }));
-  execFileSync(
-    process.execPath,
-    [
-      join(root, 'tools/workspace/registry.mjs'),
-      '--',
-      'npm',
-      'install',
-      '--no-audit',
-      '--no-fund',
-      '--loglevel=error',
-      '@engram/swim',
-    ],
-    { cwd: directory },
-  );
+  // `run-examples.mjs` installs the tarball. Here the build is enough.
+  mkdirSync(join(directory, 'node_modules/@engram'), { recursive: true });
+  symlinkSync(join(root, 'packages/swim'), join(directory, 'node_modules/@engram/swim'), 'junction');
 });
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -1,41 +1,42 @@
 /**
- * Checks what a user gets from `npm install @engram/server`: packages from a registry, without the lock file of this
+ * Checks what a user gets from the line that `npm run tarballs` prints, without the lock file of this
  * clone. The installed `engram` starts, stores, recalls and stops on every supported version of Node, and every
- * entry point of its libraries can be imported and required. Agents use a cluster of installed nodes. Needs the build.
+ * entry point of its libraries can be imported and required. Agents use a cluster of installed nodes. Needs the tarballs.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { expect, run } from './check.mjs';
+import { expect, forbidRegistry, run } from './check.mjs';
+import { root } from './ensure-installed.mjs';
 import { installNode } from './node-versions.mjs';
-import { published } from './pack.mjs';
-import { openRegistry } from './registry.mjs';
+import { installArguments, readTarballs } from './tarballs.mjs';
 
 const LIMIT_MS = 60_000;
 /** This process already runs one of the supported versions. */
 const OTHER_NODES = ['20', '22', '24'].filter((major) => !process.version.startsWith(`v${major}.`));
 
+const published = readTarballs();
 const scratch = mkdtempSync(join(tmpdir(), 'engram-installed-'));
 const project = join(scratch, 'project');
 const bin = (name) => join(project, 'node_modules/.bin', name);
-const registry = await openRegistry();
+const registry = await forbidRegistry();
 const packages = published.map(({ manifest: { name } }) => name);
 
 try {
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{"private":true}');
-  writeFileSync(join(project, '.npmrc'), `@engram:registry=${registry.url}\n`);
+  writeFileSync(join(project, '.npmrc'), registry.npmrc);
   const [installed, ...others] = await Promise.all([
     // fast-check is an optional peer of `@engram/conflict/testing`.
-    run('npm', ['install', '--no-audit', '--no-fund', ...packages, 'fast-check@4'], {
+    run('npm', [...installArguments('npm', packages), 'fast-check@4', '@types/node@20', '--prefer-offline', '--no-audit', '--no-fund'], {
       cwd: project,
       shell: process.platform === 'win32',
     }),
-    ...OTHER_NODES.map((version) => installNode(version, join(scratch, `node-${version}`))),
+    ...OTHER_NODES.map((version) => installNode(version)),
   ]);
-  expect(`npm install ${packages.join(' ')}`, installed.status === 0, installed);
+  expect(`npm installs ${packages.join(' ')}`, installed.status === 0, installed);
 
   const entries = published.flatMap(({ manifest: { name, exports } }) =>
     Object.keys(exports ?? {})
@@ -53,6 +54,12 @@ try {
   );
   await check(`import of ${entries.join(', ')}`, process.execPath, ['all.mjs']);
   await check('require() of the same', process.execPath, ['--no-warnings', 'all.cjs']);
+  const typed = entries.map((name, at) => `export * as entry${at} from '${name}';`);
+  writeFileSync(join(project, 'all.mts'), typed.join('\n'));
+  await check('their declarations are complete', process.execPath, [
+    join(root, 'node_modules/typescript-native/bin/tsc'),
+    ...['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', 'all.mts'],
+  ]);
   await check('netsim runs a scenario', bin('netsim'), ['run', '--scenario', 'kill-one', '--seed', '1']);
   await Promise.all([dirname(process.execPath), ...others].map(useServer));
   const setUp = setUpClient();
@@ -73,7 +80,7 @@ async function check(what, command, args, options = {}) {
   expect(what, result.status === 0, `${result.stdout}${result.stderr}`);
 }
 
-/** Setup installs a copy from the registry, as it does under npx. The command that it has written runs. */
+/** Setup makes a copy, as it does under npx. The command that it has written runs. */
 async function setUpClient() {
   const data = join(scratch, 'user-data');
   const claude = join(scratch, 'claude');
@@ -81,7 +88,6 @@ async function setUpClient() {
     ...process.env,
     XDG_DATA_HOME: data,
     CLAUDE_CONFIG_DIR: claude,
-    'npm_config_@engram:registry': registry.url,
   };
   // Only there does that variable move the data directory of the user.
   if (process.platform !== 'linux') return console.log('skipped: engram setup --install would write to your home');

@@ -1,30 +1,28 @@
 /**
- * Checks the packed content of each package: `publint` and `attw` on the tarball, and the files that users expect.
- * Needs the build. `check-installed.mjs` checks how the installed packages work.
+ * Checks each tarball: `publint`, "Are the types wrong?", and the files that users expect. Needs the tarballs.
+ * `check-installed.mjs` checks how the installed packages work.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, forEachOf, run } from './check.mjs';
-import { root } from './ensure-installed.mjs';
-import { pack } from './pack.mjs';
+import { readFileSync } from 'node:fs';
+import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
+import { publint } from 'publint';
+import { formatMessage } from 'publint/utils';
+import { expect } from './check.mjs';
+import { readTarballs } from './tarballs.mjs';
 
-const tarballs = mkdtempSync(join(tmpdir(), 'engram-tarballs-'));
-const tool = (name) => join(root, 'node_modules/.bin', name);
+/** The packages are ESM only. These are the resolutions that attw's profile `esm-only` leaves out. */
+const unsupported = ['node10', 'node16-cjs'];
 
-try {
-  await forEachOf(pack(tarballs), async ({ manifest: { name, exports }, file, contents }) => {
-    const missing = ['README.md', 'LICENSE'].filter((wanted) => !contents.includes(wanted));
-    expect(`${name}: has a README and a license`, missing.length === 0, `The tarball has no ${missing.join(', no ')}.`);
-    await check(`${name}: publint`, tool('publint'), ['--strict', file]);
-    if (exports)
-      await check(`${name}: are the types wrong?`, tool('attw'), [file, '--profile', 'esm-only', '--no-color']);
-  });
-} finally {
-  rmSync(tarballs, { recursive: true, force: true });
-}
+for (const { manifest, file, contents } of readTarballs()) {
+  const { name, exports } = manifest;
+  const missing = ['README.md', 'LICENSE'].filter((wanted) => !contents.includes(wanted));
+  expect(`${name}: has a README and a license`, missing.length === 0, `The tarball has no ${missing.join(', no ')}.`);
 
-async function check(what, command, args) {
-  const { status, stdout, stderr } = await run(command, args, { cwd: root, shell: process.platform === 'win32' });
-  expect(what, status === 0, `${stdout}${stderr}`);
+  const tarball = new Uint8Array(readFileSync(file));
+  const { messages } = await publint({ pack: { tarball: tarball.buffer }, strict: true, level: 'error' });
+  expect(`${name}: publint`, messages.length === 0, messages.map((one) => formatMessage(one, manifest)).join('\n'));
+
+  if (!exports) continue;
+  const { types, problems = [] } = await checkPackage(createPackageFromTarballData(tarball));
+  const wrong = problems.filter(({ resolutionKind }) => !unsupported.includes(resolutionKind));
+  expect(`${name}: are the types wrong?`, types !== false && wrong.length === 0, { types, wrong });
 }

@@ -1,5 +1,7 @@
 /** Shared by the checks in this folder: prints one line for each expectation, and the evidence if it is not met. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 
 /** Prints `ok` or `FAIL`, and the evidence of a failure. After a failure, this process exits with 1. */
 export function expect(what, holds, evidence) {
@@ -29,4 +31,26 @@ export async function forEachOf(items, work) {
     while (queue.length > 0) await work(queue.shift());
   };
   await Promise.all([worker(), worker()]);
+}
+
+/**
+ * A registry for the scope `@engram` that has nothing. `close()` fails the check if it was asked.
+ *
+ * @returns {Promise<{ npmrc: string, close(): void }>}
+ */
+export async function forbidRegistry() {
+  const asked = [];
+  const server = createServer((request, response) => {
+    asked.push(request.url);
+    response.writeHead(404).end('{"error":"not found"}');
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return {
+    npmrc: `@engram:registry=http://127.0.0.1:${server.address().port}/\n`,
+    close() {
+      server.close();
+      server.closeAllConnections();
+      expect('no registry was asked for an @engram name', asked.length === 0, asked);
+    },
+  };
 }

@@ -18,7 +18,7 @@ let failures = 0;
 for (const version of versions) {
   const scratch = mkdtempSync(join(tmpdir(), `engram-node${version}-`));
   try {
-    const bin = await installNode(version, join(scratch, 'node'));
+    const bin = await installNode(version);
     execFileSync('git', ['clone', '--quiet', root, join(scratch, 'clone')], { stdio: 'inherit' });
     const env = { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` };
     console.log(

@@ -1,18 +1,20 @@
 /**
- * Packs everything that is published, in its published form: `node tools/workspace/pack.mjs DIRECTORY`. Needs the
- * build.
+ * Packs everything that is published, in the form for a registry: `node tools/workspace/pack.mjs DIRECTORY`. Needs the
+ * build. `tarballs.mjs` makes the form that is installed from files.
  *
  * Libraries are packed unchanged. An application also lists every package that it was tested with, in its exact
- * version, because npm 12, pnpm and yarn read no lock file from a package (docs/decisions/0018).
+ * version, because npm 12, pnpm and yarn read no lock file from a package.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
 
 const readJson = (file) => JSON.parse(readFileSync(file, 'utf8'));
+
+export const lock = readJson(join(root, 'package-lock.json'));
 
 /** All published packages, libraries first. `application`: it is installed to be run, not to be imported. */
 export const published = ['packages', 'apps'].flatMap((folder) =>
@@ -29,20 +31,20 @@ export const published = ['packages', 'apps'].flatMap((folder) =>
 
 /**
  * @param {string} destination a directory that exists
+ * @param {(manifest: object) => object} [adapt] changes each manifest before it is packed
  * @returns {{ manifest: object, file: string, contents: string[] }[]} in the order of `published`
  */
-export function pack(destination) {
+export function pack(destination, adapt = (manifest) => manifest) {
   const scratch = mkdtempSync(join(tmpdir(), 'engram-pack-'));
   try {
-    const lock = readJson(join(root, 'package-lock.json'));
     const manifests = published.map(({ manifest, application, folder }) =>
-      application ? withLockedVersions(manifest, folder, lock) : manifest,
+      adapt(application ? withLockedVersions(manifest, folder, lock) : manifest),
     );
-    const directories = published.map(({ directory, application }, index) => {
+    const directories = published.map(({ directory }, index) => {
       requireBuild(directory);
-      if (!application) return directory;
       const copy = join(scratch, basename(directory));
-      cpSync(directory, copy, { recursive: true, filter: (path) => basename(path) !== 'node_modules' });
+      const filter = (path) => !/^(node_modules|out-tsc|test)$/.test(relative(directory, path));
+      cpSync(directory, copy, { recursive: true, filter });
       writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifests[index], null, 2)}\n`);
       return copy;
     });
@@ -79,9 +81,18 @@ export function pack(destination) {
  *
  * @param {string} workspace its folder, as in the lock file: `apps/server`
  */
-export function withLockedVersions(manifest, workspace, { packages }) {
+export function withLockedVersions(manifest, workspace, locked) {
   const dependencies = {};
   const optionalDependencies = {};
+  for (const { name, version, optional } of lockedDependencies(workspace, locked))
+    if (!(name in dependencies || name in optionalDependencies))
+      (optional ? optionalDependencies : dependencies)[name] = version;
+  return { ...manifest, dependencies: sorted(dependencies), optionalDependencies: sorted(optionalDependencies) };
+}
+
+/** The entries of the lock file for all direct and indirect dependencies of a workspace, the nearest first. */
+export function lockedDependencies(workspace, { packages }) {
+  const entries = [];
   const places = [workspace];
   for (const place of places) {
     const { dependencies: needed, optionalDependencies: wanted } = packages[place];
@@ -89,12 +100,10 @@ export function withLockedVersions(manifest, workspace, { packages }) {
       const found = placeOf(name, place, packages);
       if (places.includes(found)) continue;
       places.push(found);
-      const { version, optional } = packages[found];
-      if (name in dependencies || name in optionalDependencies) continue;
-      (optional ? optionalDependencies : dependencies)[name] = version;
+      entries.push({ ...packages[found], name });
     }
   }
-  return { ...manifest, dependencies: sorted(dependencies), optionalDependencies: sorted(optionalDependencies) };
+  return entries;
 }
 
 /** The place of a dependency, in the search order of Node: next to the package, then further up. */
@@ -109,7 +118,7 @@ const sorted = (versions) =>
   Object.fromEntries(Object.entries(versions).sort(([one], [other]) => (one < other ? -1 : 1)));
 
 if (process.argv[1] === import.meta.filename) {
-  const destination = resolve(process.argv[2] ?? 'tarballs');
+  const destination = resolve(process.argv[2] ?? 'tarballs/registry');
   mkdirSync(destination, { recursive: true });
   for (const { file } of pack(destination)) console.log(file);
 }

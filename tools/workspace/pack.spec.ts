@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { withLockedVersions } from './pack.mjs';
+import { lock as realLock, lockedDependencies, published, withLockedVersions } from './pack.mjs';
+import { installArguments } from './tarballs.mjs';
 
 const lock = {
   packages: {
@@ -37,4 +38,26 @@ test('a lock file without one of the packages is reported as out of date', () =>
   expect(() => withLockedVersions({}, 'apps/server', { packages })).toThrow(
     'package-lock.json has no lmdb. Run npm install',
   );
+});
+
+test('no library installs a native add-on, except for the store and the lock', () => {
+  const used = /^(?:@lmdb\/|lmdb$|fs-native-extensions$)/;
+  for (const { folder } of published.filter(({ application }) => !application)) {
+    const needed = lockedDependencies(folder, realLock);
+    // lmdb loads msgpackr's add-on.
+    const hasStore = needed.some(({ name }) => name === 'lmdb');
+    const native = needed
+      .filter(({ name, os, cpu, hasInstallScript }) => os || cpu || (hasInstallScript && name !== 'protobufjs'))
+      .map(({ name }) => name)
+      .filter((name) => !used.test(name) && !(hasStore && name.includes('msgpackr-extract')));
+    expect(native, folder).toEqual([]);
+  }
+});
+
+test('an install line names the tarball of every package of ours that is needed, and of no other', () => {
+  const names = (line: string[]) => line.map((word) => /engram-(\w+)-[^/\\]+\.tgz$/.exec(word)?.[1] ?? word);
+  expect(names(installArguments('npm', ['swim', '@engram/gossip']))).toEqual(['install', 'swim', 'gossip', 'kernel']);
+  expect(names(installArguments('pnpm', ['swim']))).toEqual(['add', 'swim', 'kernel']);
+  expect(installArguments('pnpm', ['server'])).toContain('--allow-build=lmdb');
+  expect(() => installArguments('npm', ['swin'])).toThrow(/no package "swin".* swim/);
 });

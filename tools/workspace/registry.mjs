@@ -77,7 +77,7 @@ if (process.argv[1] === import.meta.filename) {
 
   echo '@engram:registry=${url}' > .npmrc
   npm install @engram/server
-  npx engram start
+  npx --no engram start
 
 Ctrl-C ends the registry.`);
     process.once('SIGINT', close).once('SIGTERM', close);

@@ -13,11 +13,15 @@ export function recordBuild(directory) {
   writeFileSync(join(directory, '.built'), digestOfSources(directory));
 }
 
-/** @param {string} directory of the package */
+/**
+ * @param {string} directory of the package
+ * @returns {string} the digest of its sources
+ */
 export function requireBuild(directory) {
   const stamp = join(directory, '.built');
   const built = existsSync(join(directory, 'dist')) && existsSync(stamp);
-  if (built && readFileSync(stamp, 'utf8') === digestOfSources(directory)) return;
+  const digest = digestOfSources(directory);
+  if (built && readFileSync(stamp, 'utf8') === digest) return digest;
   const { name } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
   throw new Error(
     `${name} cannot be packed: ${built ? 'its sources have changed since it was built' : 'it is not built'}. Run \`npm run build\` at the root, then pack again.`,

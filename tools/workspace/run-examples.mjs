@@ -2,9 +2,8 @@
  * Runs the first example of every package README. An example that fails, hangs or prints nothing fails the check.
  *
  * By default, examples run from source, exactly as printed, without a build. With `--installed` they run as for a
- * reader who writes JavaScript: without types, in an empty project with the packages from the `npm install` line of
- * the README. These are packed from this clone and installed by pnpm, which only allows imports of packages that the
- * project lists. That needs the build.
+ * reader: in an empty project, after the line that the README's `npm run tarballs` prints for pnpm, which only allows
+ * imports of packages that the project lists. That needs the tarballs.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,12 +11,14 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import typescript from 'typescript';
-import { expect, forEachOf, run } from './check.mjs';
+import { expect, forbidRegistry, forEachOf, run } from './check.mjs';
 import { root } from './ensure-installed.mjs';
+import { installTool } from './node-versions.mjs';
+import { installArguments, readTarballs } from './tarballs.mjs';
 
 const LIMIT_MS = 60_000;
-const PNPM = 'pnpm@10.34.0';
+const PNPM = '12.30.1';
+const installed = process.argv.includes('--installed');
 /** The default addresses of a server, for gRPC and HTTP. */
 const usualAddresses = ['127.0.0.1:50051', '127.0.0.1:7432'];
 
@@ -25,17 +26,15 @@ const examples = readdirSync(join(root, 'packages')).flatMap((name) => {
   const readme = readFileSync(join(root, 'packages', name, 'README.md'), 'utf8');
   const text = /```(?:ts|js)\n([\s\S]*?)```/.exec(readme)?.[1];
   expect(`packages/${name}/README.md has an example`, text !== undefined, 'There is no block of ts or js.');
-  return text === undefined ? [] : [{ name, text, packages: packagesOf(readme) ?? [`@engram/${name}`] }];
+  return text === undefined ? [] : [{ name, text, ...packagesOf(readme) }];
 });
-await (process.argv.includes('--installed') ? runInstalled() : runFromSource());
+await (installed ? runInstalled() : runFromSource());
 
-/** The packages in the first `npm install` line of a README. */
+/** The packages in the first shell block of a README: ours, and those from the registry. */
 function packagesOf(readme) {
-  const line = /^npm (?:install|i) ([^#\n]+)/m.exec(readme)?.[1];
-  return line
-    ?.trim()
-    .split(/\s+/)
-    .filter((word) => !word.startsWith('-'));
+  const block = /```sh\n([\s\S]*?)```/.exec(readme)?.[1] ?? '';
+  const wordsAfter = (start) => new RegExp(`^${start} ([^#\n]+)`, 'm').exec(block)?.[1].trim().split(/\s+/) ?? [];
+  return { ours: wordsAfter('npm run tarballs --'), others: wordsAfter('npm install') };
 }
 
 async function runFromSource() {
@@ -51,49 +50,29 @@ async function runFromSource() {
 }
 
 async function runInstalled() {
-  const { openRegistry } = await import('./registry.mjs');
-  const registry = await openRegistry();
+  readTarballs();
+  const pnpm = join(await installTool('pnpm', PNPM), 'node_modules/.bin/pnpm');
+  const registry = await forbidRegistry();
   const scratch = mkdtempSync(join(tmpdir(), 'engram-examples-'));
   try {
-    // Projects of one pnpm workspace cannot import each other's dependencies, and one command installs all of them.
-    writeFileSync(join(scratch, 'pnpm-workspace.yaml'), 'packages: ["*"]\n');
-    writeFileSync(join(scratch, '.npmrc'), `@engram:registry=${registry.url}\n`);
-    for (const { name, packages } of examples) {
-      mkdirSync(join(scratch, name));
-      writeFileSync(
-        join(scratch, name, 'package.json'),
-        JSON.stringify({ name, private: true, dependencies: Object.fromEntries(packages.map(dependency)) }),
-      );
-    }
-    const installed = await run('npx', ['--yes', PNPM, 'install', '--reporter=append-only'], {
-      cwd: scratch,
-      shell: process.platform === 'win32',
+    await forEachOf(examples, async ({ name, text, ours, others }) => {
+      const project = join(scratch, name);
+      mkdirSync(project);
+      writeFileSync(join(project, 'package.json'), '{"private":true}');
+      writeFileSync(join(project, '.npmrc'), registry.npmrc);
+      const added = await run(pnpm, [...installArguments('pnpm', ours), ...others, '--prefer-offline'], {
+        cwd: project,
+        shell: process.platform === 'win32',
+      });
+      expect(`pnpm installs what packages/${name}/README.md names`, added.status === 0, added);
+      await runExample(name, text, join(project, 'example.mjs'), []);
     });
-    expect('pnpm installs what the READMEs name', installed.status === 0, installed);
-    await forEachOf(examples, ({ name, text }) =>
-      runExample(name, withoutTypes(text), join(scratch, name, 'example.mjs'), []),
-    );
     await countOnThreeNodes(join(scratch, 'cluster'));
     await rememberOnThreeNodes(join(scratch, 'engine'));
   } finally {
     registry.close();
     rmSync(scratch, { recursive: true, force: true });
   }
-}
-
-/**
- * Removes only the types. Syntax that this version of Node does not know remains, and fails as it would for a
- * reader.
- */
-function withoutTypes(text) {
-  const { ModuleKind, ScriptTarget, transpile } = typescript;
-  return transpile(text, { target: ScriptTarget.ESNext, module: ModuleKind.ESNext, verbatimModuleSyntax: true });
-}
-
-/** Parses `@engram/swim` or `@aws-sdk/client-ec2@^3.900.0` into an entry of `dependencies`. */
-function dependency(wanted) {
-  const [, name, range = 'latest'] = /^(@?[^@]+)(?:@(.+))?$/.exec(wanted);
-  return [name, range];
 }
 
 async function runExample(name, text, file, options) {
@@ -185,16 +164,15 @@ async function freePorts(count) {
   return ports;
 }
 
-/** Starts a server from source, so that no build is needed. */
+/** Starts a server: from source, unless there is a build. */
 async function startServer() {
   const data = mkdtempSync(join(tmpdir(), 'engram-example-server-'));
   const server = spawn(
     process.execPath,
     [
-      '--conditions=@engram/source',
-      '--import',
-      'tsx',
-      'apps/server/src/main.ts',
+      ...(installed
+        ? ['apps/server/bin/engram.js']
+        : ['--conditions=@engram/source', '--import', 'tsx', 'apps/server/src/main.ts']),
       'start',
       '--data-dir',
       data,

@@ -47,10 +47,11 @@ const steps = [
   ],
   ['unit', 'unit tests, laws, drivers on real files and sockets', ['npx', 'vitest', 'run']],
   ['build', 'build of every package', [...nx, '-t', 'build']],
+  ['tarballs', 'every package is packed', ['node', 'tools/workspace/tarballs.mjs', '--quiet']],
   ['packages', 'packages: what is packed, its exports and types', ['node', 'tools/workspace/check-packages.mjs']],
   [
     'installed',
-    'installed as from npm, without our lock file: imported, started on Node 20, 22 and 24',
+    'installed from the tarballs, without our lock file: imported, started on Node 20, 22 and 24',
     ['node', 'tools/workspace/check-installed.mjs'],
   ],
   ['examples', 'every README example runs', ['node', 'tools/workspace/run-examples.mjs', '--installed']],

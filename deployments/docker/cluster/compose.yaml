@@ -5,7 +5,7 @@
 name: engram
 
 x-node: &node
-  image: engram/local:latest
+  image: localhost/engram:latest
   # The image contains the health check.
   build:
     context: ../../..

@@ -4,5 +4,4 @@ description: A cluster of Engram, a memory for agents and services.
 type: application
 version: 0.1.0
 appVersion: 0.1.0
-home: https://github.com/engram-db/engram
 kubeVersion: ">=1.27.0-0"

@@ -1,6 +1,7 @@
 # With these values, and the release name `engram`, the chart is deployments/kubernetes/base.
 image:
-  repository: engram/engram
+  # No image is published: build deployments/docker/Dockerfile, and load it into the cluster or name your registry here.
+  repository: localhost/engram
   tag: latest
   pullPolicy: IfNotPresent
 

@@ -42,7 +42,7 @@ spec:
                     app: engram
       containers:
         - name: engram
-          image: engram/engram:latest
+          image: localhost/engram:latest
           imagePullPolicy: IfNotPresent
           env:
             - name: ENGRAM_NODE_ID

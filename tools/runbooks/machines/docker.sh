@@ -6,6 +6,6 @@ dockerd --config-file "$WORLD/docker.json" --cgroup-parent "/${WORLD##*/}" >"$WO
 disown
 until docker info >/dev/null 2>&1; do sleep 0.5; done
 docker load --quiet --input "$WORLD/images.tar"
-docker tag engram-runbooks/engram engram/local:latest
+docker tag engram-runbooks/engram localhost/engram:latest
 
 sudo() { "$@"; }

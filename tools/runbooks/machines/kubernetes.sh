@@ -56,7 +56,7 @@ END
 service containerd --config $k8s/containerd.toml
 until ctr version >/dev/null 2>&1; do sleep 0.5; done
 ctr -n k8s.io images import "$WORLD/images.tar"
-ctr -n k8s.io images tag docker.io/engram-runbooks/engram:latest docker.io/engram/engram:latest
+ctr -n k8s.io images tag docker.io/engram-runbooks/engram:latest localhost/engram:latest
 until kubectl get --raw /readyz >/dev/null 2>&1; do sleep 1; done
 
 cat >$k8s/kubelet.yaml <<END

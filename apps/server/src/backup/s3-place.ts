@@ -31,7 +31,7 @@ async function connect(location: string): Promise<Connection> {
     });
   const sdk = await import('@aws-sdk/client-s3').catch((cause: unknown) => {
     throw new EngramError('invalid_argument', 'Backups in S3 need the package @aws-sdk/client-s3.', {
-      hint: 'Install it next to engram: npm install @aws-sdk/client-s3@^3.900.0',
+      hint: 'Install it next to engram: npm install @aws-sdk/client-s3@^3.900.0 (with --global if engram is global)',
       cause,
     });
   });

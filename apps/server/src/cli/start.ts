@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import type { Logger } from 'pino';
 import type { Flags, LoadedConfig } from '../config/index.js';
+import { programFile } from '../program-file.js';
 import { coloured, exitCodes, print, type Cli } from './cli.js';
 import { readDuration } from './remote.js';
 import { withStartFlags } from './start-flags.js';
@@ -202,14 +203,13 @@ export function renderBanner({
 }
 
 /**
- * The command that started this program. A clone that was not built has only the npm script. With npx the scoped
- * package name is used: anyone may publish a package named `engram`, and npx would run it if this one is not
- * installed.
+ * The command that started this program. A clone that was not built has only the npm script. Under npx the file is named,
+ * because npx would fetch and run a stranger's package named `engram` wherever this one is not installed.
  */
 const engram = import.meta.url.endsWith('.ts')
   ? 'npm run --silent engram --'
   : process.env['npm_command'] === 'exec'
-    ? 'npx @engram/server'
+    ? `node "${programFile}"`
     : 'engram';
 
 /** Replaces a wildcard address, which cannot be called, with loopback. */

@@ -137,7 +137,7 @@ type Open<Model> = (options: EmbedderOptions) => Promise<Model>;
 export function modelPackage(needer: string): Promise<typeof ModelPackage> {
   return import('@engram/embedder').catch((cause: unknown) => {
     throw new EngramError('invalid_config', `${needer} needs a package that is not installed: @engram/embedder`, {
-      hint: 'Install it as you installed the server, or run: npx -p @engram/server -p @engram/embedder engram …',
+      hint: 'In a clone of Engram, `npm run tarballs -- server embedder` prints the line that installs it. An install from git includes it.',
       cause,
     });
   });

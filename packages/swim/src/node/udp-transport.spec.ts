@@ -1,4 +1,5 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { Socket } from 'node:dgram';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { UdpTransport, type UdpOptions } from './udp-transport.js';
 
 const open: UdpTransport[] = [];
@@ -30,6 +31,15 @@ test('datagrams arrive with the address of their sender, and both sides count th
     expect(a.transport.counters()).toEqual({ packetsIn: 0, packetsOut: 1, bytesIn: 0, bytesOut: 5, sendErrors: {} }),
   );
   expect(b.transport.counters()).toMatchObject({ packetsIn: 1, bytesIn: 5 });
+});
+
+test('a socket without getSendQueueSize, as in Deno, sends', async () => {
+  const original = Object.getOwnPropertyDescriptor(Socket.prototype, 'getSendQueueSize')!;
+  Reflect.deleteProperty(Socket.prototype, 'getSendQueueSize');
+  onTestFinished(() => void Object.defineProperty(Socket.prototype, 'getSendQueueSize', original));
+  const [a, b] = [await transportOf(), await transportOf()];
+  a.transport.send('127.0.0.1', b.transport.port, Buffer.from('hello'));
+  await b.hears(`127.0.0.1:${a.transport.port} hello`);
 });
 
 test('a dual-stack socket reports IPv4 addresses as IPv4, and can send to them', async () => {

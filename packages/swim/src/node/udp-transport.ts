@@ -80,7 +80,9 @@ export class UdpTransport {
     if (this.#closed) return;
     const family = familyOf(host);
     if (family === 0 || !this.reaches(family)) return this.#countError('address-family');
-    if (this.#socket.getSendQueueSize() > sendQueueBytesMax) return this.#countError('send-queue-full');
+    // Deno's sockets lack this function.
+    const queuedBytes = (this.#socket as Partial<Socket>).getSendQueueSize?.() ?? 0;
+    if (queuedBytes > sendQueueBytesMax) return this.#countError('send-queue-full');
     const to = this.#dual && family === 4 ? `::ffff:${host}` : host;
     try {
       this.#socket.send(bytes, port, to, (error) =>
