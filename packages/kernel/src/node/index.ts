@@ -1,5 +1,6 @@
 /**
- * The parts of the kernel that use the machine: its monotonic clock, wall clock, entropy and event loop.
+ * The parts of the kernel that use the machine: its clocks, entropy and event loop, and what differs between operating
+ * systems.
  *
  * @packageDocumentation
  */
@@ -11,3 +12,6 @@ export { sleep } from './sleep.js';
 export { runAsync } from './run-async.js';
 export { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { atFixedRate } from './fixed-rate.js';
+export { replaceFile, replaceFileSync, syncDirectory } from './system/files.js';
+export { expandHome } from './system/paths.js';
+export { quoteCommand, type Shell } from './system/shell.js';
