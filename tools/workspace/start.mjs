@@ -15,8 +15,20 @@ const node = spawn(
   { cwd: root, stdio: 'inherit' },
 );
 // The terminal sends Ctrl-C to both processes. Other signals to this process are meant for the node and are passed on.
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.kill(signal));
+// On Windows only the console sends signals, and passing one on would end the node at once.
+if (process.platform === 'win32') for (const signal of ['SIGINT', 'SIGBREAK', 'SIGHUP']) process.on(signal, () => {});
+else for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.kill(signal));
 // A signal sent to npm alone ends npm and its shell, but not this process. An orphaned node would keep its port.
 const parent = process.ppid;
-setInterval(() => process.ppid !== parent && node.kill('SIGTERM'), 500).unref();
+setInterval(() => isOrphan() && node.kill('SIGTERM'), 500).unref();
 node.on('exit', (code, signal) => process.exit(code ?? (signal ? 1 : 0)));
+
+/** Windows gives an orphan no new parent. */
+function isOrphan() {
+  if (process.platform !== 'win32') return process.ppid !== parent;
+  try {
+    return !process.kill(parent, 0);
+  } catch (error) {
+    return error.code === 'ESRCH';
+  }
+}

@@ -1,10 +1,11 @@
 /** The entry point of `netsim`: connects the process to the command line. */
+import { isBrokenPipe } from '@engram/kernel/node';
 import { runCli } from './cli/program.js';
 
 // A closed pipe is not an error: a reader such as `head` closes it early.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0);
+    if (isBrokenPipe(error)) process.exit(0);
     throw error;
   });
 }

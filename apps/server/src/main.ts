@@ -1,12 +1,13 @@
 /** Entry point of the `engram` command: connects the command line to the process. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
 import { runCli } from './cli/program.js';
 import { exitCodes, Interrupted, type Cli } from './cli/cli.js';
 
 // A reader that closes the pipe early, such as `head`, is not an error.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0);
+    if (isBrokenPipe(error)) process.exit(0);
     throw error;
   });
 }
@@ -31,7 +32,7 @@ const argv = process.argv.slice(2);
 // second.
 if (argv[0] !== 'start') {
   // Clients end `engram mcp` with SIGTERM, and it may run the node of others. `engram bench` has memories to forget.
-  for (const signal of argv[0] === 'mcp' || argv[0] === 'bench' ? ['SIGINT', 'SIGTERM'] : ['SIGINT'])
+  for (const signal of argv[0] === 'mcp' || argv[0] === 'bench' ? stopSignals() : ['SIGINT'])
     process.once(signal, () => {
       interruption.abort(new Interrupted());
       process.once(signal, () => process.exit(exitCodes.interrupted));
@@ -41,4 +42,12 @@ if (argv[0] !== 'start') {
 process.exitCode = await runCli(argv, cli, process);
 // A stopped node has closed everything. A handle that was left open, or a node that is still starting, must not keep the
 // process alive.
-if (argv[0] === 'start' || argv[0] === 'mcp' || argv[0] === 'remind') process.exit();
+if (argv[0] === 'start' || argv[0] === 'mcp' || argv[0] === 'remind') {
+  // Outside Linux, output to a pipe or a terminal may still be queued.
+  const queued = [process.stdout, process.stderr].filter((stream) => stream.writableLength > 0);
+  await Promise.race([
+    Promise.all(queued.map((stream) => new Promise((done) => stream.write('', done)))),
+    pause(2_000),
+  ]);
+  process.exit();
+}

@@ -1,7 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError } from '@engram/kernel';
+import { removePath, replaceFile } from '@engram/kernel/node';
 
 /** The files of a model in a folder, named as on Hugging Face. */
 export const fileNames = {
@@ -158,9 +159,9 @@ export async function provideModel(
     const written = `${target}.${randomUUID()}`;
     try {
       await writeFile(written, bytes);
-      await rename(written, target);
+      await replaceFile(written, target);
     } finally {
-      await rm(written, { force: true });
+      await removePath(written, { force: true });
     }
   }
 }

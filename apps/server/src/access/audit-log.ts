@@ -4,10 +4,10 @@
  * also kept by the cluster, so that the end cannot be cut off either.
  */
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { nextTurn } from '@engram/kernel/node';
+import { nextTurn, removePath } from '@engram/kernel/node';
 import { createWhole, nodeFileSystem, writeFully, type LogFile } from '@engram/replication';
 
 /** One action of a client. It never contains memories, cues or secrets. */
@@ -219,7 +219,7 @@ export class AuditLog {
     this.#bytes = first.byteLength;
     const files = await filesIn(this.#directory);
     const old = files.slice(0, -filesMax);
-    for (const name of old) await rm(join(this.#directory, name), { force: true });
+    for (const name of old) await removePath(join(this.#directory, name), { force: true });
     if (old.length > 0) this.#removedBefore = this.#first = firstIn(files.at(-filesMax)!);
     return this.#file;
   }

@@ -2,7 +2,7 @@
  * The key of the machine: whoever may read the data directory of a running node may do everything on that node. So the
  * first key of a cluster needs no open port that trusts its first caller.
  */
-import { rm } from 'node:fs/promises';
+import { removePath } from '@engram/kernel/node';
 import { writeDurably } from '@engram/cluster/node';
 import type { ApiKey } from './api-key.js';
 import { localAccessFile, type LocalAccess } from './local-access.js';
@@ -27,5 +27,5 @@ export function publishLocalAccess(dataDirectory: string, access: LocalAccess): 
 }
 
 export function withdrawLocalAccess(dataDirectory: string): Promise<void> {
-  return rm(localAccessFile(dataDirectory), { force: true });
+  return removePath(localAccessFile(dataDirectory), { force: true });
 }

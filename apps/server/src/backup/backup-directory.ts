@@ -1,7 +1,8 @@
 /** The backups that a node has on its disk, one subdirectory each. */
-import { mkdir, readdir, readFile, realpath, rm } from 'node:fs/promises';
-import { join, relative, resolve, sep } from 'node:path';
+import { mkdir, readdir, readFile, realpath } from 'node:fs/promises';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { EngramError } from '@engram/kernel';
+import { isDiskFull, removePath } from '@engram/kernel/node';
 import { writeDurably } from '@engram/cluster/node';
 import { readPiece } from './backup-files.js';
 import { isBackupId, isPartName, manifestName, manifestText, readManifest, type BackupManifest } from './manifest.js';
@@ -52,7 +53,7 @@ export class BackupDirectory {
       await writeDurably(join(directory, startedName), JSON.stringify(started));
       return directory;
     } catch (error) {
-      await rm(directory, { recursive: true, force: true }).catch(() => undefined);
+      await removePath(directory, { recursive: true, force: true }).catch(() => undefined);
       throw writeFailure(error, this.path);
     }
   }
@@ -79,13 +80,13 @@ export class BackupDirectory {
   async complete(manifest: BackupManifest): Promise<void> {
     const directory = join(this.path, manifest.id);
     await writeDurably(join(directory, manifestName), manifestText(manifest));
-    await rm(join(directory, startedName), { force: true });
+    await removePath(join(directory, startedName), { force: true });
   }
 
   /** Removes the files of a backup that failed, and keeps the reason. */
   async fail(started: StartedBackup): Promise<void> {
     const directory = join(this.path, started.id);
-    for (const name of await readdir(directory)) if (isPartName(name)) await rm(join(directory, name));
+    for (const name of await readdir(directory)) if (isPartName(name)) await removePath(join(directory, name));
     await writeDurably(join(directory, startedName), JSON.stringify(started));
   }
 
@@ -126,8 +127,8 @@ export class BackupDirectory {
 
   /** Removes a backup. Its manifest goes first, so that the rest is never taken for a whole one. */
   async remove(id: string): Promise<void> {
-    await rm(join(this.path, id, manifestName), { force: true });
-    await rm(join(this.path, id), { recursive: true, force: true });
+    await removePath(join(this.path, id, manifestName), { force: true });
+    await removePath(join(this.path, id), { recursive: true, force: true });
   }
 
   /**
@@ -149,7 +150,7 @@ export class BackupDirectory {
 
 function isInside(path: string, parent: string): boolean {
   const way = relative(parent, path);
-  return way === '' || !(way === '..' || way.startsWith(`..${sep}`) || resolve(way) === way);
+  return way === '' || !(way === '..' || way.startsWith(`..${sep}`) || isAbsolute(way));
 }
 
 async function readIfThere(path: string): Promise<string | undefined> {
@@ -189,7 +190,7 @@ export function writeFailure(error: unknown, path: string): EngramError {
   if (error instanceof EngramError) return error;
   const { code, message, syscall } = error as NodeJS.ErrnoException;
   if (syscall === undefined) return new EngramError('internal', message, { cause: error });
-  if (code === 'ENOSPC' || code === 'EDQUOT')
+  if (isDiskFull(error))
     return new EngramError('disk_full', `The disk of the backups in ${path} is full.`, {
       hint: 'Remove old backups with `engram backup prune`, or make room on that disk. The data of the node is not affected.',
       cause: error,

@@ -24,7 +24,7 @@ export async function readBackupKey(file: string): Promise<Buffer> {
     'invalid_argument',
     `${file} has no key: it must be ${keyBytes} bytes in Base64, on one line.`,
     {
-      hint: `Make one with: head -c ${keyBytes} /dev/urandom | base64 > backup.key. Keep a copy apart from the backups.`,
+      hint: `Make one with: node -e "fs.writeFileSync('backup.key', require('crypto').randomBytes(${keyBytes}).toString('base64'), { mode: 0o600 })". Keep a copy apart from the backups.`,
     },
   );
 }

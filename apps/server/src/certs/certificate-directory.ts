@@ -2,10 +2,11 @@
  * The files that `engram certs create` writes: an authority, a certificate and a key for each node, and the list of revoked
  * certificates.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { certificatesIn, certifiedNode, serverNames } from '@engram/cluster/node';
 import { EngramError } from '@engram/kernel';
+import { replaceFileSync } from '@engram/kernel/node';
 import { createAuthority, issueCertificate, revokeCertificates, type CertificateAndKey } from './authority.js';
 
 /** A node that needs a certificate, and the names and addresses at which clients call it. */
@@ -203,5 +204,5 @@ function replace(file: string, text: string): void {
   const next = `${file}.new`;
   rmSync(next, { force: true });
   writeNew(next, text);
-  renameSync(next, file);
+  replaceFileSync(next, file);
 }

@@ -12,6 +12,7 @@ import {
   serverNames,
 } from '@engram/cluster/node';
 import { EngramError } from '@engram/kernel';
+import { isOpenToOthers } from '@engram/kernel/node';
 
 /** One certificate of a file. */
 export interface CertificateFacts {
@@ -86,7 +87,7 @@ function filesBeside(file: string, certificates: readonly X509Certificate[]): st
   const problems: string[] = [];
   const keyFile = file.replace(/\.(crt|pem)$/, '.key');
   if (keyFile !== file && existsSync(keyFile)) {
-    if ((statSync(keyFile).mode & 0o077) !== 0) problems.push(`other users can read ${keyFile}`);
+    if (isOpenToOthers(statSync(keyFile))) problems.push(`other users can read ${keyFile}`);
     if (!isKeyOf(keyFile, certificates[0]!)) problems.push(`${keyFile} is not its key`);
   }
   const caFile = join(dirname(file), 'ca.crt');

@@ -1,7 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
+import { removePath } from '@engram/kernel/node';
 import type { BackupFiles } from '../backup/backup-files.js';
 import type { RestorePlan } from '../backup/restore-plan.js';
 import type { RunningServer } from '../server.js';
@@ -64,7 +65,7 @@ export async function drill(cli: Cli, files: BackupFiles | undefined, options: D
     }
   } finally {
     for (const node of nodes) await node.close('the drill has ended').catch(() => undefined);
-    await rm(directory, { recursive: true, force: true });
+    await removePath(directory, { recursive: true, force: true });
   }
 }
 

@@ -1,7 +1,7 @@
 import { createWriteStream } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
 import { once } from 'node:events';
 import { finished } from 'node:stream/promises';
+import { removePath, replaceFile } from '@engram/kernel/node';
 import type { Command } from 'commander';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, printLine, type Cli } from './cli.js';
@@ -135,13 +135,13 @@ function fileSink(path: string): Sink {
       if (!stream.write(`${text}\n`)) await Promise.race([once(stream, 'drain'), failure]);
     },
     complete: async () => {
-      await rename(await end(), path);
+      await replaceFile(await end(), path);
       return path;
     },
     leave: end,
     abandon: async () => {
       stream.destroy();
-      await rm(partial, { force: true });
+      await removePath(partial, { force: true });
     },
   };
 }

@@ -1,6 +1,7 @@
 /** Changes the file that holds the keys of a cluster. Keys are named by their ids, and never printed. */
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
+import { replaceFileSync } from '@engram/kernel/node';
 import { generateKey, Keyring } from '@engram/swim';
 import { UsageError } from './failures.js';
 import type { ClusterMember } from './wire-types.js';
@@ -64,5 +65,5 @@ function write(file: string, keys: readonly string[]): void {
   const next = `${file}.new`;
   rmSync(next, { force: true });
   writeFileSync(next, `${keys.join('\n')}\n`, { mode: 0o600, flag: 'wx' });
-  renameSync(next, file);
+  replaceFileSync(next, file);
 }

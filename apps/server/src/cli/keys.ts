@@ -1,4 +1,5 @@
-import { rename, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
+import { replaceFile } from '@engram/kernel/node';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { roleNames } from '../access/roles.js';
 import { jsonText, print, type Cli } from './cli.js';
@@ -96,7 +97,7 @@ async function show(
     try {
       await writeFile(beside, `${key.key}\n`, { mode: 0o600, flag: 'wx' });
       // A file that exists would keep its mode, so it is replaced.
-      await rename(beside, output);
+      await replaceFile(beside, output);
       return print(cli.stdout, `${said}; it is in ${output}`);
     } catch (error) {
       // Otherwise there would be a key that nobody has.

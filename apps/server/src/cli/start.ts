@@ -1,3 +1,4 @@
+import { localShell, quoteCommand, stopSignals, type StopSignal } from '@engram/kernel/node';
 import { Option, type Command } from 'commander';
 import type { Logger } from 'pino';
 import type { Flags, LoadedConfig } from '../config/index.js';
@@ -36,9 +37,6 @@ export interface Host {
   off(event: 'uncaughtException' | 'unhandledRejection', listener: (error: unknown) => void): unknown;
   exit(code: number): void;
 }
-
-type StopSignal = 'SIGTERM' | 'SIGINT';
-const stopSignals = ['SIGTERM', 'SIGINT'] as const;
 
 /** A terminal and a parent process may both forward the same Ctrl-C. Only a later signal counts as a second request. */
 const sameRequestMs = 250;
@@ -102,7 +100,7 @@ export async function runServer(
     if (server === undefined) host.exit(exitCodes.failed);
     else server.close(signal).catch((error: unknown) => log.error({ err: error }, 'the stop was not orderly'));
   };
-  const listeners = new Map(stopSignals.map((signal) => [signal, () => stop(signal)] as const));
+  const listeners = new Map(stopSignals().map((signal) => [signal, () => stop(signal)] as const));
   for (const [signal, listener] of listeners) host.on(signal, listener);
   host.on('uncaughtException', crash);
   host.on('unhandledRejection', crash);
@@ -169,23 +167,29 @@ export function renderBanner({
   wantsKeys,
 }: StartedServer): string {
   const url = `${isHttps ? 'https' : 'http'}://${reachable(httpAddress)}`;
+  const shell = localShell();
+  const words = (...all: string[]): string => quoteCommand(all, shell);
   // On this machine, the data directory stands for the address and the key.
   const elsewhere = wantsKeys
-    ? ` --data-dir ${dataDirectory}`
+    ? ` ${words('--data-dir', dataDirectory)}`
     : httpAddress === '127.0.0.1:7432'
       ? ''
       : ` --url ${url}`;
-  // Other users of the machine can read the arguments of curl, so no key may be among them.
-  const first = wantsKeys
-    ? [
-        `  key     ${engram} keys create --name me --role writer --space '*'${elsewhere}`,
-        `  store   ${engram} store 'The first thing I remember'${elsewhere}`,
-        `  recall  ${engram} recall 'first thing'${elsewhere}`,
-      ]
-    : [
-        `  store   curl -s ${url}/api/v1/memory -H 'content-type: application/json' -d '{"content":"The first thing I remember"}'`,
-        `  recall  curl -s '${url}/api/v1/recall?q=first+thing'`,
-      ];
+  // Other users of the machine can read the arguments of curl, so no key may be among them. The shells of Windows
+  // agree on no way to pass JSON to it.
+  const first =
+    wantsKeys || shell !== 'sh'
+      ? [
+          ...(wantsKeys
+            ? [`  key     ${engram} keys create --name me --role writer ${words('--space', '*')}${elsewhere}`]
+            : []),
+          `  store   ${engram} ${words('store', 'The first thing I remember')}${elsewhere}`,
+          `  recall  ${engram} ${words('recall', 'first thing')}${elsewhere}`,
+        ]
+      : [
+          `  store   curl -s ${url}/api/v1/memory -H 'content-type: application/json' -d '{"content":"The first thing I remember"}'`,
+          `  recall  curl -s '${url}/api/v1/recall?q=first+thing'`,
+        ];
   return [
     '',
     `  engram ${version}`,

@@ -107,7 +107,7 @@ export function linesOfKeys(text: string): ReadonlyMap<string, number> {
   const lines = new Map<string, number>();
   let prefix = '';
   let closing: string | undefined;
-  for (const [index, line] of text.split('\n').entries()) {
+  for (const [index, line] of text.split(/\r?\n/).entries()) {
     if (closing !== undefined) {
       if (line.includes(closing)) closing = undefined;
       continue;

@@ -1,10 +1,10 @@
 /** The local models of a node: an embedder and a reranker, each if the configuration names one. */
-import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type * as ModelPackage from '@engram/embedder';
 import type { EmbedderOptions } from '@engram/embedder';
 import type { Engine, OperationsFor } from '@engram/engine/node';
 import { EngramError } from '@engram/kernel';
+import { removePath } from '@engram/kernel/node';
 import type { LateVectors } from '@engram/memory';
 import type { FastifyBaseLogger } from 'fastify';
 import type { Config } from '../config/index.js';
@@ -82,7 +82,7 @@ export async function openModels(settings: Settings, node: Node, runsAlone: bool
     if (embedder && runsAlone)
       stopFilling = await keepFilling(embedder, { vectors: node.lateVectors, model: settings.embedder!, file }, log);
     // Nobody would remove the vectors of forgotten memories from it.
-    else await rm(file, { force: true });
+    else await removePath(file, { force: true });
     const reranker = await begin('reranker', 0, (of) => [of.isKnownReranker, of.openReranker]);
     const { reranker_timeout_ms: timeoutMs, reranker_hits: hits } = settings;
     return {

@@ -3,11 +3,11 @@
  * A file keeps them between starts. It can be deleted: they are then computed again.
  */
 import { createHash } from 'node:crypto';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { deserialize, serialize } from 'node:v8';
 import type { Embedder } from '@engram/embedder';
 import { every, type EngramError } from '@engram/kernel';
-import { backgroundClock, nextTurn } from '@engram/kernel/node';
+import { backgroundClock, nextTurn, removePath, replaceFile } from '@engram/kernel/node';
 import type { LateVectors, Memory } from '@engram/memory';
 import type { FastifyBaseLogger } from 'fastify';
 import type { LateModel } from './late-model.js';
@@ -90,7 +90,7 @@ export class VectorFiller {
       this.#known = deserialize(body) as Map<string, Float32Array>;
     } catch {
       // Also a file that a newer Node.js has written.
-      return rm(this.#options.file, { force: true });
+      return removePath(this.#options.file, { force: true });
     }
     let reads = 0;
     for (const memory of this.#wanting()) {
@@ -154,7 +154,7 @@ export class VectorFiller {
     if (this.#unsaved === 0) return;
     const body = serialize(this.#known);
     await writeFile(`${file}.new`, [sha256(body), body], { mode: 0o600 });
-    await rename(`${file}.new`, file);
+    await replaceFile(`${file}.new`, file);
     this.#unsaved = 0;
   }
 

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
-import { open, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { open, readFile, stat, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isProcessRunning, removePath, retryWhileBusy } from '@engram/kernel/node';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '../access/local-access.js';
 import type { ModelNames } from '../embedding/model-names.js';
@@ -72,8 +73,10 @@ export async function runNode({
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ENGRAM_')));
     const child = spawn(
       process.execPath,
-      [...program.args, 'start', '--data-dir', dataDirectory, '--stop-when-idle', idle],
+      [...program.args, 'start', '--data-dir', resolve(dataDirectory), '--stop-when-idle', idle],
       {
+        // Windows cannot rename or delete the working directory of a process, and that of an agent is a user's project.
+        cwd: import.meta.dirname,
         detached: true,
         windowsHide: true,
         stdio: ['ignore', 'ignore', log.fd],
@@ -83,8 +86,8 @@ export async function runNode({
           ENGRAM_SERVER_HTTP_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_GRPC_BIND: '127.0.0.1:0',
           ENGRAM_SERVER_AUTH_MODE: 'keys',
-          ENGRAM_SERVER_TLS_CERT_FILE: cert,
-          ENGRAM_SERVER_TLS_KEY_FILE: key,
+          ENGRAM_SERVER_TLS_CERT_FILE: resolve(cert),
+          ENGRAM_SERVER_TLS_KEY_FILE: resolve(key),
           ENGRAM_LIMITS_CONNECTIONS: '1000',
           ENGRAM_LOG_LEVEL: 'warn',
           ENGRAM_MEMORY_EMBEDDER_WAIT_MS: embedderWait,
@@ -107,7 +110,7 @@ export async function runNode({
     if (failure?.retryable === false) await writeNote(dataDirectory, 'models', noted);
     return failure;
   } finally {
-    await rm(turn, { force: true });
+    await removePath(turn, { force: true });
   }
 }
 
@@ -115,7 +118,7 @@ export async function runNode({
 async function isMine(turn: string): Promise<boolean> {
   for (let tries = 0; tries < 2; tries++) {
     try {
-      await writeFile(turn, String(process.pid), { flag: 'wx', mode: 0o600 });
+      await retryWhileBusy(() => writeFile(turn, String(process.pid), { flag: 'wx', mode: 0o600 }));
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
@@ -125,19 +128,10 @@ async function isMine(turn: string): Promise<boolean> {
       ({ mtimeMs }) => mtimeMs,
       () => 0,
     );
-    if (holder > 0 && isRunning(holder) && Date.now() - beganMs < turnMs) return false;
-    await rm(turn, { force: true });
+    if (isProcessRunning(holder) && Date.now() - beganMs < turnMs) return false;
+    await removePath(turn, { force: true });
   }
   return false;
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
-  }
 }
 
 /** The last error that `engram start` has printed. Undefined if another process has the data directory. */

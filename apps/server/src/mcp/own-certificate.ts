@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { access, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { access, mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { removePath, retryWhileBusy } from '@engram/kernel/node';
 
 export interface OwnCertificate {
   readonly cert: string;
@@ -29,11 +30,12 @@ export async function ownCertificate(dataDirectory: string): Promise<OwnCertific
   try {
     await writeFile(join(made, 'cert.pem'), cert, { mode: 0o600 });
     await writeFile(join(made, 'key.pem'), key, { mode: 0o600 });
-    await rename(made, directory);
+    // Windows refuses a directory that exists as it refuses one that is busy.
+    await retryWhileBusy(async () => ((await isThere(files.key)) ? undefined : rename(made, directory)));
   } catch (error) {
     if (!(await isThere(files.key))) throw error;
   } finally {
-    await rm(made, { recursive: true, force: true });
+    await removePath(made, { recursive: true, force: true });
   }
   return files;
 }

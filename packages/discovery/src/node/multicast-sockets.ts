@@ -2,6 +2,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { OptionsError, describeValue } from '@engram/kernel';
+import { ipv6Zone, multicastBindAddress } from '@engram/kernel/node';
 import type { Endpoint } from '../core/index.js';
 
 export interface MulticastSocketsOptions {
@@ -52,8 +53,7 @@ export class MulticastSockets {
       return socket;
     };
     try {
-      // A socket that is bound to the group address receives no unicast packets. Windows does not support this.
-      const receiver = await open(process.platform === 'win32' || family === 6 ? undefined : group.host, group.port);
+      const receiver = await open(multicastBindAddress(group.host, family), group.port);
       const joined = interfaces.filter((name) => joins(receiver, group.host, name));
       if (joined.length === 0)
         throw new Error(
@@ -87,8 +87,10 @@ export class MulticastSockets {
  * includes the loopback interface, so that processes on one machine find each other without a network.
  */
 export function interfacesFor(wanted: string | undefined, family: 4 | 6): readonly string[] {
-  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses]) =>
-    (addresses ?? []).filter((address) => address.family === `IPv${family}`).map(({ address }) => ({ name, address })),
+  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
+    addresses
+      .filter((address) => address.family === `IPv${family}`)
+      .map(({ address }) => ({ name, address, zone: ipv6Zone(name, addresses) })),
   );
   const chosen = wanted === undefined ? all : all.filter(({ name, address }) => name === wanted || address === wanted);
   if (wanted !== undefined && chosen.length === 0) {
@@ -99,10 +101,9 @@ export function interfacesFor(wanted: string | undefined, family: 4 | 6): readon
     );
   }
   // IPv6 groups are joined by interface and IPv4 groups by address, so one address per interface is enough.
-  return [...new Map(chosen.map(({ name, address }) => [name, family === 4 ? address : `::%${name}`])).values()].slice(
-    0,
-    interfacesMax,
-  );
+  return [
+    ...new Map(chosen.map(({ name, address, zone }) => [name, family === 4 ? address : `::%${zone}`])).values(),
+  ].slice(0, interfacesMax);
 }
 
 /** Returns all addresses of this machine. */

@@ -12,6 +12,17 @@ export { sleep } from './sleep.js';
 export { runAsync } from './run-async.js';
 export { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { atFixedRate } from './fixed-rate.js';
-export { replaceFile, replaceFileSync, syncDirectory } from './system/files.js';
+export { isBrokenPipe, isDiskFull } from './system/error-codes.js';
+export {
+  isOpenToOthers,
+  removePath,
+  replaceFile,
+  replaceFileSync,
+  retryWhileBusy,
+  syncDirectory,
+} from './system/files.js';
+export { openLocked } from './system/lock.js';
+export { ipv6Zone, multicastBindAddress } from './system/network.js';
+export { isProcessRunning, stopSignals, type StopSignal } from './system/processes.js';
 export { expandHome } from './system/paths.js';
-export { quoteCommand, type Shell } from './system/shell.js';
+export { localShell, quoteCommand, type Shell } from './system/shell.js';

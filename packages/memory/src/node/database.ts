@@ -1,5 +1,6 @@
 import { chmod, mkdir, statfs } from 'node:fs/promises';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isDiskFull } from '@engram/kernel/node';
 import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
 import { damaged, rebuildHint } from './memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
@@ -228,7 +229,7 @@ export class Database {
   async #commitFailure(error: unknown, overlay: Overlay): Promise<EngramError> {
     const cause = await underlying(error);
     const details = { directory: this.directory, code: codeOf(cause) };
-    if (await this.#isFull(codeOf(cause), overlay.bytes)) {
+    if (await this.#isFull(cause, overlay.bytes)) {
       return new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`, {
         cause,
         details,
@@ -242,9 +243,9 @@ export class Database {
   }
 
   /** lmdb reports a write that failed on a full disk as an input/output error, so the free space is checked as well. */
-  async #isFull(code: unknown, bytes: number): Promise<boolean> {
-    if (code === 'ENOSPC' || code === errno.ENOSPC || code === errno.EDQUOT || code === mapFull) return true;
-    if (code !== errno.EIO) return false;
+  async #isFull(error: unknown, bytes: number): Promise<boolean> {
+    if (isDiskFull(error) || codeOf(error) === mapFull) return true;
+    if (codeOf(error) !== inputOutputError) return false;
     const room = await statfs(this.directory).then(
       ({ bavail, bsize }) => bavail * bsize,
       () => Infinity,
@@ -256,7 +257,7 @@ export class Database {
 /** The part of `Database` that the store uses. */
 export type StoreDatabase = Pick<Database, keyof Database>;
 
-const errno = { EIO: 5, ENOSPC: 28, EDQUOT: 122 } as const;
+const inputOutputError = 5;
 const mapFull = -30792;
 /** Error codes of lmdb for a damaged file: corrupted, page not found, version mismatch, invalid. */
 const damageCodes: readonly unknown[] = [-30796, -30797, -30794, -30793];
@@ -286,7 +287,7 @@ function openFailure(error: unknown, directory: string): EngramError {
       details,
     });
   }
-  if (code === errno.ENOSPC || code === 'ENOSPC') {
+  if (isDiskFull(error)) {
     return new EngramError('disk_full', `the store in ${directory} cannot be opened: its disk is full`, {
       cause: error,
       details,

@@ -1,4 +1,5 @@
-import { open, readdir, readFile, rename, mkdir, unlink } from 'node:fs/promises';
+import { open, readdir, readFile, mkdir, unlink } from 'node:fs/promises';
+import { replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 
 /** An open file. Offsets and lengths are in bytes. */
 export interface LogFile {
@@ -40,24 +41,17 @@ export interface LogFileSystem {
 export const nodeFileSystem: LogFileSystem = {
   makeDirectory: async (path) => void (await mkdir(path, { recursive: true, mode: 0o700 })),
   list: (directory) => readdir(directory),
-  readWhole: (path) => readFile(path),
+  readWhole: (path) => retryWhileBusy(() => readFile(path)),
   create: (path) => openFile(path, 'wx+'),
   openForWriting: (path) => openFile(path, 'r+'),
   openForReading: (path) => openFile(path, 'r'),
-  rename: (from, to) => rename(from, to),
-  remove: (path) => unlink(path),
-  async syncDirectory(path) {
-    const directory = await open(path, 'r');
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
-  },
+  rename: replaceFile,
+  remove: (path) => retryWhileBusy(() => unlink(path)),
+  syncDirectory,
 };
 
 async function openFile(path: string, flags: string): Promise<LogFile> {
-  const handle = await open(path, flags, 0o600);
+  const handle = await retryWhileBusy(() => open(path, flags, 0o600));
   return {
     write: async (bytes, offset) => (await handle.write(bytes, 0, bytes.length, offset)).bytesWritten,
     read: async (bytes, offset) => (await handle.read(bytes, 0, bytes.length, offset)).bytesRead,
@@ -122,11 +116,6 @@ export async function withFile<Result>(file: LogFile, use: (file: LogFile) => Pr
 /** Returns the code of a system error, such as `ENOSPC`, or undefined for any other error. */
 export function systemCode(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
-}
-
-export function isNoSpace(error: unknown): boolean {
-  const code = systemCode(error);
-  return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
 export function ignoreMissing(error: unknown): void {

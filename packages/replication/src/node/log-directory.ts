@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
+import { isDiskFull } from '@engram/kernel/node';
 import {
   CLEAN_SHUTDOWN_FILE,
   decodeCleanMark,
@@ -12,7 +13,7 @@ import {
   type Lsn,
   type RecoveryOutcome,
 } from '../core/index.js';
-import { ignoreMissing, isNoSpace, TEMPORARY_SUFFIX, type LogFileSystem } from './file-system.js';
+import { ignoreMissing, TEMPORARY_SUFFIX, type LogFileSystem } from './file-system.js';
 
 /** Exists while a salvage is in progress; see `salvage.ts`. */
 export const SALVAGE_PLAN_FILE = 'salvage-plan.json';
@@ -122,7 +123,7 @@ export async function attempt<Result>(doing: string, work: Promise<Result>): Pro
 }
 
 function codeFor(error: unknown): 'disk_full' | 'log_failed' {
-  return isNoSpace(error) ? 'disk_full' : 'log_failed';
+  return isDiskFull(error) ? 'disk_full' : 'log_failed';
 }
 
 function isLeftover(file: string): boolean {

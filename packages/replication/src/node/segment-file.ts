@@ -1,4 +1,5 @@
-import { isNoSpace, writeFully, type LogFile } from './file-system.js';
+import { isDiskFull } from '@engram/kernel/node';
+import { writeFully, type LogFile } from './file-system.js';
 
 /**
  * A segment that is open for writing. It preallocates space: if a group ends after the preallocated space, more zeros
@@ -54,7 +55,7 @@ export class SegmentFile {
       await writeFully(this.#file, new Uint8Array(this.#preallocateBytes), this.#preallocated);
       this.#preallocated += this.#preallocateBytes;
     } catch (error) {
-      if (!isNoSpace(error)) throw error;
+      if (!isDiskFull(error)) throw error;
       await this.#file.truncate(this.#preallocated);
     }
   }

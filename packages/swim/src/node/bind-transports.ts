@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import type { Datagrams, Streams } from './swim-driver.js';
 import { TcpTransport, type TcpOptions } from './tcp-transport.js';
-import { UdpTransport, type UdpOptions } from './udp-transport.js';
+import { codeOf, UdpTransport, type UdpOptions } from './udp-transport.js';
 
 export interface Transports {
   readonly udp: Datagrams;
@@ -25,9 +25,12 @@ export async function bindTransports(options: TransportOptions): Promise<Transpo
       return { tcp, udp: await UdpTransport.bind({ ...options, port: tcp.port }) };
     } catch (error) {
       await tcp.close();
-      const mayTryAnother =
-        options.port === 0 && attempt < attemptsMax && error instanceof EngramError && error.code === 'address_in_use';
-      if (!mayTryAnother) throw error;
+      if (options.port !== 0 || attempt === attemptsMax || !isTaken(error)) throw error;
     }
   }
+}
+
+/** Windows reserves ranges of UDP ports, for example for Hyper-V, and refuses them with EACCES. */
+function isTaken(error: unknown): boolean {
+  return error instanceof EngramError && ['EADDRINUSE', 'EACCES'].includes(codeOf(error.cause));
 }

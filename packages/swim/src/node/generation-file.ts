@@ -1,6 +1,7 @@
-import { mkdir, open, readFile, rename } from 'node:fs/promises';
+import { mkdir, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
+import { replaceFile, syncDirectory } from '@engram/kernel/node';
 import { generationMax, generationStepMax } from '../core/index.js';
 import { codeOf } from './udp-transport.js';
 
@@ -71,13 +72,8 @@ export class GenerationFile {
     } finally {
       await file.close();
     }
-    await rename(beside, this.#path);
-    const directory = await open(this.#directory, 'r');
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
+    await replaceFile(beside, this.#path);
+    await syncDirectory(this.#directory);
     this.#written = generation;
   }
 }

@@ -47,7 +47,7 @@ export class UdpTransport {
     return transport;
   }
 
-  private constructor({ host, receiveBufferBytes, onDatagram }: UdpOptions) {
+  private constructor({ host, onDatagram }: UdpOptions) {
     this.#dual = host === '::';
     this.#family = familyOf(host) === 6 ? 6 : 4;
     const type: SocketType = this.#family === 6 ? 'udp6' : 'udp4';
@@ -55,7 +55,6 @@ export class UdpTransport {
     this.#socket = createSocket({
       type,
       ipv6Only: this.#family === 6 && !this.#dual,
-      recvBufferSize: receiveBufferBytes,
       lookup: (literal, _options, done) => done(null, literal, this.#family),
     });
     this.#socket.on('message', (bytes, from) => this.#receive(bytes, from, onDatagram));
@@ -108,7 +107,7 @@ export class UdpTransport {
     return new Promise((resolve) => this.#socket.close(() => resolve()));
   }
 
-  async #bind({ host, port }: UdpOptions): Promise<void> {
+  async #bind({ host, port, receiveBufferBytes }: UdpOptions): Promise<void> {
     try {
       await new Promise<void>((resolve, reject) => {
         this.#socket.once('error', reject);
@@ -121,8 +120,18 @@ export class UdpTransport {
       await this.close();
       throw bindError('UDP', addressOf(host, port), error);
     }
+    this.#askForBuffer(receiveBufferBytes);
     // Errors without a send come from the network, for example a closed port. They are only counted.
     this.#socket.on('error', (error) => this.#countError(codeOf(error)));
+  }
+
+  /** Linux grants as much as it allows. macOS may refuse a size above its limit, and is then asked for half. */
+  #askForBuffer(bytes: number): void {
+    try {
+      this.#socket.setRecvBufferSize(bytes);
+    } catch {
+      if (bytes > 65_536) this.#askForBuffer(Math.floor(bytes / 2));
+    }
   }
 
   #receive(bytes: Uint8Array, from: RemoteInfo, onDatagram: UdpOptions['onDatagram']): void {

@@ -15,21 +15,15 @@
  *   damaged/         what a node of a cluster had before its store was damaged; can be deleted
  * ```
  */
-import { constants } from 'node:fs';
-import { copyFile, mkdir, open, readdir, readFile, rename, stat, type FileHandle } from 'node:fs/promises';
-import { createRequire } from 'node:module';
+import { copyFile, mkdir, readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { EngramError, parseNodeId, type NodeId, type Random } from '@engram/kernel';
+import { replaceFile } from '@engram/kernel/node';
 import type { ClusterFormat } from '@engram/placement';
 import type { LogFileSystem } from '@engram/replication';
 import { formatProblem, readableFormats, type ReadableFormats } from '../../core/index.js';
+import { lockDirectory } from './directory-lock.js';
 import { writeDurably } from './durable-file.js';
-
-/**
- * The locked part of the lock file: one byte after its text, because Windows does not let other processes read a
- * locked range.
- */
-const LOCKED_BYTE = 4_096;
 
 /** A data directory that this process has locked. Other processes are refused until `release`. */
 export interface DataDirectory {
@@ -64,7 +58,7 @@ export async function openDataDirectory(
 ): Promise<DataDirectory> {
   const root = resolve(path);
   await mkdirOrExplain(root);
-  const lock = await takeLock(root);
+  const lock = await lockDirectory(root);
   try {
     const identity = await loadOrCreateIdentity(root, nodeId, random, formats);
     return {
@@ -91,7 +85,7 @@ async function setAside(root: string): Promise<string | undefined> {
   const names = (await readdir(root)).filter(
     (name) => !['engram.lock', 'node.json', 'damaged', 'provisional', 'store'].includes(name),
   );
-  for (const name of [...names, 'store']) await rename(join(root, name), join(damaged, name));
+  for (const name of [...names, 'store']) await replaceFile(join(root, name), join(damaged, name));
   return damaged;
 }
 
@@ -118,9 +112,9 @@ async function makeDirectory(path: string): Promise<void> {
   try {
     await mkdir(path, { mode: 0o700 });
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === 'EEXIST' && (await stat(path)).isDirectory()) return;
-    if (code !== 'ENOENT') throw error;
+    // For the root of a drive, Windows says EPERM instead of EEXIST; and a drive that is missing has no parent.
+    if (await isDirectory(path)) return;
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || dirname(path) === path) throw error;
     // Another process may create the parent at the same moment.
     if (!(await isDirectory(dirname(path)))) await makeDirectory(dirname(path));
     await mkdir(path, { mode: 0o700 }).catch((again: NodeJS.ErrnoException) => {
@@ -134,75 +128,6 @@ function isDirectory(path: string): Promise<boolean> {
     (found) => found.isDirectory(),
     () => false,
   );
-}
-
-async function takeLock(root: string): Promise<FileHandle> {
-  const file = join(root, 'engram.lock');
-  // Neither truncated nor opened for appending: another process may hold the lock, and Windows cannot truncate a
-  // file that is open for appending.
-  const handle = await open(file, constants.O_RDWR | constants.O_CREAT, 0o600).catch((cause: unknown) => {
-    throw new EngramError(
-      'invalid_config',
-      `The data directory ${root} is not writable: ${(cause as Error).message}.`,
-      {
-        hint: 'Choose another data directory, or give this user write permission.',
-        cause,
-      },
-    );
-  });
-  try {
-    if (!lockOrExplain(root, handle.fd)) {
-      const holder = (await handle.readFile('utf8').catch(() => '')).trim();
-      throw new EngramError(
-        'data_directory_locked',
-        `The data directory ${root} is in use by another engram process${holder ? ` (${holder})` : ''}.`,
-        {
-          hint: 'Stop that process first, or start this one with another data directory.',
-        },
-      );
-    }
-    await handle.truncate(0);
-    await handle.write(`pid ${process.pid}, since ${new Date().toISOString()}\n`, 0);
-    return handle;
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
-}
-
-/** @returns False when another process holds the lock. The kernel releases it however that process ends. */
-function lockOrExplain(root: string, fd: number): boolean {
-  const { tryLock } = loadLocks(root);
-  try {
-    return tryLock(fd, LOCKED_BYTE, 1);
-  } catch (cause) {
-    // The error that Windows reports for a lock that another process holds.
-    if ((cause as NodeJS.ErrnoException).code === 'EBUSY') return false;
-    throw new EngramError(
-      'invalid_config',
-      `The data directory ${root} cannot be locked: ${(cause as Error).message}.`,
-      {
-        hint: 'The file system does not support locks, or its lock service does not answer. Choose a directory on a disk of this machine with --data-dir.',
-        cause,
-      },
-    );
-  }
-}
-
-/** Loads a native CommonJS module without types. A platform without a build of it gets an explanation. */
-function loadLocks(root: string): { tryLock(fd: number, offset: number, length: number): boolean } {
-  try {
-    return createRequire(import.meta.url)('fs-native-extensions') as ReturnType<typeof loadLocks>;
-  } catch (cause) {
-    throw new EngramError(
-      'invalid_config',
-      `The data directory ${root} cannot be locked: fs-native-extensions does not load on ${process.platform} ${process.arch}.`,
-      {
-        hint: 'Engram runs on Linux, macOS and Windows, on x64 and arm64. If this is one of them, install Engram again.',
-        cause,
-      },
-    );
-  }
 }
 
 /**

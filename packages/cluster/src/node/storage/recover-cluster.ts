@@ -1,7 +1,8 @@
 /** Reads what a stopped node has, and makes it a node of a recovered cluster. */
-import { cp, mkdir, readdir, rm } from 'node:fs/promises';
+import { cp, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError, parseClusterId, type ClusterId, type NodeId, type Random } from '@engram/kernel';
+import { removePath } from '@engram/kernel/node';
 import {
   ballotZero,
   clusterMapCodec,
@@ -139,10 +140,10 @@ export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<voi
       hint: 'Name the data directory of a node that a plan was applied to.',
     });
   // The old state is complete again before the copy goes, so this can be repeated after a crash.
-  await rm(join(path, promisesIn), { recursive: true, force: true });
+  await removePath(join(path, promisesIn), { recursive: true, force: true });
   await cp(join(path, aside, promisesIn), join(path, promisesIn), { recursive: true });
   await cp(join(path, aside, 'cluster.json'), join(path, 'cluster.json'));
-  await rm(join(path, aside), { recursive: true });
+  await removePath(join(path, aside), { recursive: true });
 }
 
 const asidePrefix = 'before-recovery-';

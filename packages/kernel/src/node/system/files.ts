@@ -1,24 +1,35 @@
-import { renameSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
+import { renameSync, type RmOptions, type Stats } from 'node:fs';
+import { open, rename, rm } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** The pauses between attempts on Windows, about five seconds in all. They differ, so that they cannot keep step with a poller. */
+/** The pauses between attempts, about five seconds in all. They differ, so that they cannot keep step with a poller. */
 const retryPausesMs = Array.from({ length: 60 }, (_, attempt) => 1 + 3 * attempt);
 
 /**
- * Renames a file or a directory, and atomically replaces a file that has the new name. Windows refuses while any
- * process has the target open, be it a reader or a virus scanner: there it is repeated for about five seconds.
+ * Runs a file operation, and on Windows repeats it for about five seconds while it is refused. While a reader or a
+ * virus scanner has a file open, Windows does not replace it, does not move its directory, and may keep the name of a
+ * deleted file, which can then be neither opened nor created.
  */
-export async function replaceFile(from: string, to: string): Promise<void> {
+export async function retryWhileBusy<Result>(operation: () => Promise<Result>): Promise<Result> {
   for (const pauseMs of retryPausesMs) {
     try {
-      return await rename(from, to);
+      return await operation();
     } catch (error) {
       if (!isOpenElsewhere(error)) throw error;
     }
     await pause(pauseMs);
   }
-  return rename(from, to);
+  return operation();
+}
+
+/** `rm` of Node.js, with {@link retryWhileBusy}. */
+export function removePath(path: string, options?: RmOptions): Promise<void> {
+  return retryWhileBusy(() => rm(path, options));
+}
+
+/** Renames a file or a directory, and atomically replaces a file that has the new name, with {@link retryWhileBusy}. */
+export function replaceFile(from: string, to: string): Promise<void> {
+  return retryWhileBusy(() => rename(from, to));
 }
 
 /** {@link replaceFile} for commands that have nothing else to do: it blocks the thread while it waits. */
@@ -36,7 +47,7 @@ export function replaceFileSync(from: string, to: string): void {
 
 function isOpenElsewhere(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
-  return process.platform === 'win32' && (code === 'EPERM' || code === 'EACCES' || code === 'EBUSY');
+  return process.platform === 'win32' && ['EPERM', 'EACCES', 'EBUSY', 'ENOTEMPTY'].includes(code ?? '');
 }
 
 /**
@@ -56,4 +67,9 @@ export async function syncDirectory(path: string): Promise<void> {
     const unsupported = windows ? ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'EBUSY'] : ['EINVAL', 'ENOTSUP'];
     if (!unsupported.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }
+}
+
+/** Whether the mode of a file gives other users access. Never on Windows, where access lists decide and the mode is made up. */
+export function isOpenToOthers({ mode }: Pick<Stats, 'mode'>): boolean {
+  return process.platform !== 'win32' && (mode & 0o077) !== 0;
 }

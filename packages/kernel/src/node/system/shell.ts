@@ -3,6 +3,11 @@ import { EngramError } from '../../errors.js';
 /** A shell that reads a command line. `sh` stands for every POSIX shell, Git Bash included. */
 export type Shell = 'sh' | 'powershell' | 'cmd';
 
+/** The shell for which to print a command that a user copies. PowerShell reads the quotes of `cmd` around plain arguments too. */
+export function localShell(): Shell {
+  return process.platform === 'win32' ? 'cmd' : 'sh';
+}
+
 /**
  * Returns the line that makes `shell` start the program `words[0]` with the other words as its arguments. Windows
  * PowerShell 5 drops empty arguments and double quotes when it starts a program; no Windows path has either.

@@ -1,0 +1,85 @@
+import { readFile, type FileHandle } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { EngramError } from '@engram/kernel';
+import { openLocked } from '@engram/kernel/node';
+
+/** The byte of the lock file that every release locks on Linux. */
+const lockedByte = 4_096;
+
+/**
+ * Takes the lock of a data directory, and notes this process in the lock file. Closing the handle releases it.
+ *
+ * @throws EngramError `data_directory_locked` if another holds it, `invalid_config` if it cannot be taken
+ */
+export async function lockDirectory(root: string): Promise<FileHandle> {
+  const file = join(root, 'engram.lock');
+  const handle = await openLocked(file, (fd) => lockByte(root, fd)).catch((cause: NodeJS.ErrnoException) => {
+    throw cause instanceof EngramError ? cause : cannotLock(root, cause);
+  });
+  if (handle === undefined) {
+    const holder = (await readFile(file, 'utf8').catch(() => '')).trim();
+    throw new EngramError(
+      'data_directory_locked',
+      `The data directory ${root} is in use by another engram process${holder ? ` (${holder})` : ''}.`,
+      { hint: 'Stop that process first, or start this one with another data directory.' },
+    );
+  }
+  try {
+    await handle.truncate(0);
+    await handle.write(`pid ${process.pid}, since ${new Date().toISOString()}\n`, 0);
+    return handle;
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}
+
+/** Takes an open file description lock (`F_OFD_SETLK`), which also holds between containers and, on NFS 4, between machines. */
+function lockByte(root: string, fd: number): boolean {
+  try {
+    loadAddOn(root).tryLock(fd, lockedByte, 1, true);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return false;
+    throw error;
+  }
+}
+
+/**
+ * Loads the binary of `fs-native-extensions` by its path. The loader of that package looks for a musl build on Alpine and
+ * has none, but the glibc build calls only functions that musl has too. The version is pinned because of this path, and
+ * because 1.6 needs Node-API 10, which crashes Node 20.
+ */
+function loadAddOn(root: string): { tryLock(fd: number, offset: number, length: number, exclusive: boolean): void } {
+  const { platform, arch } = process;
+  try {
+    return createRequire(import.meta.url)(
+      `fs-native-extensions/prebuilds/${platform}-${arch}/fs-native-extensions.node`,
+    ) as ReturnType<typeof loadAddOn>;
+  } catch (cause) {
+    throw new EngramError(
+      'invalid_config',
+      `The data directory ${root} cannot be locked: fs-native-extensions does not load on ${platform} ${arch}.`,
+      {
+        hint: 'Engram runs on Linux, macOS and Windows, on x64 and arm64. If this is one of them, install Engram again.',
+        cause,
+      },
+    );
+  }
+}
+
+function cannotLock(root: string, cause: NodeJS.ErrnoException): EngramError {
+  // On macOS it is the call that opens the file that reports a file system without locks.
+  const isAboutAccess = cause.syscall === 'open' && !/^(ENOTSUP|ENOLCK|UNKNOWN|Unknown)/.test(cause.code ?? '');
+  return new EngramError(
+    'invalid_config',
+    `The data directory ${root} ${isAboutAccess ? 'is not writable' : 'cannot be locked'}: ${cause.message}.`,
+    {
+      hint: isAboutAccess
+        ? 'Choose another data directory, or give this user write permission.'
+        : 'The file system does not support locks, or its lock service does not answer. Choose a directory on a disk of this machine with --data-dir.',
+      cause,
+    },
+  );
+}
