@@ -3,7 +3,7 @@ import { formatMs, renderBuckets, type LatencySummary } from './histogram.js';
 import type { Machine, Probe } from './machine.js';
 import { median, meets, type Aim } from './ratio.js';
 
-/** The output of `--json`. Times are in milliseconds, rates per second; documented in docs/benchmarks.md. */
+/** The output of `--json`. Times are in milliseconds, rates per second. `format` changes when a field changes its meaning. */
 export interface Report {
   readonly format: 1;
   readonly quick: boolean;

@@ -1,5 +1,5 @@
 /**
- * Rules for what a core may not use (docs/decisions/0002). A core decides only from its events, so that a simulator
+ * Rules for what a core may not use (ARCHITECTURE.md). A core decides only from its events, so that a simulator
  * can replay it from a seed. The rules apply to every `core/` folder, and to the whole kernel except its `node/`
  * folder.
  */

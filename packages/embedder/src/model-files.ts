@@ -100,7 +100,7 @@ export const knownRerankers = {
       [bertFileNames.config]: '470a53befc79da411cc04e466770d9f219f3c14adb276bfa0a58df28774ceade',
       [bertFileNames.weights]: 'a29bc212faf59c136ad0fd5712ecd2346e7b32c44a25b690625bc9ecebb14b8f',
     },
-    // Its logits begin at -6, and a step of them says as much as four of ms-marco (docs/decisions/0068).
+    // Its logits begin at -6, and a step of them says as much as four of ms-marco.
     scale: { times: 4, plus: 13 },
   },
 } as const satisfies Record<string, KnownModel & CrossEncoder>;

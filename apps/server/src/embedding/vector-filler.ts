@@ -1,5 +1,5 @@
 /**
- * Gives vectors to the memories that were stored without the model, so that they are found by their meaning too (docs/decisions/0070).
+ * Gives vectors to the memories that were stored without the model, so that they are found by their meaning too (docs/design/recall.md).
  * A file keeps them between starts. It can be deleted: they are then computed again.
  */
 import { createHash } from 'node:crypto';

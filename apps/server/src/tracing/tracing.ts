@@ -1,6 +1,6 @@
 /**
  * Follows requests through a node and to other nodes. Everything is done around the parts of a node, by wrapping their methods:
- * a node that traces nothing runs without any of this (docs/decisions/0055).
+ * a node that traces nothing runs without any of this, and one that traces pays for AsyncLocalStorage in every request.
  *
  * ```text
  * POST /api/v1/memory             the request of a client                          node one

@@ -46,7 +46,7 @@ const compactionsMax = 3;
 /**
  * A source that finds peers under a prefix in etcd and watches it for changes. It registers this node there with a
  * lease that it keeps renewing. It uses the JSON gateway that every etcd since 3.4 provides on its client port
- * (docs/decisions/0008).
+ * (the package `etcd3` drops `compact_revision`, so it cannot tell a compacted watch from any other failure).
  *
  * Sources: etcd API reference for `Range`, `Watch`, `LeaseGrant`, `LeaseKeepAlive`; "Why gRPC gateway".
  */

@@ -19,6 +19,7 @@ export interface TreeNode {
 /**
  * The fingerprints of a set of records, in a tree that shows where two sets differ. The digest of a node is the sum of the
  * fingerprints below it, so neither the order nor the number of updates leaves a trace, and an update costs a few additions.
+ * Two sets with equal sums can be constructed on purpose, so only trusted processes may write records.
  */
 export class FingerprintTree {
   #buckets: Map<string, bigint>[] = Array.from({ length: fanOut }, () => new Map<string, bigint>());

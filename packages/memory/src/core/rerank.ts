@@ -22,7 +22,7 @@ export interface RankedMemory {
 /** The model reads the first `read` hits, or as many as it is told, up to `wanted`. What came before each of them is looked for among the first `wanted`. */
 export const rerankLimits = { read: 20, wanted: 50 } as const;
 
-/** From 0.05 to 0.1, the quality is about the same (docs/decisions/0065). */
+/** From 0.05 to 0.1, the quality is about the same. */
 const weight = 0.075;
 /** The logit of a text that has nothing to do with the cue. Lower ones count as this one. */
 const leastRelevance = -11;
