@@ -62,7 +62,7 @@ describe('docs/operations/capacity.md', () => {
   test('names the figures that the command uses', () => {
     const { writeAloneMs, writeThreeCopiesMs, memoryBytes, storeRatio, logRatio, recalls } = measured;
     for (const figure of [
-      `| ${writeAloneMs} ms, ${writeThreeCopiesMs} ms of processor time |`,
+      `| ${writeAloneMs} ms, ${writeThreeCopiesMs} ms of CPU |`,
       `| ${memoryBytes} bytes |`,
       `| ${storeRatio} × its JSON`,
       `| ${logRatio} × the JSON`,
