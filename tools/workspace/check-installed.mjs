@@ -30,10 +30,21 @@ try {
   writeFileSync(join(project, '.npmrc'), registry.npmrc);
   const [installed, ...others] = await Promise.all([
     // fast-check is an optional peer of `@engram/conflict/testing`.
-    run('npm', [...installArguments('npm', packages), 'fast-check@4', '@types/node@20', '--prefer-offline', '--no-audit', '--no-fund'], {
-      cwd: project,
-      shell: process.platform === 'win32',
-    }),
+    run(
+      'npm',
+      [
+        ...installArguments('npm', packages),
+        'fast-check@4',
+        '@types/node@20',
+        '--prefer-offline',
+        '--no-audit',
+        '--no-fund',
+      ],
+      {
+        cwd: project,
+        shell: process.platform === 'win32',
+      },
+    ),
     ...OTHER_NODES.map((version) => installNode(version)),
   ]);
   expect(`npm installs ${packages.join(' ')}`, installed.status === 0, installed);

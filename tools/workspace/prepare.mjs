@@ -41,7 +41,8 @@ function undoGlobalLink() {
 
 /** Runs npm for this project, without the options that say what the outer npm installs, and where. */
 function npm(...args) {
-  const outer = /^npm_(config_(global|location|prefix|local_prefix|omit|package|call|workspaces?|dry_run)|package_.*)$/i;
+  const outer =
+    /^npm_(config_(global|location|prefix|local_prefix|omit|package|call|workspaces?|dry_run)|package_.*)$/i;
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !outer.test(name)));
   execFileSync('npm', args, {
     cwd: root,

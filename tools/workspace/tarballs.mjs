@@ -65,7 +65,9 @@ function currentBuilds() {
 function packageNamed(name) {
   const found = published.find(({ manifest }) => [name, `@engram/${name}`].includes(manifest.name));
   if (found) return found;
-  throw new Error(`There is no package "${name}". Choose from: ${published.map(({ folder }) => basename(folder)).join(' ')}.`);
+  throw new Error(
+    `There is no package "${name}". Choose from: ${published.map(({ folder }) => basename(folder)).join(' ')}.`,
+  );
 }
 
 function installLines(names) {
