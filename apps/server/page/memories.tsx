@@ -1,4 +1,5 @@
 /** Browse, search, add and forget memories. */
+import { textStart } from '@engram/kernel';
 import type { Memory, RecalledMemory, Space } from '@engram/client';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { counted, Moment, Problem } from './common.js';
@@ -186,7 +187,7 @@ function Hit({
 }) {
   const [isOpen, setOpen] = useState(false);
   const isLong = memory.content.length > foldedCharacters;
-  const text = isLong && !isOpen ? `${memory.content.slice(0, foldedCharacters)}…` : memory.content;
+  const text = isLong && !isOpen ? `${textStart(memory.content, foldedCharacters)}…` : memory.content;
   return (
     <li>
       <p class="content">

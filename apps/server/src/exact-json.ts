@@ -4,7 +4,7 @@
  * An integer is a literal without a fraction or an exponent. It counts as rounded when it would be written back as
  * another integer, so everything that `JSON.stringify` writes passes.
  */
-import { EngramError } from '@engram/kernel';
+import { EngramError, shorten } from '@engram/kernel';
 
 export interface RoundedInteger {
   /** The literal as it is written, with its sign. */
@@ -59,16 +59,13 @@ export function refuseRoundedIntegers(text: string, root = ''): void {
     (path, step) => (typeof step === 'number' ? `${path}[${step}]` : path === '' ? step : `${path}.${step}`),
     root,
   );
-  const [name, digits] = [shown(field), shown(found.literal)];
+  const [name, digits] = [shorten(field, 120), shorten(found.literal, 120)];
   throw new EngramError(
     'invalid_argument',
     `${name || 'the value'} is the integer ${digits}, which a JSON number would round to ${Number(found.literal)}`,
     { hint: `Send it as a string: "${digits}".`, details: { field: name } },
   );
 }
-
-const shown = (text: string): string =>
-  text.length <= 120 ? text : `${[...text.slice(0, 240)].slice(0, 119).join('')}…`;
 
 /** `steps` has indexes, and keys as JSON strings. It changes when the scan continues. */
 function* roundedIntegers(

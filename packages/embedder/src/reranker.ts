@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
-import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
+import { checkOptions, EngramError, OptionsError, textStart } from '@engram/kernel';
 import { checkedText, checkedTexts } from './check-texts.js';
 import { bertFileNames, checkFolder, isKnownReranker, knownRerankers, provideModel } from './model-files.js';
 import { startWorker } from './start-worker.js';
@@ -116,8 +116,8 @@ class Running implements Reranker {
     const [call] = this.#calls;
     if (this.#current !== undefined || call === undefined) return;
     this.#worker.postMessage({
-      question: call.question.slice(0, charactersMax.question),
-      text: call.texts[call.results.length]!.slice(0, charactersMax.text),
+      question: textStart(call.question, charactersMax.question),
+      text: textStart(call.texts[call.results.length]!, charactersMax.text),
     });
     this.#current = call;
   }

@@ -25,7 +25,7 @@ parentPort.postMessage({ dimension });
 
 /** The mean of the vectors of all tokens, of length 1. One text at a time, because other texts would change its last bits. */
 async function vectorOf(text) {
-  const { ids } = tokenizer.encode(text.slice(0, 16 * tokensMax));
+  const { ids } = tokenizer.encode(text.slice(0, 16 * tokensMax).replace(/\p{Surrogate}$/u, ''));
   // The last token marks the end.
   const tokens = ids.length > tokensMax ? [...ids.slice(0, tokensMax - 1), ids.at(-1)] : ids;
   const { data, dims } = await run(session, tokens);

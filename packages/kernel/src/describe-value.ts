@@ -1,3 +1,5 @@
+import { textStart } from './cut-text.js';
+
 /** How many characters of a value a message shows: enough to recognise it, too few to flood a log. */
 const shownCharactersMax = 40;
 
@@ -29,7 +31,7 @@ export function describeValue(value: unknown): string {
 /** Quotes and escapes a text as {@link describeValue} does, and shows as many characters of it as the caller wants. */
 export function describeText(text: string, charactersMax: number): string {
   // Twice as many code units always contain the wanted number of code points, so no surrogate pair is cut in two.
-  const start = [...text.slice(0, 2 * charactersMax)].slice(0, charactersMax).join('');
+  const start = textStart(text, [...text.slice(0, 2 * charactersMax)].slice(0, charactersMax).join('').length);
   const quoted = `"${start.replace(unprintable, escaped)}"`;
   return start.length === text.length ? quoted : `${quoted}… (${text.length} characters)`;
 }

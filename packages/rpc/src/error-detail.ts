@@ -1,4 +1,4 @@
-import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
+import { EngramError, errorCodes, shorten, type ErrorCode } from '@engram/kernel';
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
 import { codeOfStatus, errorStatus } from './error-status.js';
 import { ErrorDetail } from './gen/engram/v1/error.js';
@@ -131,12 +131,6 @@ function hintWithoutDetail(code: ErrorCode, reason: string): string {
     default:
       return '';
   }
-}
-
-/** Cuts a text without leaving half of a surrogate pair, which neither UTF-8 nor a status message can hold. */
-function shorten(text: string, lengthMax: number): string {
-  const cut = text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
-  return cut.replace(/\p{Surrogate}/gu, '\uFFFD');
 }
 
 function isErrorCode(code: string): code is ErrorCode {

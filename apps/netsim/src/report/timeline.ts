@@ -1,3 +1,4 @@
+import { shorten } from '@engram/kernel';
 import { momentOf } from '../checkers/checker.js';
 import type { Plan } from '../plan.js';
 import { escaped } from './escaped.js';
@@ -73,7 +74,7 @@ function bar(span: Span, className: string, y: number, height: number, x: Scale,
   return `<rect class="${className}" x="${x(span.fromMs)}" y="${y}" width="${width}" height="${height}"><title>${escaped(`${span.label}, ${at(span.fromMs)} to ${at(span.toMs)}`)}</title></rect>${label}`;
 }
 
-const shortened = (text: string): string => (text.length <= 100 ? text : `${text.slice(0, 99)}…`);
+const shortened = (text: string): string => shorten(text, 100);
 
 function nodeRow(node: string, plan: Plan, story: RunHistory, y: number, x: Scale): string {
   const height = nodeRowHeight - 10;

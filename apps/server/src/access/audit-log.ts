@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { EngramError } from '@engram/kernel';
+import { EngramError, textStart } from '@engram/kernel';
 import { nextTurn, removePath } from '@engram/kernel/node';
 import { createWhole, nodeFileSystem, writeFully, type LogFile } from '@engram/replication';
 
@@ -128,7 +128,7 @@ export class AuditLog {
       throw new EngramError('overloaded', `${waitingMax} entries of the audit log wait for the disk already.`);
     const seq = this.#head.seq + 1;
     const { path } = action;
-    const shortened = path !== undefined && path.length > textMax && { path: `${path.slice(0, textMax)}…` };
+    const shortened = path !== undefined && path.length > textMax && { path: `${textStart(path, textMax)}…` };
     const entry = { seq, at: new Date(this.#wallClockMs()).toISOString(), ...action, ...shortened };
     const before = this.#head;
     const chain = chainOf(before.chain, entry);

@@ -85,9 +85,10 @@ export function coloured(stream: Stream, env: Cli['env']): boolean {
 /** Asks on standard error, and returns the line that the user types. */
 export async function ask({ stdin, stderr }: Cli, question: string): Promise<string> {
   stderr.write(question);
+  const decoder = new TextDecoder();
   let typed = '';
   for await (const part of stdin) {
-    typed += part.toString();
+    typed += typeof part === 'string' ? part : decoder.decode(part, { stream: true });
     if (typed.includes('\n')) break;
   }
   return typed.split('\n', 1)[0]!.trim();

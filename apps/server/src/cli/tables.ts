@@ -1,3 +1,4 @@
+import { textStart } from '@engram/kernel';
 import Table from 'cli-table3';
 import { coloured, turns, type Cli } from './cli.js';
 
@@ -21,7 +22,8 @@ export function oneLine(text: string, width: number): string {
     .replace(/[\s\u0000-\u001f\u007f-\u009f]+/gu, ' ')
     .trim();
   const characters = [...flat];
-  return characters.length <= width ? flat : `${characters.slice(0, Math.max(1, width - 1)).join('')}…`;
+  if (characters.length <= width) return flat;
+  return `${textStart(flat, characters.slice(0, Math.max(1, width - 1)).join('').length)}…`;
 }
 
 /** The width that is left for a wide column when the others need `taken`. */

@@ -1,4 +1,4 @@
-import { EngramError } from '@engram/kernel';
+import { EngramError, shorten } from '@engram/kernel';
 import { keys } from './keys.js';
 import { describeSource, type Source } from './settings.js';
 
@@ -72,7 +72,7 @@ export function showValue(value: unknown, secret: boolean): string {
       ? String(value)
       : (JSON.stringify(value, field) ?? String(value));
   const text = written.replace(/:\/\/[^/@"\s]+@/g, '://(secret)@');
-  return text.length <= 80 ? text : `${text.slice(0, 79)}…`;
+  return shorten(text, 80);
 }
 
 export function soundsSecret(name: string): boolean {

@@ -3,7 +3,7 @@
  * item does not affect the others. The whole array must be valid JSON before any item is processed. Items that are
  * too large are not parsed.
  */
-import { EngramError, describeValue } from '@engram/kernel';
+import { EngramError, describeValue, textStart } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/node';
 import { decode, lengthOfBom, notJson, parseUtf8, refuseForeignBytes, scanBytes } from './json-body.js';
 import { findJsonFault } from './json-position.js';
@@ -100,7 +100,7 @@ async function faultIn(
   const fault = await findJsonFault(text);
   if (fault === undefined) return notJson(undefined, undefined, cause);
   const place = await placeOf(body, start + Buffer.byteLength(text.slice(before.length, fault.offset)));
-  return notJson({ ...place, expected: fault.expected }, text.slice(fault.offset, fault.offset + 20), cause);
+  return notJson({ ...place, expected: fault.expected }, textStart(text.slice(fault.offset), 20), cause);
 }
 
 /** The position of a byte as an editor shows it, in UTF-16 code units. */
@@ -138,7 +138,7 @@ function noArray(beginning: Buffer): EngramError {
       ? 'nothing'
       : beginning[0] === 0x7b
         ? 'object'
-        : describeValue(beginning.toString().slice(0, 20));
+        : describeValue(textStart(beginning.toString(), 20));
   return new EngramError('invalid_argument', `a batch is an array of memories; got ${found}`, {
     hint: 'Send a JSON array, or one memory per line as application/x-ndjson; a single memory goes to POST /api/v1/memory.',
   });

@@ -1,5 +1,5 @@
 import { isAscii, isUtf8, transcode } from 'node:buffer';
-import { EngramError, describeValue } from '@engram/kernel';
+import { EngramError, describeValue, textStart } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/node';
 import { findJsonFault, type JsonFault } from './json-position.js';
 import { JsonScan, jsonLevelsMax } from './json-scan.js';
@@ -58,7 +58,7 @@ export async function parseJson(bytes: Buffer): Promise<unknown> {
     if (!(cause instanceof SyntaxError)) throw cause;
     const text = decode(bytes, lengthOfBom(bytes));
     const fault = await findJsonFault(text);
-    throw notJson(fault, fault && text.slice(fault.offset, fault.offset + 20), cause);
+    throw notJson(fault, fault && textStart(text.slice(fault.offset), 20), cause);
   }
 }
 

@@ -1,4 +1,4 @@
-import { EngramError, nearest, describeValue } from '@engram/kernel';
+import { EngramError, nearest, describeValue, textStart } from '@engram/kernel';
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 
 /** The name of each part of a request in messages. */
@@ -137,7 +137,7 @@ function unknownField(
   const hint = meant === undefined ? `Remove it. Known here: ${known.join(', ') || 'none'}.` : `Did you mean ${meant}?`;
   return new EngramError('unknown_field', `${at} has the unknown field ${describeValue(field)}`, {
     hint,
-    details: { ...details, field: field.slice(0, 128) },
+    details: { ...details, field: textStart(field, 128) },
   });
 }
 

@@ -1,3 +1,4 @@
+import { shorten } from '@engram/kernel';
 import { EngramClient } from '@engram/client';
 import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
@@ -54,7 +55,7 @@ export async function serveAgent({
   const lines = new Lines(warn);
   const connection = serveStdio(() => memoryTools(client), {
     transport: lines.transport,
-    onerror: ({ message }) => log.warn({}, `a message was ignored: ${message.slice(0, 300)}`),
+    onerror: ({ message }) => log.warn({}, `a message was ignored: ${shorten(message, 300)}`),
   });
   // The node is ready by the time of the first call.
   if (shared) void client.spaces().catch(({ message }: Error) => warn(message));

@@ -1,4 +1,13 @@
-import { assert, plusMs, unreachable, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
+import {
+  assert,
+  plusMs,
+  unreachable,
+  textStart,
+  type Core,
+  type Instant,
+  type Random,
+  type Wake,
+} from '@engram/kernel';
 import { RetrySchedule } from './retry-schedule.js';
 import { tryParseEndpoint, formatEndpoint } from './endpoint.js';
 import type { EndpointSet, SourceFailure } from './endpoint-set.js';
@@ -374,7 +383,7 @@ export class DiscoveryCore implements Core<DiscoveryInput, DiscoveryEffect> {
     const { endpoints, notes } = cleanAnswer(answer.endpoints, this.#options.endpointsMax);
     source.endpoints = endpoints;
     source.notes = [
-      ...(answer.notes ?? []).slice(0, notesMax).map((note) => String(note).slice(0, noteCharactersMax)),
+      ...(answer.notes ?? []).slice(0, notesMax).map((note) => textStart(String(note), noteCharactersMax)),
       ...notes,
     ];
   }

@@ -1,5 +1,5 @@
 import { Transform, pipeline, type Readable } from 'node:stream';
-import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
+import { checkOptions, EngramError, OptionsError, textStart } from '@engram/kernel';
 import { unlessAborted } from '@engram/kernel/node';
 import { defaultPort } from '../core/endpoint.js';
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
@@ -182,7 +182,7 @@ class AwsSource implements DiscoverySource {
     const { secretAccessKey = '', sessionToken = '' } = await client.config
       .credentials()
       .catch(() => ({ secretAccessKey: '', sessionToken: '' }));
-    const text = withoutSecrets(message, [secretAccessKey, sessionToken]).slice(0, 300);
+    const text = textStart(withoutSecrets(message, [secretAccessKey, sessionToken]), 300);
     return this.#failure(`in ${region} failed: ${name}${text === '' ? '' : `: ${text}`}`, hintFor(name));
   }
 

@@ -1,4 +1,4 @@
-import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
+import { checkOptions, EngramError, OptionsError, textStart } from '@engram/kernel';
 import type { DiscoverySource, SelfRegistration, SourceAnswer, SourceCallOptions } from '../source.js';
 import type { TlsOptions } from './bounded-http.js';
 import {
@@ -179,7 +179,7 @@ class EtcdSource implements DiscoverySource {
   #ended({ reason }: WatchMessage & { kind: 'ended' }): 'closed' {
     // The expired token has been dropped, so the next listing gets a new one.
     if (this.#client.tokenExpired(reason)) return 'closed';
-    throw this.#failure(`the watch was ended by the server: ${reason.slice(0, 200)}`, 'Look at the log of etcd.');
+    throw this.#failure(`the watch was ended by the server: ${textStart(reason, 200)}`, 'Look at the log of etcd.');
   }
 
   #withTrouble(answer: SourceAnswer): SourceAnswer {

@@ -4,6 +4,7 @@ import {
   isSpaceId,
   isWellFormed,
   utf8Length,
+  shorten,
   type MemoryId,
   type SpaceId,
 } from '@engram/kernel';
@@ -153,6 +154,8 @@ function checkMetadata(metadata: Readonly<Record<string, JsonValue>>): void {
         bytes += utf8Length(key) + 2;
         pending.push({ value: value[key], depth: depth + 1, path: shortPath(`${path}.${key}`) });
       }
+    } else if (typeof value === 'bigint') {
+      refuse(path, 'is bigint, which JSON cannot carry; pass it as a string');
     } else if (value !== null && typeof value !== 'boolean') {
       refuse(path, `is ${typeof value}, which JSON cannot carry`);
     }
@@ -161,7 +164,7 @@ function checkMetadata(metadata: Readonly<Record<string, JsonValue>>): void {
 }
 
 function shortPath(path: string): string {
-  return path.length <= 120 ? path : `${path.slice(0, 117)}…`;
+  return path.length <= 120 ? path : shorten(path, 118);
 }
 
 function isPlainObject(value: unknown): value is Record<string, unknown> {

@@ -38,7 +38,7 @@ export function textsToRerank(hits: readonly RankedMemory[], read: number = rera
   return memories.slice(0, read).map(({ space, content, whenMs }) => {
     const earlier = latestFirst.find((other) => other.space === space && other.whenMs < whenMs);
     if (earlier === undefined || whenMs - earlier.whenMs > before.gapMsMax) return content;
-    return `${earlier.content.slice(-before.charactersMax)} ${content}`;
+    return `${earlier.content.slice(-before.charactersMax).replace(/^\p{Surrogate}/u, '')} ${content}`;
   });
 }
 

@@ -1,4 +1,5 @@
 /** What must hold for each record: it is never changed, lost or invented, and stays removed. */
+import { textStart } from '@engram/kernel';
 import { judged, seconds, type HistoryCheck } from './history-check.js';
 import type { Proof, Read, Write } from './record-history.js';
 
@@ -105,4 +106,4 @@ function isBefore(proof: Proof | undefined, { startMs }: { readonly startMs: num
 
 const since = ({ text, atMs }: Proof): string => `${text} at ${seconds(atMs)}`;
 const shown = ({ value }: Read | Write): string =>
-  typeof value === 'string' ? JSON.stringify(value.slice(0, 80)) : 'absent';
+  typeof value === 'string' ? JSON.stringify(textStart(value, 80)) : 'absent';

@@ -350,7 +350,9 @@ function labelOf(peaks: readonly Peak[]): string {
     .filter(([term]) => term !== top.a && term !== top.b)
     .sort(([x, n], [y, m]) => m - n || (x.text < y.text ? -1 : 1))
     .map(([term]) => term);
-  return [...byRarity(top), ...others].slice(0, labelWords).map(spellingOf).join(' ');
+  const words = [...byRarity(top), ...others].slice(0, labelWords).map(spellingOf);
+  // The index cuts long words by code units.
+  return words.join(' ').replace(/\p{Surrogate}/gu, '');
 }
 
 /** The rarer word first, because it says more. */
