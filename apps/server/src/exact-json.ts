@@ -85,8 +85,13 @@ function* roundedIntegers(
     else if (literal === '[') steps.push(0);
     else if (literal === '}' || literal === ']') steps.pop();
     else if (literal === ',') steps[last] = typeof step === 'number' ? step + 1 : '';
-    else if (isRounded(literal)) yield { literal, offset: match.index, steps };
+    else if (isRounded(literal) && !isInVector(steps)) yield { literal, offset: match.index, steps };
   }
+}
+
+/** The components of an embedding are 32-bit floats, however they are written. */
+function isInVector(steps: readonly (string | number)[]): boolean {
+  return steps.length <= 3 && steps.at(-2) === '"embedding"' && !steps.includes('"metadata"');
 }
 
 function endOfString(text: string, start: number): number {

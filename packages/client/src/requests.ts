@@ -147,7 +147,7 @@ export class Requests {
         ...(session !== '' && { [sessionHeader]: session }),
       },
       signal,
-      ...(body !== undefined && { body: JSON.stringify(body) }),
+      ...(body !== undefined && { body: jsonOf(body) }),
     };
     let response: Response;
     let text: string;
@@ -163,6 +163,25 @@ export class Requests {
     if (status >= 300 || status === 0) throw errorOf(status, text, url);
     this.#session.record(headers.get(sessionHeader), session);
     return { headers, body: text === '' ? undefined : parsed(text, url) };
+  }
+}
+
+function jsonOf(body: unknown): string {
+  try {
+    return JSON.stringify(body);
+  } catch {
+    // Only a failure pays for the search of the field.
+    return JSON.stringify(body, (field, value: unknown) => {
+      if (typeof value !== 'bigint') return value;
+      throw new EngramError(
+        'invalid_argument',
+        `the field ${JSON.stringify(field)} is a bigint, which a JSON number would round`,
+        {
+          hint: `Send it as a string: "${value}".`,
+          details: { field },
+        },
+      );
+    });
   }
 }
 

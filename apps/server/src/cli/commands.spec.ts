@@ -160,6 +160,13 @@ describe('store', () => {
     });
   });
 
+  test('refuses an integer in --metadata that would be rounded', async () => {
+    expect(await engram(['store', 'x', '--metadata', '{"channel":1290384756102938471}'])).toMatchObject({
+      code: 2,
+      err: expect.stringMatching(/metadata\.channel .*\n.*as a string/),
+    });
+  });
+
   test('reads standard input for -, without the line end', async () => {
     expect(await json(['store', '-'], { stdin: 'two\nlines\n' })).toMatchObject({ content: 'two\nlines' });
   });

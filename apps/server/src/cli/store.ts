@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { metadataKeys } from '@engram/memory/choices';
 import type { Command } from 'commander';
+import { refuseRoundedIntegers } from '../exact-json.js';
 import { dateAsTimestamp } from '../http/rfc3339.js';
 import type { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
@@ -82,6 +83,7 @@ function readMetadata(text: string): Record<string, unknown> {
       `Quote it for the shell, like --metadata '{"source":"mail"}'.`,
     );
   }
+  refuseRoundedIntegers(text, 'metadata');
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
   throw new UsageError('--metadata must be a JSON object', `Write it like --metadata '{"source":"mail"}'.`);
 }

@@ -2,6 +2,10 @@ import { expect, test } from 'vitest';
 import { jsonText } from './cli.js';
 import { oneLine, renderTable } from './tables.js';
 
+test('a cell is cut in front of a character of several code points', () => {
+  expect(oneLine('ab🇳🇴🇸🇪', 4)).toBe('ab…');
+});
+
 test('characters that change the writing direction are escaped in a table', () => {
   const text = 'pay \u202e001\u202c to \u2066Ada\u2069';
   const named = 'pay \\u{202e}001\\u{202c} to \\u{2066}Ada\\u{2069}';

@@ -1,11 +1,15 @@
 import { isAscii, isUtf8, transcode } from 'node:buffer';
 import { EngramError, describeValue, textStart } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/node';
+import { quoteRoundedIntegers, refuseRoundedIntegers } from '../exact-json.js';
 import { findJsonFault, type JsonFault } from './json-position.js';
 import { JsonScan, jsonLevelsMax } from './json-scan.js';
 
 /** The byte order mark. RFC 8259 allows a parser to ignore it, and Windows tools often write it. */
 const BOM = [0xef, 0xbb, 0xbf];
+
+/** What happens to an integer that a number would round. */
+export type LargeIntegers = 'refused' | 'as-strings';
 
 /** How many bytes are scanned before other work may run. */
 export const scanBytes = 65_536;
@@ -16,9 +20,9 @@ export const scanBytes = 65_536;
  *
  * @throws EngramError the errors of `parseJson`, and `invalid_argument` for too much structure.
  */
-export async function readJson(bytes: Buffer): Promise<unknown> {
+export async function readJson(bytes: Buffer, integers?: LargeIntegers): Promise<unknown> {
   // Such a short text cannot exceed any limit.
-  if (bytes.length <= jsonLevelsMax) return parseJson(bytes);
+  if (bytes.length <= jsonLevelsMax) return parseJson(bytes, integers);
   const work = new LongWork();
   const scan = new JsonScan(bytes);
   for (let ended = false; !ended; ) {
@@ -26,7 +30,7 @@ export async function readJson(bytes: Buffer): Promise<unknown> {
     if (scan.complaint !== undefined) throw scan.complaint;
     await work.step();
   }
-  return parseJson(bytes);
+  return parseJson(bytes, integers);
 }
 
 /**
@@ -47,13 +51,13 @@ export function readShortJson(bytes: Buffer): unknown {
  * Parses bytes as strict JSON, without repairs. If a key occurs twice in an object, the last value counts, as in
  * `JSON.parse`.
  *
- * @throws EngramError `invalid_argument`: not UTF-8, not JSON (with the position), or a key that would reach a
- *   prototype.
+ * @throws EngramError `invalid_argument`: not UTF-8, not JSON (with the position), a key that would reach a
+ *   prototype, or an integer that would be rounded.
  */
-export async function parseJson(bytes: Buffer): Promise<unknown> {
+export async function parseJson(bytes: Buffer, integers?: LargeIntegers): Promise<unknown> {
   refuseForeignBytes(bytes);
   try {
-    return parseUtf8(bytes);
+    return parseUtf8(bytes, 0, bytes.length, integers);
   } catch (cause) {
     if (!(cause instanceof SyntaxError)) throw cause;
     const text = decode(bytes, lengthOfBom(bytes));
@@ -65,12 +69,18 @@ export async function parseJson(bytes: Buffer): Promise<unknown> {
 /**
  * The same for a part of a buffer that is known to be UTF-8, without the search for the position of an error.
  *
- * @throws SyntaxError: not JSON. EngramError `invalid_argument`: a key that would reach a prototype.
+ * @throws SyntaxError: not JSON. EngramError `invalid_argument`: a key that would reach a prototype, or an integer
+ *   that would be rounded.
  */
-export function parseUtf8(bytes: Buffer, start = 0, end = bytes.length): unknown {
+export function parseUtf8(bytes: Buffer, start = 0, end = bytes.length, integers: LargeIntegers = 'refused'): unknown {
   const text = decode(bytes, start + lengthOfBom(bytes, start), end);
   const value: unknown = JSON.parse(text);
   if (mayNamePrototype(text)) refusePrototypeKeys(value);
+  if (integers === 'as-strings') {
+    const quoted = quoteRoundedIntegers(text);
+    return quoted === text ? value : JSON.parse(quoted);
+  }
+  refuseRoundedIntegers(text);
   return value;
 }
 
