@@ -78,13 +78,24 @@ test('a backup goes into a new data directory, and calls are answered although t
   const messages = [
     { id: 1, method: 'initialize', params: { protocolVersion: '2025-06-18', capabilities: {}, clientInfo } },
     { method: 'notifications/initialized' },
-    { id: 2, method: 'tools/call', params: { name: 'recall', arguments: { query: 'ferry' } } },
+    { id: 2, method: 'tools/call', params: { name: 'recall', arguments: { query: 'ferry', written_by: '' } } },
+    { id: 3, method: 'tools/call', params: { name: 'list_memories', arguments: null } },
+    { id: 4, method: 'tools/call', params: { name: '\ud83d' } },
   ];
-  const input = messages.map((message) => JSON.stringify({ jsonrpc: '2.0', ...message })).join('\n');
-  expect(engram(input, 'mcp').trim().split('\n')).toEqual([
-    expect.any(String),
-    expect.stringContaining('leaves at nine'),
-  ]);
+  const input = messages.map((message) => JSON.stringify({ jsonrpc: '2.0', ...message }));
+  input.push(
+    '{"jsonrpc":"2.0","id":5,"method":"tools/call","params":{"name":"recall","arguments":{"query":"x","after":1290384756102938471}}}',
+    `[${input[2]}]`,
+  );
+  const lines = engram(input.join('\n'), 'mcp').trim().split('\n');
+  expect(Object.fromEntries(lines.map((line) => [JSON.parse(line).id ?? 'batch', line]))).toEqual({
+    1: expect.any(String),
+    2: expect.stringContaining('leaves at nine'),
+    3: expect.stringContaining('leaves at nine'),
+    4: expect.stringContaining('\uFFFD'),
+    5: expect.stringContaining('1290384756102938471'),
+    batch: expect.stringContaining('request of its own'),
+  });
   process.kill(nodeOfAgents(join(root, 'data')), 'SIGKILL');
 });
 

@@ -265,6 +265,9 @@ describe('refused, and nothing is changed:', () => {
     for (const [at, body] of bodies.entries())
       expect((await ask(node, 'POST', `restore/${id}/operations`, body)).status, `body ${at}`).toBe(400);
     expect(node.engine.status().memories).toBe(0);
-    expect((await ask(node, 'POST', `restore/${id}/operations`, { no: 'binary' })).status).toBe(415);
+    expect(await ask(node, 'POST', `restore/${id}/operations`, { no: 'binary' })).toMatchObject({
+      status: 415,
+      body: { error: { hint: 'Send application/octet-stream.' } },
+    });
   });
 });

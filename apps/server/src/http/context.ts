@@ -89,6 +89,8 @@ declare module 'fastify' {
     readonly operation?: OperationName;
     /** A POST that changes nothing if its answer is not read. */
     readonly answersReads?: boolean;
+    /** Traced although it has no `operation`. */
+    readonly isTraced?: boolean;
     /** Errors of this route in addition to those of every route, for the OpenAPI document. */
     readonly errors?: readonly ErrorCode[];
   }

@@ -18,9 +18,22 @@ export function faultOfEmbedding({ headers }: Pick<FastifyRequest, 'headers'>): 
  * this machine, which must change nothing.
  */
 export function rejectCrossOrigin({ headers }: Pick<FastifyRequest, 'headers'>): void {
-  const { origin, host } = headers;
-  if (origin === undefined || origin.replace(/^https?:\/\//, '') === host) return;
+  if (!isCrossOrigin(headers)) return;
   throw new EngramError('invalid_argument', 'a page of another site asked this node to change', {
     hint: 'Use the command line, or a client that sends no Origin header.',
   });
+}
+
+/** The Model Context Protocol requires 403 for a foreign `Origin`, whatever the method and the body. */
+export function faultOfMcpOrigin(request: FastifyRequest): EngramError | undefined {
+  if (!isCrossOrigin(request.headers)) return undefined;
+  // The router decodes a path, so only its result is reliable. Other methods than POST have no route.
+  if ((request.routeOptions.url ?? request.url.split('?', 1)[0]) !== '/mcp') return undefined;
+  return new EngramError('forbidden', 'a page of another site may not call the tools of this node', {
+    hint: 'Use a client that sends no Origin header.',
+  });
+}
+
+function isCrossOrigin({ origin, host }: FastifyRequest['headers']): boolean {
+  return origin !== undefined && origin.replace(/^https?:\/\//, '') !== host;
 }

@@ -43,8 +43,12 @@ export function errorResponse(error: EngramError, requestId: string): ErrorRespo
   return { status: errorStatus[error.code].http, headers, body: { error: errorFields(error, requestId) } };
 }
 
-/** Converts an error of the framework. Undefined for an unexpected error, which is a defect of the server. */
-export function toEngramError(error: unknown): EngramError | undefined {
+/**
+ * Converts an error of the framework. Undefined for an unexpected error, which is a defect of the server.
+ *
+ * @param consumes The content types of the route, if it names any.
+ */
+export function toEngramError(error: unknown, consumes?: readonly string[]): EngramError | undefined {
   if (error instanceof EngramError) return error;
   if (typeof error !== 'object' || error === null) return undefined;
   const { code, statusCode, message } = error as { code?: unknown; statusCode?: unknown; message?: unknown };
@@ -57,6 +61,7 @@ export function toEngramError(error: unknown): EngramError | undefined {
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
     case 'FST_ERR_CTP_INVALID_CONTENT_TYPE':
       return new EngramError('unsupported_media_type', 'the body is of a content type that this route does not read', {
+        ...(consumes && { hint: `Send ${consumes.join(' or ')}.` }),
         cause: error,
       });
     case 'FST_ERR_CTP_INVALID_CONTENT_LENGTH':

@@ -40,11 +40,12 @@ import type { HttpEngine, HttpServer, RouteContext } from './context.js';
 import { answerClientError, errorResponse, toEngramError } from './errors.js';
 import { httpsServer } from './https.js';
 import { KnownHosts } from './known-hosts.js';
-import { faultOfEmbedding } from './cross-origin.js';
+import { faultOfEmbedding, faultOfMcpOrigin } from './cross-origin.js';
 import { resolveHttpLimits, type HttpLimits } from './limits.js';
 import { keySchemas } from './key-schemas.js';
 import { lingerOnClose } from './linger.js';
 import { isVerbose } from '../verbose.js';
+import { wellFormedJson } from '../well-formed-json.js';
 import type { Backups } from '../backup/backups.js';
 import type { Restores } from '../backup/restores.js';
 import { backupSchemas } from './backup-schemas.js';
@@ -208,7 +209,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
           ({ schema, httpPart }: { schema: object; httpPart?: string }) =>
             validators.validate(schema, httpPart)) as never,
         // Compiled serializers would save a microsecond per request but cost half a second at every start.
-        buildSerializer: () => () => JSON.stringify,
+        buildSerializer: () => () => (value) => wellFormedJson(JSON.stringify(value)),
       },
     },
     schemaErrorFormatter: (errors, part) => validationError(errors, part),
@@ -238,7 +239,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   });
 
   const answerError = (error: unknown, request: FastifyRequest, reply: FastifyReply): void => {
-    const known = toEngramError(error) ?? unforeseen(error);
+    const known = toEngramError(error, request.routeOptions?.schema?.consumes) ?? unforeseen(error);
     const { operation } = request.routeOptions?.config ?? {};
     if (operation) metrics.failed(operation, known.code);
     const { status, headers, body } = errorResponse(known, request.id);
@@ -276,7 +277,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   options.tracing?.followHttp(server);
   server.addHook('onRequest', (request, reply, done) => {
     void reply.header(requestIdHeader, request.id);
-    done(hosts.fault(request) ?? faultOfEmbedding(request));
+    done(hosts.fault(request) ?? faultOfMcpOrigin(request) ?? faultOfEmbedding(request));
   });
   if (isVerbose(log)) logAnswers(server, log);
   answerUnknownRoutes(server);

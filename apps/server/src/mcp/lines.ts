@@ -1,8 +1,13 @@
+import { isUtf8 } from 'node:buffer';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { RequestId } from '@modelcontextprotocol/server';
 import { StdioServerTransport } from '@modelcontextprotocol/server/stdio';
+import { parseKeepingIntegers } from '../exact-json.js';
 import { splitLines } from '../split-lines.js';
+import { wellFormedJson } from '../well-formed-json.js';
+import { noBatches, withObjectArguments } from './messages.js';
 
 /** What a node accepts by default. */
 const messageBytesMax = 4 * 1_048_576;
@@ -24,7 +29,7 @@ export class Lines {
     this.transport = new StdioServerTransport(this.#input);
     const send = this.transport.send.bind(this.transport);
     this.transport.send = async (message) => {
-      await send(message);
+      await send(JSON.parse(wellFormedJson(JSON.stringify(message))) as typeof message);
       if (!('method' in message)) this.#open.delete(message.id);
     };
   }
@@ -35,38 +40,68 @@ export class Lines {
   }
 
   async *#read(warn: (message: string) => void): AsyncGenerator<Buffer> {
+    const refuse = (message: string, id?: RequestId): Promise<void> => {
+      warn(message);
+      return this.transport.send({
+        jsonrpc: '2.0',
+        ...(id !== undefined && { id }),
+        error: { code: -32_600, message },
+      });
+    };
     for await (const { bytes } of splitLines(process.stdin, messageBytesMax)) {
       if (bytes === undefined) {
-        const message = `a message of more than ${messageBytesMax} bytes was refused; send a shorter text`;
-        warn(message);
-        // Its id is not known.
-        await this.transport.send({ jsonrpc: '2.0', error: { code: -32_600, message } });
+        await refuse(`a message of more than ${messageBytesMax} bytes was refused; send a shorter text`);
         continue;
       }
-      const line = bytes.toString();
-      this.#note(line);
-      yield Buffer.from(`${line}\n`);
+      const message = parsed(bytes);
+      if (message === undefined) continue;
+      if (Array.isArray(message)) await refuse(`${noBatches.message}. ${noBatches.hint}`);
+      else if (!isUtf8(bytes)) await refuse('the message is not UTF-8; encode it as UTF-8', idOf(message));
+      else {
+        const read = await withObjectArguments(message);
+        const line = lineOf(read);
+        if (line === undefined) await refuse('the message is nested too deeply', idOf(message));
+        else {
+          this.#note(read);
+          yield line;
+        }
+      }
     }
     await this.#answered();
   }
 
-  #note(line: string): void {
-    try {
-      const { method, id, params } = JSON.parse(line) as {
-        method?: string;
-        id?: unknown;
-        params?: { requestId?: unknown };
-      };
-      if (method === 'notifications/cancelled') this.#open.delete(params?.requestId);
-      else if (/^(initialize|tools\/)/.test(method ?? '') && (typeof id === 'string' || typeof id === 'number'))
-        this.#open.add(id);
-    } catch {
-      // The SDK reports it.
-    }
+  #note(message: unknown): void {
+    const { method, params } = Object(message) as { method?: unknown; params?: { requestId?: unknown } | null };
+    const id = idOf(message);
+    if (method === 'notifications/cancelled') this.#open.delete(params?.requestId);
+    else if (typeof method === 'string' && /^(initialize|tools\/)/.test(method) && id !== undefined) this.#open.add(id);
   }
 
   async #answered(): Promise<void> {
     for (let waitedMs = 0; this.#open.size > 0 && waitedMs < finishMsMax; waitedMs += lookEveryMs)
       await pause(lookEveryMs);
   }
+}
+
+/** Undefined for a line that is not JSON, which the SDK would skip as well. */
+function parsed(bytes: Buffer): unknown {
+  try {
+    return parseKeepingIntegers(bytes.toString());
+  } catch {
+    return undefined;
+  }
+}
+
+/** Undefined for a message that overflows the stack of `JSON.stringify`. */
+function lineOf(message: unknown): Buffer | undefined {
+  try {
+    return Buffer.from(`${JSON.stringify(message)}\n`);
+  } catch {
+    return undefined;
+  }
+}
+
+function idOf(message: unknown): RequestId | undefined {
+  const { id } = Object(message) as { id?: unknown };
+  return typeof id === 'string' || typeof id === 'number' ? id : undefined;
 }

@@ -101,7 +101,9 @@ test('every operation has its own id, a summary, a description of each answer an
     for (const [status, { description, content }] of Object.entries(responses)) {
       expect(description, `${route} ${status}`).not.toBe('Default Response');
       if (status < '400' || content?.['application/json'] === undefined) continue;
-      const { schema } = content['application/json'];
+      const { schema: given } = content['application/json'];
+      // `/mcp` may also answer with a JSON-RPC error.
+      const schema = route === 'POST /mcp' ? ((given as { anyOf?: object[] }).anyOf?.[0] ?? given) : given;
       expect(
         ['#/components/schemas/Error', '#/components/schemas/Health', '#/components/schemas/Readiness'],
         `${route} ${status}`,

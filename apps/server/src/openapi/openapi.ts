@@ -12,6 +12,8 @@ import { ErrorAnswer, ref } from '../http/schemas.js';
 const commonErrors: readonly ErrorCode[] = ['invalid_argument', 'unknown_field', 'host_not_allowed', 'internal'];
 /** Routes that need a key can fail with these as well. */
 const keyErrors: readonly ErrorCode[] = ['unauthenticated', 'forbidden'];
+/** A body is read with every method but GET and HEAD, even where the route needs none. */
+const bodyErrors: readonly ErrorCode[] = ['payload_too_large', 'unsupported_media_type', 'overloaded'];
 
 /**
  * Builds the OpenAPI document from the schemas of the routes. Serves it at `/api/v1/openapi.json` and renders it at
@@ -106,7 +108,13 @@ function withErrors(schema: FastifySchema, route: RouteOptions): FastifySchema {
   const permission = permissionOf((schema as { readonly operationId: string }).operationId) ?? 'nothing';
   const needsKey = permission !== 'nothing';
   const byStatus = new Map<number, ErrorCode[]>();
-  for (const code of [...commonErrors, ...(needsKey ? keyErrors : []), ...(route.config?.errors ?? [])]) {
+  const readsBody = [route.method].flat().some((method) => method !== 'GET' && method !== 'HEAD');
+  for (const code of new Set([
+    ...commonErrors,
+    ...(needsKey ? keyErrors : []),
+    ...(route.config?.errors ?? []),
+    ...(readsBody ? bodyErrors : []),
+  ])) {
     const { http } = errorStatus[code];
     byStatus.set(http, [...(byStatus.get(http) ?? []), code]);
   }

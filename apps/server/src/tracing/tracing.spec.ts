@@ -98,6 +98,24 @@ test('OpenTelemetry is loaded only by a node that traces', async () => {
   expect(isLoaded()).toBe(true);
 });
 
+test('a tool call joins the trace of its agent', async () => {
+  const collector = await collect();
+  const server = await start({ ENGRAM_TRACING_ENDPOINT: collector.endpoint });
+  const traceId = 'ab'.repeat(16);
+  const params = { name: 'remember', arguments: { content: 'traced' } };
+  await fetch(`http://${server.httpAddress}/mcp`, {
+    method: 'POST',
+    body: JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'tools/call', params }),
+    headers: {
+      'content-type': 'application/json',
+      accept: 'application/json, text/event-stream',
+      traceparent: `00-${traceId}-${'cd'.repeat(8)}-01`,
+    },
+  });
+  const names = () => collector.spans.filter((span) => span.traceId === traceId).map(({ name }) => name);
+  await vi.waitFor(() => expect(names().sort()).toEqual(['POST /mcp', 'answer', 'append', 'apply']), 20_000);
+});
+
 test('a node that runs alone reports the steps of a write, and no probes', async () => {
   const collector = await collect();
   const server = await start({ ENGRAM_TRACING_ENDPOINT: `${collector.endpoint}/` });

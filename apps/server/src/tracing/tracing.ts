@@ -74,7 +74,7 @@ export class Tracing {
     const requests = new WeakMap<FastifyRequest, FollowedRequest>();
     server.addHook('onRequest', (request, reply, done) => {
       const { config, url: route } = request.routeOptions;
-      if (config.operation === undefined) return done();
+      if (config.operation === undefined && config.isTraced !== true) return done();
       const { context, span } = this.#begin(
         `${request.method} ${route}`,
         SpanKind.SERVER,

@@ -158,6 +158,7 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
 
   // Only these routes read binary bodies.
   server.register(async (scope: HttpServer) => {
+    scope.removeContentTypeParser('application/json');
     scope.addContentTypeParser(
       binary,
       { parseAs: 'buffer', bodyLimit: restoreBytesMax },
@@ -182,7 +183,9 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
         async (request) => {
           rejectCrossOrigin(request);
           if (!Buffer.isBuffer(request.body))
-            throw new EngramError('unsupported_media_type', `The body must be ${binary}: whole frames of a part.`);
+            throw new EngramError('unsupported_media_type', `The body must be ${binary}: whole frames of a part.`, {
+              hint: `Send ${binary}.`,
+            });
           await restores().apply(request.params.id, request.body);
           return { status: 'stored' as const };
         },

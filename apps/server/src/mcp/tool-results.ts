@@ -1,0 +1,69 @@
+/** How the tools show memories and errors to an agent. */
+import type { Memory } from '@engram/client';
+import { textStart } from '@engram/kernel';
+import { metadataKeys } from '@engram/memory/choices';
+import type { CallToolResult } from '@modelcontextprotocol/server';
+import { z } from 'zod';
+
+/** Longer texts are cut in lists of memories. One large memory would otherwise fill the context of an agent. */
+const charactersShown = 2_000;
+/** The tags of a memory get this share of that. */
+const tagsShare = 0.25;
+export const sourceMax = 1_000;
+
+export const memory = z.object({
+  id: z.string(),
+  content: z.string(),
+  characters: z.number().optional().describe('Length of a text that was cut; list_memories with the id has all of it'),
+  when: z.string(),
+  tags: z.array(z.string()).optional(),
+  written_by: z.string().optional(),
+  source: z.string().optional(),
+  supersedes: z.string().optional(),
+  expires: z.string().optional(),
+});
+
+export function fields(
+  { id, content, whenMs, tags, metadata }: Memory,
+  charactersMax = charactersShown,
+): z.infer<typeof memory> {
+  const origin = textsOf({
+    written_by: metadata?.[metadataKeys.writtenBy],
+    source: metadata?.[metadataKeys.source],
+    supersedes: metadata?.[metadataKeys.supersedes],
+    expires: metadata?.[metadataKeys.expiresAt],
+  });
+  let room = tagsShare * charactersMax;
+  return {
+    id,
+    content: content.length > charactersMax ? `${textStart(content, charactersMax)}…` : content,
+    ...(content.length > charactersMax && { characters: content.length }),
+    when: timestamp(whenMs),
+    ...(tags.length > 0 && { tags: tags.filter((tag) => (room -= tag.length) >= 0) }),
+    ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, textStart(text, sourceMax)])),
+  };
+}
+
+/** The result as data for programs, and as text for clients that only read text. Agents can act on errors themselves. */
+export async function answered<Fields extends Record<string, unknown>>(
+  work: () => Promise<Fields>,
+): Promise<CallToolResult & { structuredContent?: Fields }> {
+  try {
+    const structuredContent = await work();
+    return { content: [{ type: 'text', text: JSON.stringify(structuredContent) }], structuredContent };
+  } catch (error) {
+    // That of the client, or that of a node.
+    const { name, code, message, hint } = error as { name?: string; code?: string; message?: string; hint?: string };
+    if (name !== 'EngramError') throw error;
+    return { content: [{ type: 'text', text: `${code}: ${message}\n${hint}` }], isError: true };
+  }
+}
+
+/** Without the keys whose value is no text. */
+export function textsOf(values: Readonly<Record<string, unknown>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(values).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
+  );
+}
+
+export const timestamp = (ms: number): string => new Date(ms).toISOString();
