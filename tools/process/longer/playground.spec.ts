@@ -1,6 +1,6 @@
 /**
  * `npm run cluster` as a newcomer plays with it: nodes are stopped, cut off and healed in a real browser, while it writes. With
- * `PICTURES=1`, this also takes the pictures of docs/page.md.
+ * `PICTURES=1`, this also takes the pictures of docs/memories.md.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
