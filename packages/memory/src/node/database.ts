@@ -72,6 +72,8 @@ export class Database {
       // Event-turn batching would add writes whose failures no caller can await.
       root = openLmdb({
         path: directory,
+        // Otherwise lmdb takes a name with a dot, such as `notes.db`, for a file.
+        noSubdir: false,
         overlappingSync: false,
         eventTurnBatching: false,
         maxDbs: 8,

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { parseSpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { inTempDirectory } from '../../test/temp-directory.js';
@@ -110,3 +111,15 @@ test('openMemories refuses the store of a log', () =>
     await store.close();
     await expect(openMemories({ directory })).rejects.toMatchObject({ code: 'invalid_options' });
   }));
+
+test.each(['notes.db', 'example.com', 'v1.2/notes'])('a directory may be named %s', (name) =>
+  inTempDirectory(async (parent) => {
+    const directory = join(parent, name);
+    const first = await openMemories({ directory });
+    const { id } = await first.remember('The ferry leaves at nine');
+    await first.close();
+    const second = await openMemories({ directory });
+    expect(second.get(id)?.content).toBe('The ferry leaves at nine');
+    await second.close();
+  }),
+);
