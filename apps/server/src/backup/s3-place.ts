@@ -1,90 +1,65 @@
-import type { GetObjectCommandOutput, ListObjectsV2CommandOutput, S3Client } from '@aws-sdk/client-s3';
-import type * as Sdk from '@aws-sdk/client-s3';
+import { createHash } from 'node:crypto';
+import type { ListObjectsV2CommandOutput } from '@aws-sdk/client-s3';
 import { EngramError } from '@engram/kernel';
 import type { BackupPlace } from './backup-place.js';
+import { connectBucket, statusOf, type S3Bucket } from './s3-bucket.js';
 
 const pieceBytes = 4 * 2 ** 20;
 
-/** Where in which bucket, and how it is reached. */
-interface Connection {
-  readonly sdk: typeof Sdk;
-  readonly client: S3Client;
-  readonly bucket: string;
-  /** Without slashes at its ends. */
-  readonly prefix: string;
-  failure(file: string, cause: unknown): EngramError;
-}
-
 /**
- * Connects to a bucket. The SDK finds region, credentials and endpoint where it always does: in the environment
- * (`AWS_REGION`, `AWS_ACCESS_KEY_ID`, `AWS_ENDPOINT_URL_S3`), in a profile, or from the machine.
+ * Opens a place for one backup, such as `s3://bucket/prefix/20261224T141500Z-4f2a1b`.
  *
- * @param location `s3://bucket/prefix`
- * @throws EngramError `invalid_argument` without a bucket, or without @aws-sdk/client-s3
+ * @throws EngramError as `connectBucket`
  */
-async function connect(location: string): Promise<Connection> {
-  const { hostname: bucket, pathname } = new URL(location);
-  const prefix = pathname.replace(/^\/+|\/+$/g, '');
-  if (bucket === '' || prefix === '')
-    throw new EngramError('invalid_argument', `${location} names no bucket, or no prefix in it.`, {
-      hint: 'Write s3://bucket/prefix.',
-    });
-  const sdk = await import('@aws-sdk/client-s3').catch((cause: unknown) => {
-    throw new EngramError('invalid_argument', 'Backups in S3 need the package @aws-sdk/client-s3.', {
-      hint: 'Install it next to engram: npm install @aws-sdk/client-s3@^3.900.0 (with --global if engram is global)',
-      cause,
-    });
-  });
-  // Stores other than AWS are rarely reached under the name of the bucket, and do not know its newer checksums.
-  const isElsewhere = (process.env['AWS_ENDPOINT_URL_S3'] ?? process.env['AWS_ENDPOINT_URL']) !== undefined;
-  const client: S3Client = new sdk.S3Client({
-    forcePathStyle: isElsewhere,
-    requestChecksumCalculation: 'WHEN_REQUIRED',
-    responseChecksumValidation: 'WHEN_REQUIRED',
-  });
-  const failure = (file: string, cause: unknown): EngramError =>
-    new EngramError('unavailable', `${location}/${file}: ${(cause as Error).name}: ${(cause as Error).message}`, {
-      hint: 'Check the bucket, AWS_REGION, the credentials, and AWS_ENDPOINT_URL_S3 for a store other than AWS.',
-      cause,
-    });
-  return { sdk, client, bucket, prefix, failure };
-}
+export async function openS3Place(location: string, silenceMs?: number): Promise<BackupPlace> {
+  const bucket = await connectBucket(location, silenceMs);
+  const { sdk, client, name: Bucket, prefix, encodedPrefix, limited, failure } = bucket;
 
-/** Opens a place for one backup, such as `s3://bucket/prefix/20261224T141500Z-4f2a1b`. @throws EngramError as `connect` */
-export async function openS3Place(location: string): Promise<BackupPlace> {
-  const { sdk, client, bucket, prefix, failure } = await connect(location);
-  const object = (file: string) => ({ Bucket: bucket, Key: `${prefix}/${file}` });
-  const size = async (file: string): Promise<number | undefined> => {
-    try {
-      return (await client.send(new sdk.HeadObjectCommand(object(file)))).ContentLength;
-    } catch (error) {
-      if (isNotFound(error)) return undefined;
-      throw failure(file, error);
+  /** Undefined if the file is under neither prefix. */
+  async function find<Found>(file: string, ask: (Key: string) => Promise<Found>): Promise<Found | undefined> {
+    for (const within of encodedPrefix === undefined ? [prefix] : [prefix, encodedPrefix]) {
+      try {
+        return await ask(`${within}/${file}`);
+      } catch (error) {
+        if (!isMissing(error) && !isOutsideRights(bucket, within, error)) throw failure(file, error);
+      }
     }
-  };
+    return undefined;
+  }
+
+  const size = (file: string): Promise<number | undefined> =>
+    find(file, async (Key) => (await client.send(new sdk.HeadObjectCommand({ Bucket, Key }), limited())).ContentLength);
+
   return {
     where: location,
     size,
     async read(file, from) {
-      try {
-        const range = `bytes=${from}-${from + pieceBytes - 1}`;
-        const answer: GetObjectCommandOutput = await client.send(
-          new sdk.GetObjectCommand({ ...object(file), Range: range }),
-        );
-        return Buffer.from(await answer.Body!.transformToByteArray());
-      } catch (error) {
-        // The file ends exactly there.
-        if ((error as Error).name === 'InvalidRange') return Buffer.alloc(0);
-        if (isNotFound(error)) throw Object.assign(new Error(`${location} has no ${file}`), { code: 'ENOENT' });
-        throw failure(file, error);
-      }
+      const Range = `bytes=${from}-${from + pieceBytes - 1}`;
+      const piece = await find(file, async (Key) => {
+        try {
+          const { Body } = await client.send(new sdk.GetObjectCommand({ Bucket, Key, Range }), limited());
+          return Buffer.from(await Body!.transformToByteArray());
+        } catch (error) {
+          // The file ends exactly there.
+          if ((error as Error).name === 'InvalidRange') return Buffer.alloc(0);
+          throw error;
+        }
+      });
+      if (piece === undefined) throw Object.assign(new Error(`${location} has no ${file}`), { code: 'ENOENT' });
+      return piece;
     },
     async write(file, bytes) {
-      try {
-        await client.send(new sdk.PutObjectCommand({ ...object(file), Body: bytes, ContentLength: bytes.length }));
-      } catch (error) {
+      const upload = new sdk.PutObjectCommand({
+        Bucket,
+        Key: `${prefix}/${file}`,
+        Body: bytes,
+        ContentLength: bytes.length,
+        // A bucket with Object Lock refuses an upload without a checksum. For AWS the SDK adds one.
+        ...(!bucket.isAws && { ContentMD5: createHash('md5').update(bytes).digest('base64') }),
+      });
+      await client.send(upload, limited(bytes.length)).catch((error: unknown) => {
         throw failure(file, error);
-      }
+      });
       const stored = await size(file);
       if (stored !== bytes.length)
         throw new EngramError(
@@ -99,23 +74,39 @@ export async function openS3Place(location: string): Promise<BackupPlace> {
 }
 
 /** The files one level below a location, as `directory/file`. Those of a directory that sorts after `until` are left out. */
-export async function listS3(location: string, until: string): Promise<readonly string[]> {
-  const { sdk, client, bucket, prefix, failure } = await connect(location);
-  const found: string[] = [];
+export async function listS3(location: string, until: string, silenceMs?: number): Promise<readonly string[]> {
+  const bucket = await connectBucket(location, silenceMs);
+  const found = new Set<string>();
+  for (const within of [bucket.prefix, bucket.encodedPrefix].filter((prefix) => prefix !== undefined)) {
+    try {
+      for await (const name of namesUnder(bucket, within, until)) if (name.split('/').length === 2) found.add(name);
+    } catch (error) {
+      if (!isOutsideRights(bucket, within, error)) throw bucket.failure('', error);
+    }
+  }
+  return [...found];
+}
+
+async function* namesUnder(bucket: S3Bucket, prefix: string, until: string): AsyncGenerator<string> {
+  const { sdk, client, name: Bucket, limited } = bucket;
   for (let token: string | undefined; ; ) {
-    const page: ListObjectsV2CommandOutput = await client
-      .send(new sdk.ListObjectsV2Command({ Bucket: bucket, Prefix: `${prefix}/`, ContinuationToken: token }))
-      .catch((error: unknown) => {
-        throw failure('', error);
-      });
+    const page: ListObjectsV2CommandOutput = await client.send(
+      new sdk.ListObjectsV2Command({ Bucket, Prefix: `${prefix}/`, ContinuationToken: token }),
+      limited(),
+    );
     const names = (page.Contents ?? []).map(({ Key = '' }) => Key.slice(prefix.length + 1));
-    found.push(...names.filter((name) => name < until && name.split('/').length === 2));
+    yield* names.filter((name) => name < until);
     token = page.NextContinuationToken;
-    if (token === undefined || (names.at(-1) ?? '') > until) return found;
+    if (!token || (names.at(-1) ?? '') > until) return;
   }
 }
 
-function isNotFound(error: unknown): boolean {
-  const { name, $metadata } = error as { name?: string; $metadata?: { httpStatusCode?: number } };
-  return name === 'NoSuchKey' || name === 'NotFound' || $metadata?.httpStatusCode === 404;
+/** A missing bucket is an error, because its name is mistyped. */
+function isMissing(error: unknown): boolean {
+  return statusOf(error) === 404 && (error as Error).name !== 'NoSuchBucket';
+}
+
+/** A policy for the prefix need not cover its encoded form. */
+function isOutsideRights({ encodedPrefix }: S3Bucket, prefix: string, error: unknown): boolean {
+  return prefix === encodedPrefix && statusOf(error) === 403;
 }
