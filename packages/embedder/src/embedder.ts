@@ -14,7 +14,7 @@ export interface EmbedderOptions {
   readonly model?: string;
   /** Where fetched models are kept. */
   readonly cacheDirectory: string;
-  /** Where models are fetched from. @default 'https://huggingface.co' */
+  /** Where models are fetched from. @default `HF_ENDPOINT`, or 'https://huggingface.co' */
   readonly hub?: string;
 }
 
@@ -43,7 +43,7 @@ const textsMax = 4_096;
  */
 export async function openEmbedder(options: EmbedderOptions): Promise<Embedder> {
   checkOptions<EmbedderOptions>('openEmbedder', options, { model: true, cacheDirectory: true, hub: true });
-  const { model = 'minilm', cacheDirectory, hub = 'https://huggingface.co' } = options;
+  const { model = 'minilm', cacheDirectory, hub } = options;
   if (typeof cacheDirectory !== 'string' || cacheDirectory === '')
     throw new OptionsError('cacheDirectory', 'must name a directory');
   const folder = isKnownModel(model) ? join(cacheDirectory, model) : model;

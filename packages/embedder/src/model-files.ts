@@ -3,6 +3,7 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { removePath, replaceFile } from '@engram/kernel/node';
+import { download } from './download.js';
 
 /** The files of a model in a folder, named as on Hugging Face. */
 export const fileNames = {
@@ -133,8 +134,6 @@ export async function checkFolder(
   );
 }
 
-const fetchLimitMs = 10 * 60_000;
-
 /**
  * Makes sure that a folder has the files of a known model, and fetches what is missing. A file that was fetched in part or has other
  * content is fetched again.
@@ -144,15 +143,18 @@ const fetchLimitMs = 10 * 60_000;
 export async function provideModel(
   { repository, revision, sha256 }: KnownModel,
   folder: string,
-  hub: string,
+  hub: string | undefined,
 ): Promise<void> {
-  const hint = `Copy its files to ${folder}: ${Object.keys(sha256).join(', ')}.`;
+  const base = (hub ?? (process.env['HF_ENDPOINT']?.trim() || 'https://huggingface.co')).replace(/\/+$/, '');
+  const hint = `Set HTTPS_PROXY for a proxy or HF_ENDPOINT for a mirror, or copy its files to ${folder}: ${Object.keys(sha256).join(', ')}.`;
   for (const [path, hash] of Object.entries(sha256)) {
     const target = join(folder, path);
     const present = await readFile(target).catch(() => undefined);
     if (present !== undefined && hashOf(present) === hash) continue;
-    const url = `${hub}/${repository}/resolve/${revision}/${path}`;
-    const bytes = await download(url, hint);
+    const url = `${base}/${repository}/resolve/${revision}/${path}`;
+    const bytes = await download(url).catch((error: Error) => {
+      throw notThere(url, hint, reasonOf(error), error);
+    });
     if (hashOf(bytes) !== hash) throw notThere(url, hint, 'it has other content than expected');
     await mkdir(dirname(target), { recursive: true });
     // Another process may fetch the same file.
@@ -166,15 +168,9 @@ export async function provideModel(
   }
 }
 
-async function download(url: string, hint: string): Promise<Buffer> {
-  try {
-    const answer = await fetch(url, { signal: AbortSignal.timeout(fetchLimitMs) });
-    if (!answer.ok) throw new Error(`the answer is ${answer.status}`);
-    return Buffer.from(await answer.arrayBuffer());
-  } catch (error) {
-    const { message, cause } = error as Error;
-    throw notThere(url, hint, cause instanceof Error ? cause.message : message, error);
-  }
+/** `fetch` only says that it failed. The reason is its innermost cause. */
+function reasonOf({ message, cause, code }: NodeJS.ErrnoException): string {
+  return cause instanceof Error ? reasonOf(cause) : message || String(code);
 }
 
 function notThere(url: string, hint: string, why: string, cause?: unknown): EngramError {

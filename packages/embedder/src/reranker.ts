@@ -14,7 +14,7 @@ export interface RerankerOptions {
   readonly model?: string;
   /** Where fetched models are kept. */
   readonly cacheDirectory: string;
-  /** Where models are fetched from. @default 'https://huggingface.co' */
+  /** Where models are fetched from. @default `HF_ENDPOINT`, or 'https://huggingface.co' */
   readonly hub?: string;
 }
 
@@ -48,7 +48,7 @@ const charactersMax = { question: 512, text: 16_384 };
  */
 export async function openReranker(options: RerankerOptions): Promise<Reranker> {
   checkOptions<RerankerOptions>('openReranker', options, { model: true, cacheDirectory: true, hub: true });
-  const { model = 'ms-marco', cacheDirectory, hub = 'https://huggingface.co' } = options;
+  const { model = 'ms-marco', cacheDirectory, hub } = options;
   if (typeof cacheDirectory !== 'string' || cacheDirectory === '')
     throw new OptionsError('cacheDirectory', 'must name a directory');
   const folder = isKnownReranker(model) ? join(cacheDirectory, model) : model;

@@ -145,6 +145,5 @@ export function modelPackage(needer: string): Promise<typeof ModelPackage> {
 
 /** Models are kept in the data directory. */
 export function modelOptions(model: string, dataDirectory: string): EmbedderOptions {
-  const hub = process.env['HF_ENDPOINT'];
-  return { model, cacheDirectory: join(dataDirectory, 'models'), ...(hub && { hub }) };
+  return { model, cacheDirectory: join(dataDirectory, 'models') };
 }
