@@ -14,12 +14,12 @@ export interface Certificate extends Disposable {
 /**
  * Creates a certificate with openssl, so that the repository contains no key. Undefined if openssl is not installed.
  */
-export function selfSigned(): Certificate | undefined {
+export function selfSigned(subject = '/CN=engram test'): Certificate | undefined {
   const directory = mkdtempSync(join(tmpdir(), 'engram-certificate-'));
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   const made = spawnSync('openssl', [
     ...['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2'],
-    ...['-keyout', keyFile, '-out', certFile, '-subj', '/CN=engram test', '-addext', 'subjectAltName=IP:127.0.0.1'],
+    ...['-keyout', keyFile, '-out', certFile, '-subj', subject, '-addext', 'subjectAltName=IP:127.0.0.1'],
   ]);
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   if (made.status !== 0) {

@@ -31,11 +31,11 @@ export function nextToken(page: unknown): string | undefined {
 }
 
 /**
- * Returns true for the name of an AWS region, such as `eu-central-1` or `us-gov-west-1`. The region becomes part of a
+ * Returns true for the name of an AWS region, such as `us-gov-west-1` or `eusc-de-east-1`. The region becomes part of a
  * host name, so no other format is accepted.
  */
 export function isRegion(text: unknown): text is string {
-  return typeof text === 'string' && /^[a-z]{2}(?:-[a-z]+){1,3}-\d{1,2}$/.test(text);
+  return typeof text === 'string' && /^[a-z]{2,4}(?:-[a-z]+){1,3}-\d{1,2}$/.test(text);
 }
 
 function arrayOf(value: unknown): readonly unknown[] {

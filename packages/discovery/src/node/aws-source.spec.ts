@@ -260,6 +260,8 @@ describe('options', () => {
     expect(() => awsSource({ tagValue: 'v' } as { tagKey: string; tagValue: string })).toThrow(/^option tagKey/);
     expect(() => awsSource({ tagKey: 'k' } as { tagKey: string; tagValue: string })).toThrow(/^option tagValue/);
     expect(() => awsSource({ tagKey: 'k', tagValue: 'v', region: 'moon' })).toThrow(OptionsError);
+    for (const region of ['eusc-de-east-1', 'us-isob-east-1', 'cn-northwest-1'])
+      expect(() => awsSource({ tagKey: 'k', tagValue: 'v', region })).not.toThrow();
     expect(() => awsSource({ tagKey: 'k', tagValue: 'v', port: 0 })).toThrow(/^option port/);
     expect(() => awsSource({ tagKey: 'k', tagValue: 'v', endpoint: 'https://a:b@ec2' })).toThrow(/^option endpoint/);
   });

@@ -68,7 +68,20 @@ describe('a look-up', () => {
 
   test('treats an empty list of services as an answer, not as a failure', async () => {
     await using server = await ScriptedServer.start((_, response) => sendJson(response, []));
-    expect(await consulSource({ address: server.address }).lookUp(forever)).toEqual({ endpoints: [], notes: [] });
+    expect(await consulSource({ address: server.address }).lookUp(forever)).toEqual({
+      endpoints: [],
+      notes: ['no node is listed; if Consul has ACLs, the token needs service:read and node:read'],
+    });
+  });
+
+  test('notes that ACLs have hidden entries', async () => {
+    await using server = await ScriptedServer.start((_, response) =>
+      sendJson(response.setHeader('X-Consul-Results-Filtered-By-ACLs', 'true'), [healthEntry('10.0.0.2', '', 7946)]),
+    );
+    expect(await consulSource({ address: server.address, token }).lookUp(forever)).toEqual({
+      endpoints: ['10.0.0.2:7946'],
+      notes: ['ACLs hide some entries: the token needs service:read and node:read'],
+    });
   });
 
   test('limits ten thousand services to 1,024 endpoints, with a note', async () => {

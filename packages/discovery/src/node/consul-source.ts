@@ -25,7 +25,10 @@ export interface ConsulSourceOptions extends SourceTiming {
   readonly service?: string;
   /** Use only services with this tag. The registration of this node gets the tag too. @default any tag */
   readonly tag?: string;
-  /** ACL token. It needs `service:read` and, to register the node, `service:write`. It never appears in messages. */
+  /**
+   * ACL token. It needs `service:read`, `node:read` and, to register the node, `service:write`. It never appears in
+   * messages.
+   */
   readonly token?: string;
   /**
    * Use only services whose checks all pass. With `false`, the source reads the catalogue, which includes nodes with
@@ -187,7 +190,7 @@ class ConsulSource implements DiscoverySource {
         'answered with JSON that is no list of services',
         'Check that the address is that of a Consul agent.',
       );
-    return endpoints;
+    return { ...endpoints, notes: [...(endpoints.notes ?? []), ...aclNotes(answer, parsed)] };
   }
 
   async #tellAgent(definition: ConsulServiceDefinition, signal: AbortSignal): Promise<void> {
@@ -243,4 +246,11 @@ class ConsulSource implements DiscoverySource {
         : `Check that the token is the right one and that its policy has ${rights}.`;
     return { 401: hint, 403: hint, 404: 'Check that the address is that of a Consul agent.' };
   }
+}
+
+/** Consul does not refuse a token without read rights, but leaves out entries. Only newer versions say so in a header. */
+function aclNotes({ headers }: HttpAnswer, listed: unknown): readonly string[] {
+  const rights = 'the token needs service:read and node:read';
+  if (headers['x-consul-results-filtered-by-acls'] === 'true') return [`ACLs hide some entries: ${rights}`];
+  return Array.isArray(listed) && listed.length === 0 ? [`no node is listed; if Consul has ACLs, ${rights}`] : [];
 }

@@ -205,6 +205,9 @@ export class EtcdClient {
   }
 
   #refused(call: HttpCall, status: number, text: string): EngramError {
+    // The text of etcd says that the name is ignored, but it refuses the request.
+    if (status === 400 && /CommonName of client/.test(text))
+      return refused(call, status, 'the client certificate must have no common name (CN)', { 400: commonNameHint });
     const reason = refusalOf(safely(text));
     const hint = hintFor(reason, this.#options.credentials !== undefined);
     return refused(call, status, reason === 'no reason given' ? text : reason.replace(/^etcdserver: /, ''), {
@@ -216,6 +219,9 @@ export class EtcdClient {
 
 const gatewayHint =
   'Check that this is the client address of an etcd of 3.4 or later, and that --enable-grpc-gateway is not switched off.';
+
+const commonNameHint =
+  'The JSON gateway of an etcd with users refuses it. Issue one with a subject such as /O=engram, and give a user name and a password.';
 
 function hintFor(reason: string, hasCredentials: boolean): string | undefined {
   if (tokenMissing.test(reason) && !hasCredentials)

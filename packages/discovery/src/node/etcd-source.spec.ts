@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { OptionsError } from '@engram/kernel';
 import { describe, expect, test, vi } from 'vitest';
 import { testHttpSourceFailures } from '../../test/http-source-failures.js';
@@ -6,6 +7,7 @@ import { EtcdServer, etcdMissing } from '../../test/etcd-server.js';
 import { closedPort, forever, ScriptedServer } from '../../test/scripted-server.js';
 import type { SourceAnswer } from '../source.js';
 import { createDiscovery } from './create-discovery.js';
+import { EtcdClient } from './etcd-client.js';
 import { etcdSource, type EtcdSourceOptions } from './etcd-source.js';
 
 if (etcdMissing !== undefined) console.warn(`skipped: tests of the etcd source against a real etcd; ${etcdMissing}`);
@@ -277,7 +279,7 @@ describe.skipIf(etcdMissing !== undefined)('against a real etcd', { timeout: 60_
   });
 
   describe('with authentication', () => {
-    async function withUsers(etcd: EtcdServer): Promise<void> {
+    async function withUsers(etcd: Pick<EtcdServer, 'ask'>): Promise<void> {
       await etcd.ask('auth/user/add', { name: 'root', password: 'r00t-s3cret' });
       await etcd.ask('auth/role/add', { name: 'root' });
       await etcd.ask('auth/user/grant', { user: 'root', role: 'root' });
@@ -325,6 +327,26 @@ describe.skipIf(etcdMissing !== undefined)('against a real etcd', { timeout: 60_
       );
       expect(await refusal({})).toMatch(/user name is empty.*give the source credentials/);
       expect(await refusal({ credentials, prefix: '/other/' })).toMatch(/permission denied.*Grant the user a role/);
+    });
+
+    test('a client certificate works without a common name, and the refusal of one with it says so', async (context) => {
+      using plain = selfSigned('/O=engram');
+      using named = selfSigned('/CN=engram');
+      if (plain === undefined || named === undefined) return context.skip('no openssl on this machine');
+      const clientCaFile = `${plain.certFile}.both`;
+      writeFileSync(clientCaFile, plain.cert + named.cert);
+      await using etcd = await EtcdServer.start({ certFile: plain.certFile, keyFile: plain.keyFile, clientCaFile });
+      const showing = ({ cert, key }: typeof plain) => ({
+        endpoints: [etcd.address],
+        tls: { ca: plain.cert, cert, key },
+      });
+      const operator = new EtcdClient({ ...showing(plain), source: 'operator', timeoutMs: 30_000 });
+      await withUsers({ ask: (path, body) => operator.call(path, body, forever.signal, 'answer', () => ({})) });
+      expect(await etcdSource({ ...showing(plain), credentials }).lookUp(forever)).toEqual({ endpoints: [] });
+      await expect(etcdSource({ ...showing(named), credentials }).lookUp(forever)).rejects.toMatchObject({
+        message: expect.stringContaining('must have no common name'),
+        hint: expect.stringContaining('/O=engram'),
+      });
     });
 
     test('credentials are ignored if authentication is disabled', async () => {
