@@ -10,7 +10,7 @@ import type { Logger } from 'pino';
 import { forNodes } from './access/access.js';
 import { withdrawLocalAccess } from './access/local-key.js';
 import { openAccess, type OpenedAccess } from './access/open-access.js';
-import { type MembershipLifecycle } from './cluster/index.js';
+import { readinessOf, type MembershipLifecycle } from './cluster/index.js';
 import { connectionLimit } from './connection-limit.js';
 import {
   exposedKeys,
@@ -29,7 +29,7 @@ import { startGrpcServer, type GrpcServer } from './grpc/grpc-server.js';
 import { Admission } from './http/admission.js';
 import type { HttpServer } from './http/context.js';
 import type { HttpLimits } from './http/limits.js';
-import { createHttpServer } from './http/server.js';
+import { createHttpServer, unplaced } from './http/server.js';
 import { ServerMetrics } from './metrics/index.js';
 import { openNode, stopNode, type OpenedNode } from './node.js';
 import { operationsAlone, type OperationsFor } from '@engram/engine/node';
@@ -156,6 +156,7 @@ export async function startServer(
       engine,
       operationsFor,
       authorize: access && ((path, authorization) => access.authorizeCall(path, authorization)),
+      isReady: () => readinessOf(engine.ready(), membership, replicated ?? unplaced).ready,
       forwardedFor: forNodes(everything, access),
       log,
       metrics,

@@ -1,12 +1,12 @@
 /** Fails when the committed generated code is not, byte for byte, what the contracts generate today. */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
+import { generateInto } from './generate-into.mjs';
 
 const fresh = mkdtempSync(join(tmpdir(), 'engram-rpc-'));
 try {
-  execFileSync('buf', ['generate', '-o', fresh], { stdio: 'inherit' });
+  generateInto(fresh);
   const stale = differences(filesIn(join(fresh, 'src/gen')), filesIn('src/gen'));
   if (stale.length > 0) {
     console.error(`src/gen is not what proto/ generates:\n${stale.map((line) => `  ${line}`).join('\n')}`);

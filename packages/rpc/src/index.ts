@@ -110,6 +110,7 @@ export {
   type UnaryHandler,
   type UnaryHandlers,
 } from './grpc-service.js';
+export { standardServices, type StandardServicesOptions } from './standard-services.js';
 export type { Turns } from './decode-in-parts.js';
 export { limitReadAhead } from './read-ahead.js';
 export type { CallContext, CallTime, ServedCall } from './call-context.js';

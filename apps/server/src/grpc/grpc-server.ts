@@ -4,6 +4,7 @@ import { systemClock } from '@engram/kernel/node';
 import {
   limitReadAhead,
   MemoryDefinition,
+  standardServices,
   toCallHandler,
   toGrpcService,
   type CallTime,
@@ -64,6 +65,8 @@ export interface GrpcServerOptions {
   readonly operationsFor?: OperationsFor;
   /** Throws for a call that the client may not make. `operationsFor` checks the spaces. @default nothing is refused */
   readonly authorize?: ((path: string, authorization: string | undefined) => void) | undefined;
+  /** What `grpc.health.v1` reports. @default ready until it stops */
+  readonly isReady?: () => boolean;
   /** Executes the calls that other nodes forward. @default as those of clients */
   readonly forwardedFor?: OperationsFor;
   /** A pino logger, or an object with this method. Only failures are logged, and at level `debug` each call. */
@@ -151,6 +154,22 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   if (process.env['GRPC_VERBOSITY'] === undefined) setLogVerbosity(logVerbosity.NONE);
   const acceptPeer: Accept | undefined =
     options.peers && ((connection, from, certified) => options.peers?.links.accept(connection, from, certified));
+  const boundClients = boundRequests({
+    admission: options.admission ?? new Admission(Infinity, requestBytesMax),
+    messageTimeoutMs: limits.messageTimeoutMs,
+    answers: options.answers ?? new Admission(Infinity, requestBytesMax),
+    authorize: options.authorize,
+    onRefused: (path, { code }) => metrics?.failed(operationOf[path.slice(clientPaths.length)]!, code),
+  });
+  // Health and reflection need no key, like /readyz and /openapi.json. So they take nothing from the budget of clients.
+  const standardBudget = new Admission(Infinity, standardBytesMax);
+  const boundStandard = boundRequests({
+    admission: standardBudget,
+    answers: standardBudget,
+    messageTimeoutMs: limits.messageTimeoutMs,
+    sentBytesMax: 16_384,
+    onRefused: () => undefined,
+  });
   const server = (
     ports?.makeServer ??
     ((given, accept) =>
@@ -174,13 +193,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       // Otherwise two servers could listen on one port and share its connections without an error.
       'grpc.so_reuseport': 0,
       interceptors: [
-        boundRequests({
-          admission: options.admission ?? new Admission(Infinity, requestBytesMax),
-          messageTimeoutMs: limits.messageTimeoutMs,
-          answers: options.answers ?? new Admission(Infinity, requestBytesMax),
-          authorize: options.authorize,
-          onRefused: (path, { code }) => metrics?.failed(operationOf[path.slice(clientPaths.length)]!, code),
-        }),
+        (method, call) => (method.path.startsWith(clientPaths) ? boundClients : boundStandard)(method, call),
         // Two batches in progress and one that waits keep the network, the processor and the disk busy.
         limitReadAhead(1),
       ],
@@ -188,6 +201,8 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     acceptPeer,
   );
   server.addService(definition, implementation);
+  for (const standard of standardServices({ isReady: options.isReady ?? (() => true), stopping: stopping.signal }))
+    server.addService(standard.definition, standard.implementation);
   const forwarded = memoryCalls({ ...calls, operationsFor: forwardedFor, areForwarded: true });
   options.peers?.answerForwarded({
     answer: toCallHandler(MemoryDefinition, tracing?.followCalls(forwarded) ?? forwarded, {
@@ -227,6 +242,9 @@ function resolveGrpcLimits(limits: GrpcLimits = {}): Required<GrpcLimits> {
 const clientPaths = `/${MemoryDefinition.fullName}/`;
 
 const requestBytesMax = 256 * 1024 * 1024;
+
+/** Enough for 2048 open calls, of which streams take at most half. */
+const standardBytesMax = 64 * 1024 * 1024;
 
 const operationOf: Readonly<Record<string, OperationName>> = {
   Store: 'store',

@@ -16,6 +16,11 @@ export interface RequestBoundsOptions {
   /** How long a message may take to arrive after its first byte, in milliseconds. */
   readonly messageTimeoutMs: number;
   /**
+   * How much one call may send in all, for services that need no key. A call that sends more is closed at once.
+   * @default only each message is limited
+   */
+  readonly sentBytesMax?: number;
+  /**
    * Throws for a call that the client may not make, from its path and its metadata `authorization`. Called before any of
    * the request is read, so that a stranger costs nothing. @default every client may make every call
    */
@@ -29,6 +34,9 @@ const lingerMs = 2_000;
 
 /** The cost of an open call before its first message: the headers, and the state that the library keeps. */
 const callBytes = 32_768;
+
+/** What a message counts towards `sentBytesMax` besides its bytes, so that empty ones are limited too. */
+const messageOverheadBytes = 64;
 
 /** Each message is preceded by one byte for its compression and four for its length. */
 const prefixBytes = 5;
@@ -103,6 +111,7 @@ class Arrival {
   #hasBegun: boolean;
   /** Whether the request was counted. */
   #counts = false;
+  #sentBytes = 0;
   readonly #leaves: (() => void)[] = [];
 
   constructor(
@@ -149,6 +158,8 @@ class Arrival {
    * waiting data.
    */
   #begin(bytes: number): void {
+    this.#sentBytes += bytes + messageOverheadBytes;
+    if (this.#sentBytes > (this.options.sentBytesMax ?? Infinity)) return this.#closeSilently();
     if (this.isStream || this.#counts) return;
     this.#counts = true;
     this.#enter(bytes);
@@ -159,10 +170,14 @@ class Arrival {
     try {
       this.#leaves.push(this.options.admission.enter(callBytes, 'other'));
     } catch (error) {
-      this.#refused = true;
       this.options.onRefused(this.path, error as EngramError);
-      this.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      this.#closeSilently();
     }
+  }
+
+  #closeSilently(): void {
+    this.#refused = true;
+    this.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 
   #enter(bytes: number): void {

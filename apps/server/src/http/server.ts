@@ -138,7 +138,7 @@ export const allSchemas = [
 ];
 
 /** The placement of a node that runs alone: it has every partition. */
-const unplaced: PlacementView = {
+export const unplaced: PlacementView = {
   map: () => undefined,
   replication: () => undefined,
   partitionOf: (space) => partitionOf(space, DEFAULT_PARTITIONS),

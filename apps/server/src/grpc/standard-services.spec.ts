@@ -1,0 +1,104 @@
+/** Health and reflection, called with bytes written out from the protocols, and by grpcurl where it is installed. */
+import { execFile, spawnSync } from 'node:child_process';
+import { on, once } from 'node:events';
+import { promisify } from 'node:util';
+import { EngramError } from '@engram/kernel';
+import { createMemoryClient } from '@engram/rpc';
+import { Client, credentials, status } from '@grpc/grpc-js';
+import { expect, onTestFinished, test } from 'vitest';
+import { Admission } from '../http/admission.js';
+import { startGrpcServer, type GrpcEngine, type GrpcServerOptions } from './grpc-server.js';
+
+const same = (bytes: Buffer): Buffer => bytes;
+const text = (field: number, value: string) => Buffer.from([(field << 3) | 2, value.length, ...Buffer.from(value)]);
+const [serving, notServing, unknown] = [1, 2, 3].map((value) => Buffer.of(8, value));
+
+/** A server that refuses every client for the lack of a key. */
+async function start(options: Partial<GrpcServerOptions> = {}) {
+  const server = await startGrpcServer({
+    bind: '127.0.0.1:0',
+    engine: { nodeId: 'n1', recallTimeoutMs: 5_000 } as GrpcEngine,
+    log: { error: () => undefined },
+    authorize() {
+      throw new EngramError('unauthenticated', 'No key.');
+    },
+    ...options,
+  });
+  const client = new Client(server.address, credentials.createInsecure());
+  onTestFinished(() => (client.close(), server.close(100)));
+  const check = (request: Buffer) =>
+    new Promise((resolve) =>
+      client.makeUnaryRequest('/grpc.health.v1.Health/Check', same, same, request, (error, response) =>
+        resolve(error?.code ?? response),
+      ),
+    );
+  const watch = (service: string) =>
+    client.makeServerStreamRequest('/grpc.health.v1.Health/Watch', same, same, text(1, service)).on('error', () => {});
+  const reflection = (version = 'v1') =>
+    client
+      .makeBidiStreamRequest(`/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`, same, same)
+      .on('error', () => {});
+  return { server, check, watch, reflection };
+}
+
+test('a check follows readiness, and needs neither a key nor room in the budget of clients', async () => {
+  let ready = false;
+  const { server, check } = await start({ isReady: () => ready, admission: new Admission(0, 0) });
+  expect(await check(Buffer.alloc(0))).toEqual(notServing);
+  ready = true;
+  expect([await check(Buffer.alloc(0)), await check(text(1, 'engram.v1.Memory'))]).toEqual([serving, serving]);
+  const memory = createMemoryClient({ address: server.address });
+  onTestFinished(() => memory.close());
+  await expect(memory.listSpaces({})).rejects.toMatchObject({ code: 'unauthenticated' });
+});
+
+test('an unknown service, a malformed request and a large one are refused', async () => {
+  const { check, watch } = await start();
+  expect(await check(text(1, 'other'))).toBe(status.NOT_FOUND);
+  expect(await check(Buffer.of(10, 200))).toBe(status.INVALID_ARGUMENT);
+  expect(await check(Buffer.alloc(100_000))).toBe(status.RESOURCE_EXHAUSTED);
+  expect(await once(watch('other'), 'data')).toEqual([unknown]);
+});
+
+test('a watch reports changes, and open streams do not delay a stop', async () => {
+  let ready = false;
+  const { server, watch, reflection } = await start({ isReady: () => ready });
+  const asking = reflection();
+  asking.write(text(7, ''));
+  await once(asking, 'data');
+  const reports = on(watch(''), 'data');
+  expect((await reports.next()).value).toEqual([notServing]);
+  ready = true;
+  expect((await reports.next()).value).toEqual([serving]);
+  await server.close(3_600_000);
+  expect((await reports.next()).value).toEqual([notServing]);
+});
+
+test.each(['v1', 'v1alpha'])(
+  'reflection %s lists the services and describes a method with its imports',
+  async (version) => {
+    const stream = (await start()).reflection(version);
+    const ask = async (request: Buffer) => (stream.write(request), String((await once(stream, 'data'))[0]));
+    expect(await ask(text(7, '*'))).toMatch(/engram\.v1\.Memory.*grpc\.health\.v1\.Health/s);
+    expect(await ask(text(4, 'engram.v1.Memory.Recall'))).toMatch(/memory\.proto.*RecallRequest.*ListValue/s);
+    expect(await ask(text(4, 'engram.v1.Memory.Dream'))).toContain('no such name');
+    expect(await ask(text(3, '../secret.proto'))).toContain('no such name');
+  },
+);
+
+test('a reflection stream that keeps sending is closed', async () => {
+  const stream = (await start()).reflection().resume();
+  for (let n = 0; n < 300; n++) stream.write(Buffer.alloc(0));
+  expect(await once(stream, 'error')).toMatchObject([{ code: status.RESOURCE_EXHAUSTED }]);
+});
+
+const hasGrpcurl = spawnSync('grpcurl', ['-version']).error === undefined;
+if (!hasGrpcurl) console.log('skipped: reflection by grpcurl, which is not on the path (conda-forge: grpcurl)');
+
+test.runIf(hasGrpcurl)('grpcurl needs no proto files', async () => {
+  const { server } = await start();
+  const grpcurl = async (...argv: string[]) =>
+    (await promisify(execFile)('grpcurl', ['-plaintext', server.address, ...argv])).stdout;
+  expect(await grpcurl('list', 'engram.v1.Memory')).toContain('engram.v1.Memory.StoreStream');
+  expect(JSON.parse(await grpcurl('grpc.health.v1.Health/Check'))).toEqual({ status: 'SERVING' });
+});
