@@ -199,8 +199,11 @@ async function answering(access: LocalAccess, certificateFile: string): Promise<
 
 /** The node runs without the model that this agent wants at its start. The other agents find the next one, which has it. */
 async function stop({ url, key, fetch, close }: Found): Promise<void> {
-  await fetch(`${url}/api/v1/shutdown`, { method: 'POST', headers: { authorization: `Bearer ${key}` } }).catch(
-    () => undefined,
-  );
+  const request = {
+    method: 'POST',
+    headers: { authorization: `Bearer ${key}` },
+    signal: AbortSignal.timeout(answerMs),
+  };
+  await fetch(`${url}/api/v1/shutdown`, request).catch(() => undefined);
   close();
 }
