@@ -15,6 +15,7 @@ import { reportFailure } from './failures.js';
 import { fetchModelsCommand } from './fetch-models.js';
 import { forgetCommand } from './forget.js';
 import { historyCommand } from './history.js';
+import { expandPaths, withHomeExpanded } from './home-paths.js';
 import { importCommand } from './import.js';
 import { requireKnownCommand } from './known-command.js';
 import { keysCommand } from './keys.js';
@@ -39,7 +40,7 @@ import { walSalvageCommand } from './wal-salvage.js';
 /** Runs the command line `engram <argv>` and returns the exit code. Never throws. */
 export async function runCli(argv: readonly string[], cli: Cli, host: Host): Promise<number> {
   let code: number = exitCodes.ok;
-  const program = buildProgram(cli, host, (chosen) => (code = chosen));
+  const program = buildProgram({ ...cli, env: withHomeExpanded(cli.env) }, host, (chosen) => (code = chosen));
   try {
     requireKnownCommand(program, argv);
     await program.parseAsync(argv, { from: 'user' });
@@ -72,6 +73,7 @@ export function buildProgram(cli: Cli, host: Host, exit: (code: number) => void)
       getOutHasColors: () => false,
       getErrHasColors: () => false,
     })
+    .hook('preAction', (_, command) => expandPaths(command, cli))
     .exitOverride();
   startCommand(program, cli, exit, host);
   statusCommand(program, cli, exit);

@@ -1,6 +1,4 @@
-import { readFile, stat } from 'node:fs/promises';
-import { homedir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import { readLocalAccess } from '../access/local-access.js';
@@ -8,12 +6,14 @@ import { isOfAgents } from '../mcp/own-certificate.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
 import type { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
+import { homeOf } from './home-paths.js';
 import { userDirectory } from './mcp.js';
+import { mentions, projectOf } from './project.js';
 import { withClient, type RemoteOptions } from './remote.js';
 import { oneLine } from './tables.js';
 import type { RecallHit } from './wire-types.js';
 
-interface RemindOptions extends Pick<RemoteOptions, 'url' | 'apiKeyFile' | 'dataDir'> {
+interface RemindOptions extends Pick<RemoteOptions, 'url' | 'apiKeyFile' | 'ca' | 'dataDir'> {
   readonly space?: string;
   readonly for?: ClientName;
 }
@@ -27,6 +27,8 @@ const startMs = 8_000;
 const notesMax = 5;
 const noteCharactersMax = 240;
 const bytesMax = 1_000;
+/** Recall ranks by single words, so notes that have only a part of the name may come first. */
+const candidatesMax = 100;
 
 export function remindCommand(program: Command, cli: Cli): void {
   program
@@ -35,6 +37,7 @@ export function remindCommand(program: Command, cli: Cli): void {
     .argument('[project]', 'its name (default: that of the directory or its repository)')
     .option('--url <url>', 'node to ask (default: ENGRAM_URL, or the node of the data directory)')
     .option('--api-key-file <file>', 'file with the key to send (default: the key in ENGRAM_KEY, or none)')
+    .option('--ca <file>', 'authority that issued its certificate (default: ENGRAM_CA)')
     .option('--data-dir <dir>', 'whose node to ask (default: where programs of this user keep their data)')
     .option('--space <space>', 'where to look (default: default)')
     .addOption(new Option('--for <client>', 'print what this client expects of a hook').choices(clientNames))
@@ -43,7 +46,9 @@ export function remindCommand(program: Command, cli: Cli): void {
       '\n`engram setup` lets a client run this when a session begins. It prints nothing if there is nothing to say, waits only\nsome seconds, and always exits with 0, because a session has to begin without memories, too.',
     )
     .action(async (project: string | undefined, options: RemindOptions) => {
-      const name = project ?? (await projectOf(cli.env));
+      // Hooks of Cursor run elsewhere.
+      const directory = resolve(cli.env['CURSOR_PROJECT_DIR'] || cli.env['CLAUDE_PROJECT_DIR'] || '.');
+      const name = project ?? (await projectOf(directory, homeOf(cli.env)));
       const notes = name === undefined ? '' : describe(name, await memoriesOf(cli, name, options));
       if (notes !== '') print(cli.stdout, options.for === undefined ? notes : jsonText(hookAnswer(options.for, notes)));
     });
@@ -60,29 +65,32 @@ function hookAnswer(client: ClientName, notes: string): object {
 async function memoriesOf(
   cli: Cli,
   name: string,
-  { url = cli.env['ENGRAM_URL'] || undefined, apiKeyFile, dataDir, space }: RemindOptions,
+  { url = cli.env['ENGRAM_URL'] || undefined, apiKeyFile, ca, dataDir, space }: RemindOptions,
 ): Promise<readonly RecallHit[]> {
   const find = async (client: ApiClient): Promise<readonly RecallHit[]> => {
-    const where = { limit: notesMax, ...(space !== undefined && { spaces: [space] }) };
+    const where = space === undefined ? {} : { spaces: [space] };
     const [tagged, found] = await Promise.all([
-      client.recall({ cue: { tags: [name] }, ...where }),
-      client.recall({ cue: { text: name }, ...where }, { explain: true }),
+      client.recall({ cue: { tags: [name] }, limit: notesMax, ...where }),
+      client.recall({ cue: { text: name }, limit: candidatesMax, ...where }),
     ]);
-    // Recall also returns what happened at about the same time.
-    const saying = found.memories.filter(({ parts }) => parts!['lexical']! > 0);
-    const all = [...tagged.memories, ...saying];
+    // Recall also returns what is only related.
+    const all = [...tagged.memories, ...found.memories].filter(
+      ({ content, tags }) => tags.some((tag) => tag.toLowerCase() === name.toLowerCase()) || mentions(content, name),
+    );
     return all.filter(({ content }, at) => all.findIndex((other) => other.content === content) === at);
   };
   const directory = dataDir ?? userDirectory(cli.env);
   // Before the first session, there is nothing to start a node for.
   if (url === undefined && !(await isOfAgents(directory)) && !(await readLocalAccess(directory))) return [];
   const place = url === undefined ? { dataDir: directory, timeout: startMs } : { url, timeout: answerMs };
-  return withClient(cli, { ...place, ...(apiKeyFile !== undefined && { apiKeyFile }) }, find).catch(
-    (error: unknown) => {
-      if (error instanceof EngramError && error.code === 'space_not_found') return [];
-      throw error;
-    },
-  );
+  return withClient(
+    cli,
+    { ...place, ...(apiKeyFile !== undefined && { apiKeyFile }), ...(ca !== undefined && { ca }) },
+    find,
+  ).catch((error: unknown) => {
+    if (error instanceof EngramError && error.code === 'space_not_found') return [];
+    throw error;
+  });
 }
 
 function describe(name: string, memories: readonly RecallHit[]): string {
@@ -99,23 +107,4 @@ function describe(name: string, memories: readonly RecallHit[]): string {
 /** One line, without what only a model reads: invisible tag characters, and the end of an element that a client has put around the notes. */
 function plain(text: string, width: number): string {
   return oneLine(text.replace(/[\u{e0000}-\u{e007f}]/gu, '').replaceAll('</', '< /'), width);
-}
-
-/** The name of the repository, or else of the directory. Undefined outside of any project. */
-async function projectOf(env: Cli['env']): Promise<string | undefined> {
-  // Hooks of Cursor run elsewhere.
-  const begin = resolve(env['CURSOR_PROJECT_DIR'] || env['CLAUDE_PROJECT_DIR'] || '.');
-  // Some keep their whole home directory in a repository.
-  const isPlace = (directory: string) => directory !== homedir() && dirname(directory) !== directory;
-  for (let directory = begin; isPlace(directory); directory = dirname(directory)) {
-    const git = join(directory, '.git');
-    const found = await stat(git).catch(() => undefined);
-    if (found?.isDirectory()) return basename(directory);
-    // A further worktree has a file that leads to the repository.
-    if (found) {
-      const main = /^gitdir: (.+)[\\/]\.git[\\/]worktrees[\\/]/.exec(await readFile(git, 'utf8'))?.[1];
-      return basename(main ?? directory);
-    }
-  }
-  return isPlace(begin) ? basename(begin) : undefined;
 }

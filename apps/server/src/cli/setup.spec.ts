@@ -7,6 +7,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -18,9 +19,14 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { readNote, writeNote } from '../mcp/noted-models.js';
 import { clientNames } from '../setup/client-names.js';
 import { clients } from '../setup/clients.js';
+import { serverEntry } from '../setup/entries.js';
+import { json } from '../setup/json-text.js';
+import { edited } from '../setup/part.js';
+import type { Path } from '../setup/syntax.js';
 import { npxCommand } from '../setup/start-command.js';
 import { version } from '../version.js';
 import { run, type FakeCliOptions } from './fake-cli.js';
+import { userDirectory } from './mcp.js';
 
 let home: string;
 beforeEach(() => {
@@ -53,10 +59,14 @@ function files(): Record<string, string> {
   );
 }
 
-const npx = { command: 'npx', args: ['-y', '@engram/server', 'mcp', '--space', 'work'] };
+const withoutCopies = () =>
+  Object.fromEntries(Object.entries(files()).filter(([name]) => !name.endsWith('.before-engram')));
+
+const target = ['--data-dir', '/memories', '--space', 'work'];
+const npx = { command: 'npx', args: ['-y', '@engram/server', 'mcp', ...target] };
 const hook = (client: string) => ({
   type: 'command',
-  command: `npx -y @engram/server remind --for ${client} --space work`,
+  command: `npx -y @engram/server remind --for ${client} ${target.join(' ')}`,
   timeout: 20,
 });
 
@@ -124,7 +134,7 @@ describe.each(clientNames)('%s', (client) => {
   test('gets the server and the hook beside what is there, twice without a change, and gives every byte back', async () => {
     for (const [file, before] of cases[client]) write(file, before);
     const original = files();
-    const { code, out, err } = await setup([client, '--space', 'work', '--yes']);
+    const { code, out, err } = await setup([client, ...target, '--yes']);
     expect([code, err]).toEqual([0, '']);
     for (const [file, before, after] of cases[client]) {
       expect(parse(file), file).toEqual(after);
@@ -132,17 +142,19 @@ describe.each(clientNames)('%s', (client) => {
       expect(out).toContain(`changed ${join(home, file)}; as it was: ${join(home, file)}.before-engram\n`);
     }
     const written = files();
-    expect((await setup([client, '--space', 'work', '--yes'])).out).toMatch(/ is set up already; nothing changed\n$/);
+    expect((await setup([client, ...target, '--yes'])).out).toMatch(/ is set up already; nothing changed\n$/);
     expect(files()).toEqual(written);
     expect(await setup([client, '--remove', '--yes'])).toMatchObject({ code: 0, err: '' });
-    expect(files()).toEqual(original);
+    expect(withoutCopies()).toEqual(original);
+    for (const [file] of cases[client]) expect(read(`${file}.before-engram`)).toBe(written[file]);
   });
 
   test('gets new files where it has none, and loses them again', async () => {
     await setup([client, '--yes']);
     expect(Object.keys(files())).toHaveLength(client === 'codex' ? 1 : cases[client].length);
+    await setup([client, ...target, '--yes']);
     await setup([client, '--remove', '--yes']);
-    expect(files()).toEqual({});
+    expect(withoutCopies()).toEqual({});
   });
 });
 
@@ -156,12 +168,11 @@ describe('what others have changed since', () => {
     const group = JSON.parse(read('.claude/settings.json')) as { hooks: { SessionStart: { hooks: object[] }[] } };
     group.hooks.SessionStart[0]!.hooks.push({ type: 'command', command: 'date' });
     write('.claude/settings.json', JSON.stringify(group));
-    await setup(['claude-code', '--yes', '--space', 'work']);
+    await setup(['claude-code', '--yes', ...target]);
     expect(JSON.parse(read('.claude/settings.json'))).toEqual({
       hooks: {
         SessionStart: [
-          { matcher: 'startup|clear', hooks: [hook('claude-code')] },
-          { matcher: 'startup|clear', hooks: [{ type: 'command', command: 'date' }] },
+          { matcher: 'startup|clear', hooks: [hook('claude-code'), { type: 'command', command: 'date' }] },
         ],
       },
     });
@@ -187,19 +198,22 @@ describe('nothing is written', () => {
   test.each<[string, string, string, RegExp]>([
     ['a broken file', 'cursor', '{"mcpServers":\n{,}}', /mcp\.json cannot be changed: line 2: /],
     ['a list', 'cursor', '[]', /mcp\.json cannot be changed: it is not a JSON object/],
-    ['another type than expected', 'cursor', '{"mcpServers":[]}', /line 1: mcpServers is not an object/],
+    ['another type than expected', 'cursor', '{"mcpServers":[]}', /mcpServers is not an object/],
+    ['a key that is there twice', 'cursor', '{"mcpServers":{},"mcpServers":{}}', /"mcpServers" is there twice/],
+    ['UTF-16', 'cursor', '{\0}\0', /its encoding is not UTF-8/],
+    ['a table in the place of hooks', 'codex', '[hooks.SessionStart]', /hooks\.SessionStart is not an array/],
     [
       'another program of this name',
       'cursor',
-      '{"mcpServers":{"engram":{"command":"engram"}}}',
+      '{"mcpServers":{"engram":{"command":"engram","args":["mcp","--tools=agent"]}}}',
       /mcpServers\.engram is there already, and starts another program/,
     ],
-    ['a broken TOML file', 'codex', 'a = ', /config\.toml cannot be changed: /],
+    ['a broken TOML file', 'codex', '\na = ', /config\.toml cannot be changed: line 2: /],
     [
       'a server of this name in TOML',
       'codex',
       '[mcp_servers.engram]\ncommand = "x"\n',
-      /config\.toml cannot be changed: /,
+      /mcp_servers\.engram is there already, and starts another program/,
     ],
   ])('over %s', async (_what, client, text, message) => {
     write(client === 'codex' ? '.codex/config.toml' : '.cursor/mcp.json', text);
@@ -232,6 +246,114 @@ test('a configuration that is a link into a repository stays one', async () => {
   expect(read('dotfiles/mcp.json')).toContain('@engram/server');
   expect(Object.keys(files())).not.toContain('.cursor/hooks.json');
 });
+
+test('a link whose target does not exist yet stays one, and a file keeps its mode', async () => {
+  write('.cursor/hooks.json', '{"version":1}');
+  chmodSync(join(home, '.cursor/hooks.json'), 0o640);
+  symlinkSync('../dotfiles/mcp.json', join(home, '.cursor/mcp.json'));
+  await setup(['cursor', '--yes']);
+  expect(read('dotfiles/mcp.json')).toContain('engram');
+  for (const file of ['hooks.json', 'hooks.json.before-engram'])
+    expect(statSync(join(home, '.cursor', file)).mode & 0o777).toBe(0o640);
+  await setup(['cursor', '--remove', '--yes']);
+  expect([lstatSync(join(home, '.cursor/mcp.json')).isSymbolicLink(), read('.cursor/mcp.json')]).toEqual([
+    true,
+    '{\n}\n',
+  ]);
+});
+
+describe('entries are known by what they start', () => {
+  const key = `engram_${'a'.repeat(40)}`;
+  test.each([
+    { command: 'engram', args: ['mcp'] },
+    { command: 'C:\\npm\\engram.cmd', args: ['mcp', '--space=old'] },
+    { command: 'sh', args: ['-c', 'npx -y @engram/server@latest mcp'] },
+    { type: 'http', url: 'https://engram.example:7432/mcp?space=a', headers: { Authorization: `Bearer ${key}` } },
+  ])('%j', async (engram) => {
+    const work = { command: 'engram', args: ['mcp', '--space', 'work'] };
+    const text = JSON.stringify({ mcpServers: { engram: { ...engram, disabled: true }, work } });
+    write('.cursor/mcp.json', text);
+    const { out } = await setup(['cursor', '--yes', ...target]);
+    expect(parse('.cursor/mcp.json')).toEqual({ mcpServers: { engram: { ...npx, disabled: true }, work } });
+    expect(out.includes('add --url https://engram.example:7432/mcp.')).toBe('url' in engram);
+    expect(out).not.toContain(key);
+    write('.cursor/mcp.json', text);
+    await setup(['cursor', '--yes', '--remove']);
+    expect(parse('.cursor/mcp.json')).toEqual({ mcpServers: { work } });
+  });
+
+  test('hooks of the user that run Engram stay', async () => {
+    const theirs = [
+      'node /opt/bin/engram.js export --output notes.jsonl',
+      'engram remind handbook --for cursor',
+      'engram remind --space team',
+      'git fetch && engram remind --for cursor',
+    ].map((command) => ({ command }));
+    const ours = [
+      'engram remind',
+      `"C:\\Program Files\\node.exe" "C:\\a b\\bin\\engram.js" remind --for cursor`,
+      `& 'C:\\node.exe' 'C:\\O''Neil & Co\\bin\\engram.js' remind --for cursor`,
+    ].map((command) => ({ command, timeout: 5 }));
+    write('.cursor/hooks.json', JSON.stringify({ hooks: { sessionStart: [...ours, ...theirs] } }));
+    await setup(['cursor', '--yes', ...target]);
+    const renewed = { command: hook('cursor').command, timeout: 5 };
+    expect(parse('.cursor/hooks.json')).toEqual({ hooks: { sessionStart: [renewed, ...theirs] } });
+    await setup(['cursor', '--yes', '--remove']);
+    expect(parse('.cursor/hooks.json')).toEqual({ hooks: { sessionStart: theirs } });
+  });
+});
+
+test('what Codex has put between the comments of release 38f1757c stays, and the copy has it too', async () => {
+  const [docs, features] = ['\n[mcp_servers.docs]\ncommand = "docs"\n', '\n[features]\nmemories = true\n'];
+  const ours = ({ command, args }: typeof npx, line: string) =>
+    `[mcp_servers.engram]\ncommand = "${command}"\nargs = [ "${args.join('", "')}" ]\nrequired = true\n${docs}\n[[hooks.SessionStart]]\n\n[[hooks.SessionStart.hooks]]\ncommand = "${line}"\n${features}`;
+  const tables = ours(
+    { command: 'node', args: ['/old/bin/engram.js', 'mcp'] },
+    'node /old/bin/engram.js remind --for codex',
+  );
+  const old = `model = "o"\n\n# engram setup: from here\n${tables}# engram setup: to here\n`;
+  for (const [options, wanted] of [
+    [target, `model = "o"\n\n${ours(npx, hook('codex').command)}`],
+    [['--remove'], `model = "o"\n${docs}${features}`],
+  ] as const) {
+    write('.codex/config.toml', old);
+    const { out } = await setup(['codex', '--yes', ...options]);
+    expect(read('.codex/config.toml')).toBe(wanted);
+    expect(read('.codex/config.toml.before-engram')).toBe(old);
+    expect(out).not.toMatch(/docs|features/);
+  }
+});
+
+test('an edit that would change another setting is refused', () => {
+  const careless = { ...json, set: (_text: string, path: Path, value: unknown) => json.set('{}', path, value) };
+  const part = { file: 'mcp.json', syntax: careless, entries: [serverEntry(['mcpServers'], npx)] };
+  expect(() => edited(part, '{"theme":"dark"}', false)).toThrow('without changing other settings');
+});
+
+test.each([
+  ['--space', 'MyProject'],
+  ['--url', '127.0.0.1:7432'],
+  ['--url', 'https://engram.example/mcp?space=a'],
+])('%s %s is refused, because the server would not start', async (...option) => {
+  expect((await setup(['cursor', '--yes', ...option])).err).toContain(option[1]);
+  expect(files()).toEqual({});
+});
+
+test.runIf(process.platform === 'linux')(
+  'server and hook get what the environment says, which a client may not pass on',
+  async () => {
+    const times = (text: string) => read('.codex/config.toml').split(text).length - 1;
+    await setup(['codex', '--yes'], { env: { XDG_DATA_HOME: '~/data' } });
+    expect(times(join(home, 'data/engram'))).toBe(2);
+    await setup(['codex', '--yes', '--url', 'https://engram.example'], { env: { ENGRAM_CA: '~/ca.crt' } });
+    expect([times(join(home, 'ca.crt')), times('--data-dir')]).toEqual([2, 0]);
+    // Without --data-dir, the server of Codex has used the default directory.
+    write('.codex/config.toml', '[mcp_servers.engram]\ncommand = "engram"\nargs = ["mcp"]');
+    write('.local/share/engram/local-tls/cert.pem', '');
+    const { out } = await setup(['codex', '--print'], { env: { XDG_DATA_HOME: '~/data' } });
+    expect(out).toContain(`add --data-dir ${join(home, '.local/share/engram')}.`);
+  },
+);
 
 test('the hook of Codex joins the others in hooks.json, because Codex warns of two places', async () => {
   write('.codex/hooks.json', '{"hooks":{}}');
@@ -339,8 +461,8 @@ describe('with models', () => {
     );
     expect(done.code).toBe(0);
     expect(read('npx-was-called')).toMatch(new RegExp(`^${packages} fetch-models --data-dir /.*engram ${models}\n$`));
-    expect(serverArgs()).toBe(`${packages} mcp ${models}`);
-    expect(read('.cursor/hooks.json')).toContain(`"npx ${packages} remind --for cursor"`);
+    expect(serverArgs()).toBe(`${packages} mcp --data-dir ${userDirectory({ HOME: home })} ${models}`);
+    expect(read('.cursor/hooks.json')).toContain(`"npx ${packages} remind --for cursor --data-dir `);
   });
 
   test('one that cannot be had leaves the client as it was', async () => {
@@ -352,7 +474,7 @@ describe('with models', () => {
   test('`none` needs no package, and replaces what an earlier setup wrote', async () => {
     await setup(['cursor', '--yes', '--embedder', 'e5'], npxThat('exit 0'));
     expect((await setup(['cursor', '--yes', '--embedder', 'none'], npxThat('exit 1'))).code).toBe(0);
-    expect(serverArgs()).toBe('-y @engram/server mcp --embedder none');
+    expect(serverArgs()).toMatch(/^-y @engram\/server mcp --data-dir .* --embedder none$/);
     expect(read('.cursor/hooks.json')).not.toContain('@engram/embedder');
   });
 
@@ -400,7 +522,7 @@ test('on Windows a shell starts npx, and the files are where Windows has them', 
   const env = { USERPROFILE: 'C:\\Users\\ada', APPDATA: 'C:\\Users\\ada\\AppData\\Roaming' };
   const server = npxCommand(false, ['mcp'], 'win32');
   expect(server).toEqual({ command: 'cmd', args: ['/c', 'npx', '-y', '@engram/server', 'mcp'] });
-  const machine = { platform: 'win32', env, exists: () => false } as const;
+  const machine = { platform: 'win32', env, exists: () => false, list: () => [] } as const;
   const places = clientNames.flatMap((name) =>
     clients[name].parts(machine, { server, reminder: undefined }).map(({ file }) => file.slice(env.USERPROFILE.length)),
   );
@@ -415,4 +537,39 @@ test('on Windows a shell starts npx, and the files are where Windows has them', 
     '\\.codex\\config.toml',
     '\\.config\\opencode\\opencode.json',
   ]);
+});
+
+describe('on Windows', () => {
+  const program = { command: 'C:\\Program Files\\node.exe', args: ['C:\\bin\\engram.js', 'remind'] };
+  const parts = (name: (typeof clientNames)[number], packages: string[] = [], existing = /^$/) =>
+    clients[name].parts(
+      {
+        platform: 'win32',
+        env: { USERPROFILE: 'C:\\ada' },
+        exists: (file) => existing.test(file),
+        list: () => packages,
+      },
+      { server: npx, reminder: program },
+    );
+
+  test('hooks are lines of PowerShell, and that of Claude Code needs no shell', () => {
+    const written = (name: (typeof clientNames)[number]) => {
+      const part = parts(name).at(-1)!;
+      return JSON.stringify(part.syntax.read(edited(part, undefined, false)!));
+    };
+    for (const name of ['codex', 'cursor', 'vscode'] as const)
+      expect(written(name)).toContain(JSON.stringify(`& 'C:\\Program Files\\node.exe' 'C:\\bin\\engram.js' remind`));
+    expect(written('claude-code')).toContain(JSON.stringify({ type: 'command', ...program, timeout: 20 }));
+  });
+
+  test('Claude Desktop gets the file that its package reads', () => {
+    const file = (packages: string[], existing?: RegExp) => parts('claude-desktop', packages, existing)[0]!.file;
+    const classic = 'C:\\ada\\AppData\\Roaming\\Claude\\claude_desktop_config.json';
+    const packaged = classic.replace('Roaming', 'Local\\Packages\\Claude_b2\\LocalCache\\Roaming');
+    expect(file(['Claude-Data'])).toBe(classic);
+    expect(file(['Claude_b2'])).toBe(packaged);
+    expect(file(['Claude_b2'], /AppData.Roaming/)).toBe(classic);
+    expect(file(['Claude_a1', 'Claude_b2'], /b2|AppData.Roaming/)).toBe(packaged);
+    expect(() => file(['Claude_a1', 'Claude_b2'])).toThrow('installed twice');
+  });
 });

@@ -1,22 +1,23 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { EngramError } from '@engram/kernel';
+import { EngramError, parseSpaceId } from '@engram/kernel';
 import { Argument, Option, type Command } from 'commander';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
 import { merged, readNote, writeNote } from '../mcp/noted-models.js';
-import type { Change } from '../setup/configuration-file.js';
+import { isOfAgents } from '../mcp/own-certificate.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
 import type { StartCommand } from '../setup/start-command.js';
 import { ask, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { choicesFor, withModelOptions } from './fetch-models.js';
-import { userDirectory } from './mcp.js';
+import { nodeUrl, userDirectory } from './mcp.js';
 import { defaultUrl } from './remote.js';
 
 interface SetupOptions extends ModelNames {
   readonly url?: string;
   readonly apiKeyFile?: string;
+  readonly ca?: string;
   readonly dataDir?: string;
   readonly space?: string;
   readonly install?: boolean;
@@ -36,6 +37,7 @@ export function setupCommand(program: Command, cli: Cli): void {
     .addArgument(new Argument('<client>', 'the program that runs your agents').choices(clientNames))
     .option('--url <url>', 'node that the client shall use (default: ENGRAM_URL, or the node of the data directory)')
     .option('--api-key-file <file>', 'file with its key; the key itself is never written into a configuration')
+    .option('--ca <file>', 'authority that issued its certificate (default: ENGRAM_CA)')
     .option(
       '--data-dir <dir>',
       'whose node the client shall use (default: where programs of this user keep their data)',
@@ -69,10 +71,14 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     import('../setup/start-command.js'),
     import('../program-file.js'),
   ]);
+  const [{ describeChange }, { optionsIn }] = await Promise.all([
+    import('../setup/describe-change.js'),
+    import('../setup/part.js'),
+  ]);
   const { remove = false, npx = false, install = !npx && commands.runsUnderNpx() } = options;
   if (!npx && !install && !remove && !existsSync(resolve(programFile, '../../dist/main.js')))
     throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first.');
-  const target = targetOf(cli, options);
+  const target = remove ? [] : targetOf(cli, options);
   const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
   const named = anywhere(options);
   const models = remove ? [] : modelsOf(named);
@@ -93,7 +99,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       : commands.nodeCommand(copy?.script ?? programFile, args);
   const client = clients[name];
   const parts = client.parts(
-    { platform: process.platform, env: cli.env, exists: existsSync },
+    { platform: process.platform, env: cli.env, exists: existsSync, list: namesIn },
     {
       server: start('mcp', ...target, ...models.flat()),
       reminder: options.hook ? start('remind', '--for', name, ...target) : undefined,
@@ -105,8 +111,11 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   for (const part of parts) plans.push({ part, change: await planChange(part, remove) });
   const open = plans.filter(({ change: { before, after } }) => before !== after);
   for (const { part, change } of open) print(cli.stdout, describeChange(part.file, change));
-  if (!remove && target.length === 0) await mentionNode(cli);
-  for (const note of remove ? [] : [...droppedOptions(open), ...modelNotes(named, noted)]) print(cli.stdout, note);
+  if (!remove && !target.includes('--url') && options.dataDir === undefined) await mentionNode(cli);
+  const earlier = open.map(({ part, change }) => optionsIn(part, change.before)).find((found) => found !== undefined);
+  const dropped = earlier ? droppedOptions(await withImpliedDirectory(cli, name, earlier), target, options) : [];
+  for (const note of remove ? [] : [...dropped, ...missingFiles(options), ...modelNotes(named, noted)])
+    print(cli.stdout, note);
   if (missingCopy) print(cli.stdout, `${missingCopy.directory}\n  + a copy of Engram, from npm`);
   if (open.length === 0 && !missingCopy) {
     const state = remove ? 'has nothing of Engram in its configuration' : 'is set up already';
@@ -137,24 +146,47 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   // They hold from the next start of the node on, also if another client starts it.
   if (models.length > 0 && existsSync(dataDirectory)) await writeNote(dataDirectory, 'models', inUse);
   print(cli.stdout, `next: ${client.next}`);
-  if (cli.env['ENGRAM_KEY'] && options.apiKeyFile === undefined)
+  if (cli.env['ENGRAM_KEY'] && target.includes('--url') && options.apiKeyFile === undefined)
     print(
       cli.stdout,
-      'note: the key in ENGRAM_KEY is not written. The client needs it in its environment, or use --api-key-file.',
+      `note: the key in ENGRAM_KEY is not written. Use --api-key-file, or ${name === 'codex' ? 'add env_vars = ["ENGRAM_KEY"] to the server: Codex passes no other variables on' : 'put it into the environment of the client'}.`,
     );
 }
 
 /** The options of `engram mcp` and `engram remind`. A client can have any working directory and another environment. */
-function targetOf(
-  { env }: Cli,
-  { url = env['ENGRAM_URL'] || undefined, apiKeyFile, dataDir, space }: SetupOptions,
-): string[] {
+function targetOf({ env }: Cli, options: SetupOptions): string[] {
+  const { url = env['ENGRAM_URL'] || undefined, apiKeyFile, space } = options;
+  const dataDir = options.dataDir ?? (url === undefined ? userDirectory(env) : undefined);
+  const ca = options.ca ?? ((url?.startsWith('https:') && env['ENGRAM_CA']) || undefined);
+  if (space !== undefined) parseSpaceId(space);
   return [
-    ...(url === undefined ? [] : ['--url', url]),
+    ...(url === undefined ? [] : ['--url', nodeUrl(url)]),
     ...(apiKeyFile === undefined ? [] : ['--api-key-file', resolve(apiKeyFile)]),
+    ...(ca === undefined ? [] : ['--ca', resolve(ca)]),
     ...(dataDir === undefined ? [] : ['--data-dir', resolve(dataDir)]),
     ...(space === undefined ? [] : ['--space', space]),
   ];
+}
+
+function missingFiles({ apiKeyFile, ca }: SetupOptions): string[] {
+  return [apiKeyFile, ca]
+    .filter((file) => file !== undefined && !existsSync(file))
+    .map((file) => `warning: ${resolve(file!)} does not exist, and the server does not start without it.`);
+}
+
+function namesIn(directory: string): readonly string[] {
+  return existsSync(directory) ? readdirSync(directory) : [];
+}
+
+/** Codex gives a server only a few variables. So one that was set up without --data-dir has not seen XDG_DATA_HOME. */
+async function withImpliedDirectory(
+  { env }: Cli,
+  name: ClientName,
+  options: readonly string[],
+): Promise<readonly string[]> {
+  const directory = userDirectory({ ...env, XDG_DATA_HOME: undefined });
+  const isImplied = name === 'codex' && !options.includes('--data-dir') && (await isOfAgents(directory));
+  return isImplied ? [...options, '--data-dir', directory] : options;
 }
 
 /** The options of `engram mcp` that name models, each with its value. */
@@ -194,13 +226,18 @@ async function prepare(
 }
 
 /** A setup replaces the one before, with all its options. */
-function droppedOptions(plans: readonly { readonly change: Change }[]): string[] {
-  const timesIn = (option: string, text = ''): number => text.split(option).length;
-  return ['--url', '--data-dir', '--space']
-    .filter((option) => plans.some(({ change }) => timesIn(option, change.after) < timesIn(option, change.before)))
+function droppedOptions(before: readonly string[], now: readonly string[], { dataDir }: SetupOptions): string[] {
+  const valueIn = (options: readonly string[], name: string) => options.find((_, at) => options[at - 1] === name);
+  const isDropped = (name: string): boolean => {
+    const [old, value] = [valueIn(before, name), valueIn(now, name)];
+    if (name !== '--data-dir') return old !== undefined && value === undefined;
+    return old !== undefined && old !== value && dataDir === undefined && !before.includes('--url');
+  };
+  return ['--url', '--data-dir', '--space', '--api-key-file', '--ca']
+    .filter(isDropped)
     .map(
-      (option) =>
-        `warning: without ${option}, the client gets other memories than until now. To keep them, name it again.`,
+      (name) =>
+        `warning: without ${name}, the client loses the memories that it has now. To keep them, add ${name} ${valueIn(before, name)}.`,
     );
 }
 
@@ -227,26 +264,4 @@ async function mentionNode({ stdout }: Cli): Promise<void> {
       stdout,
       `note: a node runs at ${defaultUrl}. The client will have memories of its own; to use those of that node, add --url ${defaultUrl}.`,
     );
-}
-
-/** The lines that differ. In a file of one line, the entries that do. */
-function describeChange(file: string, { before = '', after = '' }: Change): string {
-  const isLong = [before, after].some((text) => text.trimEnd().includes('\n'));
-  const parts = (text: string) => (text === '' ? [] : text.split(isLong ? /(?<=\n)/ : /(?<=[,{}[\]])/));
-  const [old, now] = [parts(before), parts(after)];
-  const shorter = Math.min(old.length, now.length);
-  let first = 0;
-  while (first < shorter && old[first] === now[first]) first++;
-  let last = 0;
-  while (last < shorter - first && old.at(-1 - last) === now.at(-1 - last)) last++;
-  const marked = (sign: string, list: readonly string[]) => {
-    const text = list.slice(first, list.length - last).join('');
-    return text === ''
-      ? []
-      : text
-          .trimEnd()
-          .split(/\r?\n/)
-          .map((line) => `  ${sign} ${line}`);
-  };
-  return [file, ...marked('-', old), ...marked('+', now)].join('\n');
 }

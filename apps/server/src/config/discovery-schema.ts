@@ -124,6 +124,7 @@ export const discovery = z.object({
         'What is listed and watched. Addresses that are not ready count: a cluster that forms has nothing ready yet.',
     }),
     kubeconfig: optionalText({
+      isPath: true,
       description:
         'Path of a kubeconfig, for which the package `@kubernetes/client-node` has to be installed; the service account of this pod when not set.',
     }),

@@ -1,4 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { expandHome } from '@engram/kernel/node';
 import { formatAddress, parseAddress, parsePort, type Address } from './address.js';
 import { checks } from './checks.js';
 import { isOfCluster } from './cluster-checks.js';
@@ -38,7 +40,7 @@ export function loadConfig({ file, env = {}, flags = {} }: ConfigSources): Loade
   const name = file ?? (env['ENGRAM_CONFIG'] === '' ? undefined : env['ENGRAM_CONFIG']);
   const source: Source =
     file === undefined ? { kind: 'environment', variable: 'ENGRAM_CONFIG' } : { kind: 'flag', flag: '--config' };
-  const content = name === undefined ? undefined : readFile(name, source);
+  const content = name === undefined ? undefined : readFile(expandHome(name), source);
   return resolveConfig({ env, flags, ...(content === undefined ? {} : { content }) });
 }
 
@@ -67,6 +69,7 @@ export function resolveConfig({
   const problems = [...fromFile.problems, ...fromEnvironment.problems, ...fromFlags.problems];
   const settings = mergeLayers([fromFile.settings, fromEnvironment.settings, fromFlags.settings]);
   implySources(settings);
+  const warnings = expandPaths(settings);
   problems.push(...readSecretFiles(settings));
   const values = new Map(defaults);
   const broken = new Set<string>();
@@ -86,7 +89,6 @@ export function resolveConfig({
   }
 
   const config = nest(values) as Config;
-  const warnings: ConfigWarning[] = [];
   for (const { key, needs = [], complaint } of checks) {
     // A rule about a value that is already invalid would report the same problem twice.
     if ([key, ...needs].some((path) => broken.has(path))) continue;
@@ -133,6 +135,22 @@ export function resolveConfig({
 
 function warningOf(key: string, setting: Setting | undefined, message: string): ConfigWarning {
   return { key, message, ...(setting === undefined ? {} : { source: describeSource(setting.source) }) };
+}
+
+/** Replaces a leading `~` in every path. Warns where a directory that is really called `~` has that path, as it may hold data. */
+function expandPaths(settings: Map<string, Setting>): ConfigWarning[] {
+  const warnings: ConfigWarning[] = [];
+  for (const [key, setting] of settings) {
+    const { value } = setting;
+    if (keys.get(key)!.isPath !== true || typeof value !== 'string') continue;
+    const path = expandHome(value);
+    settings.set(key, { ...setting, value: path });
+    if (path !== value && existsSync(value))
+      warnings.push(
+        warningOf(key, setting, `${key} means ${path}. To use ${resolve(value)}, move it there or name it in full.`),
+      );
+  }
+  return warnings;
 }
 
 /** An alias that implies a discovery source enables it, unless the list of sources is set. */

@@ -192,6 +192,7 @@ const memory = z.object({
     description: 'How many applied operations are written at the latest, however short the wait was.',
   }),
   embedder: optionalText({
+    isPath: true,
     description:
       'Finds memories by their meaning too: `minilm` (23 MB) or `e5` (134 MB; trained with questions and answers, half as fast), which are fetched at the first start, or a folder with another model. Needs the package `@engram/embedder`. This node then gives vectors to the texts that it receives; memories that were stored before get one in the background if the node runs alone. A space has the vectors of one model: after a change, `engram reembed` copies it.',
   }),
@@ -203,6 +204,7 @@ const memory = z.object({
       'How long a start waits while the embedder is fetched and loaded. After that the node goes on by words until it is ready. In a cluster, what is stored meanwhile stays without a vector. `engram fetch-models` fetches it beforehand.',
   }),
   reranker: optionalText({
+    isPath: true,
     description:
       'A model that reads the cue together with each of the best hits, and ranks them again: `ms-marco` (91 MB) or `mxbai` (150 MB; better with questions in other words, half as fast), which are fetched at the first start, or a folder with another one. Needs the package `@engram/embedder`. The best memory comes first more often, and a recall takes one or two seconds of one core.',
   }),
@@ -291,6 +293,7 @@ const consolidation = z.object({
 
 const backup = z.object({
   directory: optionalText({
+    isPath: true,
     description:
       'Where this node writes the backups that it is asked for. On another disk than `node.data_dir`, and not within it. Without it `engram backup create` is refused on this node.',
   }),

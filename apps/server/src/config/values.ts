@@ -17,6 +17,8 @@ export interface KeyInfo {
   readonly written: unknown;
   /** The value is never printed, logged or put into an error. */
   readonly secret: boolean;
+  /** The value may be a path, so a leading `~` is the home directory. */
+  readonly isPath?: boolean;
   /** Suggests a correction for an invalid value, where the intention can be guessed. */
   readonly suggest?: (written: unknown) => string | undefined;
 }
@@ -25,6 +27,7 @@ export interface KeyInfo {
 interface Common {
   readonly description: string;
   readonly secret?: boolean;
+  readonly isPath?: boolean;
 }
 
 /** Metadata of the schemas. A WeakMap keeps the schema a plain zod object. */
@@ -136,18 +139,18 @@ export function optionalName(options: Common & { readonly like: string; readonly
 export function secretFile(options: { readonly of: string; readonly content?: string; readonly isReloaded?: boolean }) {
   const description = `A file ${options.content ?? 'whose text it is'}, instead of \`${options.of}\`; ${options.isReloaded === true ? 'changes are used within seconds, without a restart' : 'read once, at the start'}. White space around it does not count.`;
   const rule = 'must be the path of a file';
-  return described(plainText(rule).optional(), 'text', rule, { description });
+  return described(plainText(rule).optional(), 'text', rule, { description, isPath: true });
 }
 
 /** The path of a file that is read again while the node runs. Undefined when not set. */
 export function optionalFile(options: Common) {
   const rule = 'must be the path of a file';
-  return described(plainText(rule).optional(), 'text', rule, options);
+  return described(plainText(rule).optional(), 'text', rule, { ...options, isPath: true });
 }
 
 export function directory(options: Common & { readonly default: string }) {
   const rule = 'must be the path of a directory';
-  return described(plainText(rule).prefault(options.default), 'text', rule, options);
+  return described(plainText(rule).prefault(options.default), 'text', rule, { ...options, isPath: true });
 }
 
 /** Text without control characters. Undefined when not set. */
@@ -324,6 +327,7 @@ function described<S extends z.ZodType>(
     description: options.description,
     written,
     secret: options.secret ?? false,
+    ...(options.isPath === true && { isPath: true }),
     ...(suggest === undefined ? {} : { suggest }),
   });
   return schema;

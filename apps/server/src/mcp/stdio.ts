@@ -7,11 +7,14 @@ import { Lines } from './lines.js';
 import { memoryTools } from './memory-tools.js';
 import { thisProgram } from './node-process.js';
 import type { Settings } from './noted-models.js';
+import { remoteFetch } from './pinned-fetch.js';
 import { SharedNode } from './shared-node.js';
 
 export interface StdioOptions {
   /** A running node; without it, the node of the data directory. */
-  readonly remote?: { readonly url: string; readonly key: string | undefined } | undefined;
+  readonly remote?:
+    | { readonly url: string; readonly key: string | undefined; readonly ca?: string | undefined }
+    | undefined;
   readonly dataDirectory: string;
   readonly space: string | undefined;
   /** The models of a node that is started here. */
@@ -46,9 +49,11 @@ export async function serveAgent({
   for (const role of modelRoles)
     if (remote && models[role] !== undefined)
       warn(`--${role} is ignored: the node at ${remote.url} has its own models.`);
+  const tls = remote?.url.startsWith('https:') ? remoteFetch(remote.ca) : undefined;
   const client = new EngramClient({
     timeoutMs,
     ...(remote && { url: remote.url, key: remote.key }),
+    ...(tls && { fetch: tls.fetch }),
     ...(shared && { fetch: shared.fetch }),
     ...(space !== undefined && { space }),
   });
@@ -61,5 +66,6 @@ export async function serveAgent({
   if (shared) void client.spaces().catch(({ message }: Error) => warn(message));
   await lines.ended(signal);
   await connection.close();
+  tls?.close();
   await shared?.close();
 }

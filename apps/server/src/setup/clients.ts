@@ -1,19 +1,22 @@
-/**
- * Where each client has its configuration, and what `engram setup` writes there. Sources: the documentation of Claude Code, VS Code,
- * Codex and OpenCode on MCP servers and hooks, and for Cursor what its users publish (docs/agents.md).
- */
+/** Where each client has its configuration, and what `engram setup` writes there. */
 import { homedir } from 'node:os';
 import { posix, win32 } from 'node:path';
+import { quoteCommand } from '@engram/kernel/node';
+import { UsageError } from '../cli/failures.js';
 import type { ClientName } from './client-names.js';
-import type { Part } from './configuration-file.js';
-import { jsonPart } from './json-part.js';
-import { shellLine, type StartCommand } from './start-command.js';
-import { withBlock, withoutBlock } from './toml-block.js';
+import { hookEntry, serverEntry, type Entry } from './entries.js';
+import { json } from './json-text.js';
+import type { Part } from './part.js';
+import type { StartCommand } from './start-command.js';
+import type { Table } from './syntax.js';
+import { toml, withoutComments } from './toml-text.js';
 
 export interface Machine {
   readonly platform: NodeJS.Platform;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly exists: (file: string) => boolean;
+  /** The names in a directory; none if it does not exist. */
+  readonly list: (directory: string) => readonly string[];
 }
 
 /** What a client starts. */
@@ -33,7 +36,10 @@ export interface Client {
 /** Seconds that a client waits for the hook. It waits eight for a node that starts, and as long for its answer. */
 const timeout = 20;
 /** A resumed session has its notes already. */
-const matcher = 'startup|clear';
+const group = { matcher: 'startup|clear' };
+const sessionStart = ['hooks', 'SessionStart'];
+/** Release 38f1757c wrote these comments around its tables, and deletes whatever is between them. */
+const markers = ['engram setup: from here', 'engram setup: to here'];
 
 export const clients: Readonly<Record<ClientName, Client>> = {
   'claude-code': {
@@ -42,13 +48,14 @@ export const clients: Readonly<Record<ClientName, Client>> = {
     parts: (machine, { server, reminder }) => {
       const { home, join } = placesOf(machine);
       const own = machine.env['CLAUDE_CONFIG_DIR'];
+      // On Windows it uses Git Bash or PowerShell, and no line suits both. With `args` it uses no shell.
+      const hook =
+        reminder && machine.platform === 'win32'
+          ? { type: 'command', ...reminder, timeout }
+          : commandHook(reminder, machine);
       return [
-        jsonPart(join(own || home, '.claude.json'), ['mcpServers', 'engram'], { type: 'stdio', ...server }),
-        jsonPart(
-          join(own || join(home, '.claude'), 'settings.json'),
-          ['hooks', 'SessionStart', 0],
-          reminder && { matcher, hooks: [{ type: 'command', command: line(reminder, machine), timeout }] },
-        ),
+        jsonPart(join(own || home, '.claude.json'), serverEntry(['mcpServers'], { type: 'stdio', ...server })),
+        jsonPart(join(own || join(home, '.claude'), 'settings.json'), hookEntry(sessionStart, hook, group)),
       ];
     },
   },
@@ -56,8 +63,11 @@ export const clients: Readonly<Record<ClientName, Client>> = {
     title: 'Claude Desktop',
     next: 'quit Claude Desktop and start it again',
     parts: (machine, { server }) => {
-      const { settings, join } = placesOf(machine);
-      return [jsonPart(join(settings, 'Claude', 'claude_desktop_config.json'), ['mcpServers', 'engram'], server)];
+      const [read, ...ignored] = desktopFiles(machine);
+      return [
+        jsonPart(read, serverEntry(['mcpServers'], { ...server })),
+        ...ignored.map((file) => jsonPart(file, serverEntry(['mcpServers'], undefined))),
+      ];
     },
   },
   cursor: {
@@ -65,14 +75,14 @@ export const clients: Readonly<Record<ClientName, Client>> = {
     next: 'start Cursor again, and see that the server is switched on under MCP in its settings',
     parts: (machine, { server, reminder }) => {
       const { home, join } = placesOf(machine);
+      const hook = reminder && { command: line(reminder, machine), timeout };
       return [
-        jsonPart(join(home, '.cursor', 'mcp.json'), ['mcpServers', 'engram'], server),
-        jsonPart(
-          join(home, '.cursor', 'hooks.json'),
-          ['hooks', 'sessionStart', 0],
-          reminder && { command: line(reminder, machine), timeout },
-          '{\n  "version": 1\n}\n',
-        ),
+        jsonPart(join(home, '.cursor', 'mcp.json'), serverEntry(['mcpServers'], { ...server })),
+        {
+          file: join(home, '.cursor', 'hooks.json'),
+          syntax: { ...json, empty: '{\n  "version": 1\n}\n' },
+          entries: [hookEntry(['hooks', 'sessionStart'], hook)],
+        },
       ];
     },
   },
@@ -82,11 +92,10 @@ export const clients: Readonly<Record<ClientName, Client>> = {
     parts: (machine, { server, reminder }) => {
       const { home, settings, join } = placesOf(machine);
       return [
-        jsonPart(join(settings, 'Code', 'User', 'mcp.json'), ['servers', 'engram'], { type: 'stdio', ...server }),
+        jsonPart(join(settings, 'Code', 'User', 'mcp.json'), serverEntry(['servers'], { type: 'stdio', ...server })),
         jsonPart(
           join(home, '.copilot', 'hooks', 'engram.json'),
-          ['hooks', 'SessionStart', 0],
-          reminder && { type: 'command', command: line(reminder, machine), timeout },
+          hookEntry(sessionStart, commandHook(reminder, machine)),
         ),
       ];
     },
@@ -98,20 +107,20 @@ export const clients: Readonly<Record<ClientName, Client>> = {
       const { home, join } = placesOf(machine);
       const directory = machine.env['CODEX_HOME'] || join(home, '.codex');
       const hooks = join(directory, 'hooks.json');
-      const value = reminder && { matcher, hooks: [{ type: 'command', command: line(reminder, machine), timeout }] };
+      const hook = commandHook(reminder, machine);
       // Codex warns at each start if one directory has hooks in both files.
       const isInline = !machine.exists(hooks);
-      const tables = {
-        mcp_servers: { engram: { ...server, args: [...server.args] } },
-        ...(value && isInline && { hooks: { SessionStart: [value] } }),
-      };
       return [
         {
           file: join(directory, 'config.toml'),
-          add: (text = '') => withBlock(text, tables),
-          remove: withoutBlock,
+          syntax: toml,
+          entries: [
+            serverEntry(['mcp_servers'], { ...server }),
+            hookEntry(sessionStart, isInline ? hook : undefined, group),
+          ],
+          tidy: (text) => withoutComments(text, markers),
         },
-        ...(isInline ? [] : [jsonPart(hooks, ['hooks', 'SessionStart', 0], value)]),
+        ...(isInline ? [] : [jsonPart(hooks, hookEntry(sessionStart, hook, group))]),
       ];
     },
   },
@@ -123,14 +132,49 @@ export const clients: Readonly<Record<ClientName, Client>> = {
       const directory = join(machine.env['XDG_CONFIG_HOME'] || join(home, '.config'), 'opencode');
       const [plain, commented] = [join(directory, 'opencode.json'), join(directory, 'opencode.jsonc')];
       // The form of version 1, which version 2 reads as well.
-      const value = { type: 'local', command: [server.command, ...server.args], enabled: true };
-      const path = ['mcp', 'engram'];
+      const entry = serverEntry(['mcp'], { type: 'local', command: [server.command, ...server.args], enabled: true });
       // OpenCode reads both files. An entry in the one without comments may be older than the other file.
-      if (machine.exists(commented)) return [jsonPart(commented, path, value), jsonPart(plain, path, undefined)];
-      return [jsonPart(plain, path, value)];
+      if (!machine.exists(commented)) return [jsonPart(plain, entry)];
+      return [jsonPart(commented, entry), jsonPart(plain, serverEntry(['mcp'], undefined))];
     },
   },
 };
+
+function jsonPart(file: string, entry: Entry): Part {
+  return { file, syntax: json, entries: [entry] };
+}
+
+function commandHook(reminder: StartCommand | undefined, machine: Machine): Table | undefined {
+  return reminder && { type: 'command', command: line(reminder, machine), timeout };
+}
+
+function line({ command, args }: StartCommand, { platform }: Machine): string {
+  return quoteCommand([command, ...args], platform === 'win32' ? 'powershell' : 'sh');
+}
+
+/**
+ * The file that Claude Desktop reads, then any that it ignores. Windows gives an MSIX package a directory of its own, whose files hide
+ * those in %APPDATA%.
+ */
+function desktopFiles(machine: Machine): readonly [string, ...string[]] {
+  const { home, settings, join } = placesOf(machine);
+  const name = join('Claude', 'claude_desktop_config.json');
+  const classic = join(settings, name);
+  if (machine.platform !== 'win32') return [classic];
+  const packages = join(machine.env['LOCALAPPDATA'] || join(home, 'AppData', 'Local'), 'Packages');
+  const packaged = machine
+    .list(packages)
+    .filter((one) => /^Claude_[a-z\d]+$/i.test(one))
+    .map((one) => join(packages, one, 'LocalCache', 'Roaming', name));
+  const existing = packaged.filter((file) => machine.exists(file));
+  const [file, other] = existing.length > 0 || machine.exists(classic) ? existing : packaged;
+  if (other !== undefined)
+    throw new UsageError(
+      `Claude Desktop is installed twice, and may read ${file} or ${other}`,
+      'Uninstall one, or add the server by hand as the documentation for agents shows.',
+    );
+  return file === undefined ? [classic] : [file, classic];
+}
 
 interface Places {
   readonly join: (...parts: string[]) => string;
@@ -145,8 +189,4 @@ function placesOf({ platform, env }: Machine): Places {
   if (platform === 'win32') return { join, home, settings: env['APPDATA'] || join(home, 'AppData', 'Roaming') };
   if (platform === 'darwin') return { join, home, settings: join(home, 'Library', 'Application Support') };
   return { join, home, settings: env['XDG_CONFIG_HOME'] || join(home, '.config') };
-}
-
-function line(reminder: StartCommand, { platform }: Machine): string {
-  return shellLine(reminder, platform);
 }

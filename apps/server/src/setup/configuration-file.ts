@@ -1,16 +1,11 @@
 import { isUtf8 } from 'node:buffer';
-import { chmod, copyFile, mkdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { randomUUID } from 'node:crypto';
+import { chmod, chown, lstat, mkdir, readFile, readlink, realpath, stat, writeFile } from 'node:fs/promises';
+import type { Stats } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
-
-/** What Engram has in one configuration file of a client. Both functions throw an error if they cannot read the text. */
-export interface Part {
-  readonly file: string;
-  /** The text with our entry, or undefined if there is no file and none is needed. */
-  add(text: string | undefined): string | undefined;
-  /** The text without our entry. */
-  remove(text: string): string;
-}
+import { removePath, replaceFile } from '@engram/kernel/node';
+import { edited, type Part } from './part.js';
 
 /** Undefined stands for a file that does not exist. */
 export interface Change {
@@ -18,99 +13,94 @@ export interface Change {
   readonly after: string | undefined;
 }
 
-/** The file as it was before `setup` changed it. */
+/** The file as it was just before the latest change of `setup`. */
 export function backupOf(file: string): string {
   return `${file}.before-engram`;
 }
 
 /** Reads only. @throws EngramError `invalid_config` if the file cannot be read as what it should be */
 export async function planChange(part: Part, removes: boolean): Promise<Change> {
-  const before = await read(part.file);
-  const backup = removes ? await read(backupOf(part.file)) : undefined;
   try {
-    return { before, after: removes ? withoutUs(part, before, backup) : withMark(before, (text) => part.add(text)) };
-  } catch (error) {
-    throw new EngramError(
-      'invalid_config',
-      `${part.file} cannot be changed: ${(error as Error).message.split('\n')[0]}`,
-      {
-        hint: 'Correct the file, or change it by hand as the documentation for agents shows. Nothing was written.',
-        cause: error,
-      },
-    );
+    const before = await read(part.file);
+    const after = edited(part, before, removes);
+    return { before, after: removes && after !== before ? await restored(part, after!) : after };
+  } catch (cause) {
+    throw new EngramError('invalid_config', `${part.file} cannot be changed: ${(cause as Error).message}`, {
+      hint: 'Correct the file, or change it by hand as the documentation for agents shows. Nothing was written.',
+      cause,
+    });
   }
 }
 
-/** Replaces the file at once. @returns the copy of what it was, if one is left */
+/** Replaces the file at once. @returns the copy of what it was, if there was a file */
 export async function makeChange(part: Part, removes: boolean): Promise<string | undefined> {
   // The client may have written the file since the user has seen the plan.
   const { before, after } = await planChange(part, removes);
   if (before === after) return undefined;
-  if (before === undefined) {
-    await mkdir(dirname(part.file), { recursive: true });
-    await replace(part.file, after!, 0o600);
-    return undefined;
+  try {
+    const file = await targetOf(part.file);
+    if (before === undefined) {
+      await mkdir(dirname(file), { recursive: true });
+      await replace(file, after!);
+      return undefined;
+    }
+    const original = await stat(file);
+    await replace(backupOf(part.file), before, original);
+    await (after === undefined ? removePath(file) : replace(file, after, original));
+    return backupOf(part.file);
+  } catch (cause) {
+    throw new EngramError('invalid_config', `${part.file} cannot be written: ${(cause as Error).message}`, {
+      hint: 'It is unchanged. If another tool manages it, give that tool the changes that --print shows.',
+      cause,
+    });
   }
-  const backup = backupOf(part.file);
-  const saved = await read(backup);
-  if (removes && (after === undefined || after === saved)) {
-    if (after === undefined) await rm(part.file);
-    else await replaceWithMode(part.file, after);
-    await rm(backup, { force: true });
-    return undefined;
-  }
-  // A repeated setup keeps the copy without us.
-  const isRepeated = !removes && withMark(before, (text) => text && part.remove(text)) !== before;
-  if (!isRepeated || saved === undefined) await copyFile(part.file, backup);
-  await replaceWithMode(part.file, after!);
-  return backup;
 }
 
-/** If nothing else has changed, the result is the original file, to the byte. */
-function withoutUs(part: Part, text: string | undefined, original: string | undefined): string | undefined {
-  if (text === undefined) return undefined;
-  const remove = (from: string | undefined) => withMark(from, (one) => one && part.remove(one));
-  const rest = remove(text);
-  if (rest === text) return text;
-  // The copy may be from a later setup, or from a removal, and contain us.
-  const isOriginal = remove(original) === original;
-  return isOriginal && remove(withMark(original, (one) => part.add(one))) === rest ? original : rest;
-}
-
-/** Some editors begin a file with a byte order mark, which is no part of its text. */
-function withMark(
-  text: string | undefined,
-  change: (text: string | undefined) => string | undefined,
-): string | undefined {
-  if (!text?.startsWith('\uFEFF')) return change(text);
-  return `\uFEFF${change(text.slice(1)) ?? ''}`;
+/**
+ * What a file becomes without our entries. If nothing else has changed since the setup, that is the copy, to the byte; or no file, if
+ * setup has made it.
+ */
+async function restored(part: Part, rest: string): Promise<string | undefined> {
+  const remainsOf = (text: string | undefined) => edited(part, edited(part, text, false), true);
+  const copy = await read(backupOf(part.file)).catch(() => undefined);
+  try {
+    if (copy !== undefined && edited(part, copy, true) === copy) return remainsOf(copy) === rest ? copy : rest;
+  } catch {
+    // The copy is damaged, or has the server of another program.
+    return rest;
+  }
+  return remainsOf(undefined) === rest && !(await lstat(part.file)).isSymbolicLink() ? undefined : rest;
 }
 
 async function read(file: string): Promise<string | undefined> {
-  try {
-    const bytes = await readFile(file);
-    if (isUtf8(bytes)) return bytes.toString('utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
-  throw new EngramError('invalid_config', `${file} is not UTF-8.`, { hint: 'Nothing was written.' });
+  const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
+  if (!bytes) return undefined;
+  if (!isUtf8(bytes) || bytes.includes(0)) throw new SyntaxError('its encoding is not UTF-8');
+  return bytes.toString('utf8');
 }
 
-/** Configurations are often links into a repository. The link stays. */
-async function replaceWithMode(link: string, text: string): Promise<void> {
-  const file = await realpath(link);
-  await replace(file, text, (await stat(file)).mode);
+/** Configurations are often links into a repository. The link stays, also if its target does not exist yet. */
+async function targetOf(file: string): Promise<string> {
+  const target = await readlink(file).catch(() => undefined);
+  // A loop of links has failed at reading.
+  return target === undefined ? file : targetOf(resolve(await realpath(dirname(file)), target));
 }
 
-async function replace(file: string, text: string, mode: number): Promise<void> {
-  const beside = `${file}.engram-new`;
+/** @param like The file whose mode and owner it gets. */
+async function replace(file: string, text: string, like?: Stats): Promise<void> {
+  const beside = `${file}.engram-${randomUUID()}`;
   try {
-    await writeFile(beside, text, { mode: 0o600, flush: true });
-    await chmod(beside, mode & 0o777);
-    await rename(beside, file);
+    await writeFile(beside, text, { mode: 0o600, flag: 'wx', flush: true });
+    if (like) {
+      // Only root may give a file away, and it is root who would otherwise take it from its owner.
+      await chown(beside, like.uid, like.gid).catch(() => undefined);
+      await chmod(beside, like.mode & 0o777);
+    }
+    await replaceFile(beside, file);
   } catch (error) {
-    await rm(beside, { force: true });
+    await removePath(beside, { force: true });
     throw error;
   }
 }

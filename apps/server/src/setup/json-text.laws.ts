@@ -1,57 +1,53 @@
 import fc from 'fast-check';
-import { getNodeValue, parse } from 'jsonc-parser';
 import { expect, test } from 'vitest';
-import { cut, insert, nodeAt, readJson } from './json-text.js';
+import { json } from './json-text.js';
 
 const value = { command: 'npx', args: ['-y', '"quoted"'] };
 const key = fc.constantFrom('a', 'b', 'servers', 'other', 'ä "b"');
-const document = fc.dictionary(key, fc.oneof(fc.integer(), fc.dictionary(key, fc.jsonValue({ maxDepth: 2 }))), {
-  minKeys: 1,
-});
-const comment = fc.constantFrom('', ' // of the user, {[', ' /* of the user */');
+const document = fc.dictionary(key, fc.dictionary(key, fc.jsonValue({ maxDepth: 2 })), { minKeys: 1 });
+const comment = fc.constantFrom('', ' // of the user, {[', ' /* of the user, */');
 
 /** JSON as different editors write it, with a comment behind every line. */
-const text = fc
-  .tuple(document, fc.constantFrom(undefined, 1, 2, 4, '\t'), comment, fc.constantFrom('\n', '\r\n'), fc.boolean())
-  .map(([content, indent, said, eol, endsLine]) => {
-    const written = JSON.stringify(content, null, indent);
-    return (indent === undefined ? written : written.replaceAll('\n', `${said}${eol}`)) + (endsLine ? eol : '');
-  });
+const textOf = (content: fc.Arbitrary<object>) =>
+  fc
+    .tuple(content, fc.constantFrom(undefined, 1, 2, 4, '\t'), comment, fc.constantFrom('\n', '\r\n'), fc.boolean())
+    .map(([settings, indent, said, eol, endsLine]) => {
+      const written = JSON.stringify(settings, null, indent);
+      return (indent === undefined ? written : written.replaceAll('\n', `${said}${eol}`)) + (endsLine ? eol : '');
+    });
 
-test('an entry is added to any JSON file, and the rest means what it did', () => {
+test('a key is added to any JSON file, and removing it restores every byte, unless the object was empty before', () => {
   fc.assert(
-    fc.property(text, (before) => {
-      const content = parse(before) as Record<string, Record<string, unknown>>;
-      if (typeof content['servers'] === 'number') {
-        expect(() => insert(before, ['servers', 'engram'], value)).toThrow(/servers is not an object/);
-        return;
-      }
-      const after = insert(before, ['servers', 'engram'], value);
-      expect(getNodeValue(readJson(after))).toEqual({ ...content, servers: { ...content['servers'], engram: value } });
+    fc.property(textOf(document), (before) => {
+      const content = json.read(before) as Record<string, object>;
+      const after = json.set(before, ['servers', 'engram'], value);
+      expect(json.read(after)).toEqual({ ...content, servers: { ...content['servers'], engram: value } });
+      if (Object.keys(content['servers'] ?? [0]).length > 0)
+        expect(json.remove(after, ['servers', 'engram'])).toBe(before);
     }),
   );
 });
 
-test('removing the entry again restores every byte, unless the object was empty before', () => {
+test('an item is added behind the others, and removing it restores every byte', () => {
+  const lists = fc.record({ list: fc.array(fc.jsonValue({ maxDepth: 1 }), { minLength: 1, maxLength: 3 }) });
   fc.assert(
-    fc.property(text, (before) => {
-      const { servers } = parse(before) as Record<string, object | number>;
-      fc.pre(typeof servers !== 'number' && (servers === undefined || Object.keys(servers).length > 0));
-      const after = insert(before, ['servers', 'engram'], value);
-      expect(cut(after, nodeAt(readJson(after), ['servers', 'engram'])!)).toBe(before);
+    fc.property(textOf(lists), (before) => {
+      const { list } = json.read(before) as { list: unknown[] };
+      const after = json.append(before, ['list'], value);
+      expect(json.read(after)).toEqual({ list: [...list, value] });
+      expect(json.remove(after, ['list', list.length])).toBe(before);
     }),
   );
 });
 
 test('any entry can be removed from a file that others have arranged', () => {
   fc.assert(
-    fc.property(text, fc.nat(), (before, choice) => {
-      const content = parse(before) as Record<string, unknown>;
+    fc.property(textOf(document), fc.nat(), (before, choice) => {
+      const content = json.read(before);
       const keys = Object.keys(content);
       const removed = keys[choice % keys.length]!;
-      const after = cut(before, nodeAt(readJson(before), [removed])!);
       const { [removed]: _removed, ...rest } = content;
-      expect(getNodeValue(readJson(after))).toEqual(rest);
+      expect(json.read(json.remove(before, [removed]))).toEqual(rest);
     }),
   );
 });

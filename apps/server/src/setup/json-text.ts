@@ -1,14 +1,35 @@
 /**
- * Changes the text of a JSON file, with or without comments, and leaves all other bytes as they are. New entries come first in
- * their object or array: what follows keeps its commas and its comments, and `cut` restores the text exactly.
+ * Edits the text of a JSON file, with or without comments. A new key comes first in its object, so that what follows keeps its commas
+ * and comments. A new item comes last in its array, because Codex remembers approved hooks by their index.
  */
-import { findNodeAtLocation, parseTree, printParseErrorCode, visit, type Node, type ParseError } from 'jsonc-parser';
+import {
+  findNodeAtLocation,
+  getNodeValue,
+  parseTree,
+  printParseErrorCode,
+  visit,
+  type Node,
+  type ParseError,
+} from 'jsonc-parser';
+import { lineEndingOf, nested, type Path, type Syntax, type Table } from './syntax.js';
 
-/** Keys of objects; 0 stands for a new first item of an array. */
-export type JsonPath = readonly (string | 0)[];
+export const json: Syntax = {
+  empty: '{}\n',
+  read: (text) => structuredClone(getNodeValue(treeOf(text)) as Table),
+  set(text, path, value) {
+    const existing = nodeAt(treeOf(text), path);
+    return existing ? replace(text, existing, value) : insert(text, path, value);
+  },
+  append(text, path, item) {
+    const array = nodeAt(treeOf(text), path);
+    if (array === undefined) return insert(text, path, [item]);
+    const last = array.children!.at(-1);
+    return last ? addBehind(text, last, item) : addFirst(text, array, '', item);
+  },
+  remove: (text, path) => cut(text, nodeAt(treeOf(text), path)!),
+};
 
-/** @throws SyntaxError that names the line */
-export function readJson(text: string): Node {
+function treeOf(text: string): Node {
   const errors: ParseError[] = [];
   const root = parseTree(text, errors, { allowTrailingComma: true });
   const [error] = errors;
@@ -18,67 +39,95 @@ export function readJson(text: string): Node {
   return root;
 }
 
-export function nodeAt(root: Node, path: JsonPath): Node | undefined {
-  return findNodeAtLocation(root, [...path]);
+/** @throws SyntaxError for a key that is there twice: parsers differ in which of them counts */
+function nodeAt(root: Node, path: Path): Node | undefined {
+  let node: Node | undefined = root;
+  for (const key of path) {
+    const [, second] =
+      node.type === 'object' ? node.children!.filter(({ children }) => children![0]!.value === key) : [];
+    if (second) throw new SyntaxError(`the key ${JSON.stringify(key)} is there twice`);
+    node = findNodeAtLocation(node, [key]);
+    if (node === undefined) return undefined;
+  }
+  return node;
 }
 
-/** Inserts a value, with the objects and arrays around it that are missing. @throws SyntaxError where the path meets another type */
-export function insert(text: string, path: JsonPath, value: unknown): string {
-  const root = readJson(text);
+function insert(text: string, path: Path, value: unknown): string {
+  const root = treeOf(text);
   let depth = path.length - 1;
-  let inserted = value;
-  for (; depth > 0 && nodeAt(root, path.slice(0, depth)) === undefined; depth--)
-    inserted = path[depth] === 0 ? [inserted] : { [path[depth]!]: inserted };
+  while (nodeAt(root, path.slice(0, depth)) === undefined) depth--;
   const around = nodeAt(root, path.slice(0, depth))!;
-  const key = path[depth]!;
-  const type = key === 0 ? 'array' : 'object';
-  if (around.type !== type)
-    throw new SyntaxError(`line ${lineAt(text, around.offset)}: ${path.slice(0, depth).join('.')} is not an ${type}`);
+  return addFirst(text, around, `${JSON.stringify(path[depth])}: `, nested(path.slice(depth + 1), value));
+}
 
-  const name = key === 0 ? '' : `${JSON.stringify(key)}: `;
+function addFirst(text: string, around: Node, name: string, value: unknown): string {
   const begin = around.offset + 1;
-  const inside = text.slice(begin, around.offset + around.length - 1);
   const isEmpty = around.children!.length === 0;
   // A comment behind the bracket belongs to the bracket.
-  const lineEnd = /^[ \t]*(?:\/\/[^\r\n]*|\/\*[^\r\n]*\*\/[ \t]*)?(?=\r?\n)/.exec(inside)?.[0].length;
+  const lineEnd = restOfLine(text, begin);
   if (lineEnd === undefined && !isEmpty)
-    return `${text.slice(0, begin)}${name}${JSON.stringify(inserted)},${text.slice(begin)}`;
+    return `${text.slice(0, begin)}${name}${JSON.stringify(value)},${text.slice(begin)}`;
 
-  const indent = unitOf(text).repeat(depth);
+  const indent = indentAt(text, around.offset);
   const at = begin + (lineEnd ?? 0);
-  const line = eolOf(text) + indent;
-  const entry = `${line}${unitOf(text)}${name}${laidOut(text, inserted, indent + unitOf(text))}`;
+  const line = lineEndingOf(text) + indent;
+  const entry = `${line}${unitOf(text)}${name}${laidOut(text, value, indent + unitOf(text))}`;
   return `${text.slice(0, at)}${entry}${isEmpty ? (lineEnd === undefined ? line : '') : ','}${text.slice(at)}`;
 }
 
-/** Writes another value in the place of this one. */
-export function replace(text: string, { offset, length }: Node, value: unknown): string {
+function addBehind(text: string, last: Node, value: unknown): string {
+  const end = last.offset + last.length;
+  const lineEnd = restOfLine(text, end);
+  if (lineEnd === undefined) return `${text.slice(0, end)},${JSON.stringify(value)}${text.slice(end)}`;
+  const indent = indentAt(text, last.offset);
+  const entry = lineEndingOf(text) + indent + laidOut(text, value, indent);
+  return `${text.slice(0, end)},${text.slice(end, end + lineEnd)}${entry}${text.slice(end + lineEnd)}`;
+}
+
+/** The length of the rest of a line, if that has no more than a comment. */
+function restOfLine(text: string, from: number): number | undefined {
+  return /^[ \t]*(?:\/\/[^\r\n]*|\/\*(?:(?!\*\/)[^\r\n])*\*\/[ \t]*)?(?=\r?\n)/.exec(text.slice(from))?.[0].length;
+}
+
+function replace(text: string, { offset, length }: Node, value: unknown): string {
   const isLong = text.slice(offset, offset + length).includes('\n');
-  const indent = /^[ \t]*/.exec(text.slice(0, offset).split('\n').at(-1)!)![0];
-  const written = isLong ? laidOut(text, value, indent) : JSON.stringify(value);
+  const written = isLong ? laidOut(text, value, indentAt(text, offset)) : JSON.stringify(value);
   return text.slice(0, offset) + written + text.slice(offset + length);
 }
 
 /** Removes a value with its key and its comma, and the objects and arrays that nothing else is in. */
-export function cut(text: string, value: Node): string {
+function cut(text: string, value: Node): string {
   let node = value.parent?.type === 'property' ? value.parent : value;
   let around = node.parent!;
   while (around.parent !== undefined && isAlone(text, node, around)) {
     node = around.parent.type === 'property' ? around.parent : around;
     around = node.parent!;
   }
-  const after = text.slice(node.offset + node.length);
-  const comma = /^\s*,/.exec(after)?.[0].length;
-  const before = comma === undefined ? withoutLastComma(text, node, around) : text.slice(0, node.offset);
-  return before.replace(/\r?\n[ \t]*$/, '') + after.slice(comma ?? 0);
+  const [start, end] = [node.offset, node.offset + node.length];
+  const commas = commasOf(text, around);
+  const comma = commas.find((at) => at >= end) ?? commas.at(-1);
+  const without = (from: number, to: number): string =>
+    comma !== undefined && comma >= from && comma < to
+      ? text.slice(from, comma) + text.slice(comma + 1, to)
+      : text.slice(from, to);
+  const [before, after] = [without(0, start), without(end, text.length)];
+  // What else is on the line must not move up, where it could become part of a comment.
+  return (/^[ \t]*\r?\n/.test(after) ? before.replace(/\r?\n[ \t]*$/, '') : before) + after;
+}
+
+/** The offsets of the commas of an object or array, without those of its children. */
+function commasOf(text: string, { offset, length, children }: Node): number[] {
+  const commas: number[] = [];
+  visit(text.slice(offset, offset + length), { onSeparator: (_, at) => void commas.push(offset + at) });
+  return commas.filter((at) => !children!.some((child) => at >= child.offset && at < child.offset + child.length));
 }
 
 function laidOut(text: string, value: unknown, indent: string): string {
-  return JSON.stringify(value, null, unitOf(text)).replaceAll('\n', eolOf(text) + indent);
+  return JSON.stringify(value, null, unitOf(text)).replaceAll('\n', lineEndingOf(text) + indent);
 }
 
-function eolOf(text: string): string {
-  return text.includes('\r\n') ? '\r\n' : '\n';
+function indentAt(text: string, offset: number): string {
+  return /^[ \t]*/.exec(text.slice(text.lastIndexOf('\n', offset) + 1, offset))![0];
 }
 
 /** What a file indents its first line with. */
@@ -91,20 +140,6 @@ function isAlone(text: string, node: Node, around: Node): boolean {
     text.slice(around.offset + 1, node.offset) +
     text.slice(node.offset + node.length, around.offset + around.length - 1);
   return /^[\s,]*$/.test(rest);
-}
-
-/** The text in front of the last entry. The comma before it has to go, and may stand before a comment. */
-function withoutLastComma(text: string, node: Node, { children }: Node): string {
-  const before = text.slice(0, node.offset);
-  const previous = children![children!.indexOf(node) - 1];
-  if (previous === undefined) return before;
-  let comma = 0;
-  visit(text, {
-    onSeparator: (_character, offset) => {
-      if (offset >= previous.offset + previous.length && offset < node.offset) comma = offset;
-    },
-  });
-  return before.slice(0, comma) + before.slice(comma + 1);
 }
 
 function lineAt(text: string, offset: number): number {

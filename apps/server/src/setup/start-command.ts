@@ -39,15 +39,3 @@ export function npxCommand(withModels: boolean, args: readonly string[], platfor
   const program = withModels ? ['-p', '@engram/server', '-p', '@engram/embedder', 'engram'] : ['@engram/server'];
   return npmCommand('npx', ['-y', ...program, ...args], platform);
 }
-
-/** A command as a line for the shell that runs the hooks of a client. */
-export function shellLine({ command, args }: StartCommand, platform: NodeJS.Platform): string {
-  const quote =
-    platform === 'win32' ? (word: string) => `"${word}"` : (word: string) => `'${word.replaceAll("'", `'\\''`)}'`;
-  return [command, ...args].map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quote(word))).join(' ');
-}
-
-/** Whether a part of a configuration starts this program, as `setup` or the documentation wrote it. */
-export function startsEngram(configuration: unknown): boolean {
-  return /@engram\/server\b|bin[\\/]+engram\.js\b/.test(JSON.stringify(configuration));
-}

@@ -1,0 +1,131 @@
+/** What Engram owns in the configuration of a client, in any file format: its server, and its hook for new sessions. */
+import { isDeepStrictEqual } from 'node:util';
+import { isOwnHook, serverOptions } from './own-commands.js';
+import { isTable, valueAt, type Path, type Syntax, type Table } from './syntax.js';
+
+export interface Entry {
+  add(syntax: Syntax, text: string): string;
+  remove(syntax: Syntax, text: string): string;
+  /** Deletes from parsed settings all that `add` or `remove` may change. */
+  strip(settings: Table, removes: boolean): void;
+  /** The options that the server has in these settings. */
+  options?(settings: Table): readonly string[] | undefined;
+}
+
+/** The keys that say how a client reaches a server. All others are the user's. */
+const startKeys = ['type', 'command', 'args', 'url'];
+/** Clients refuse these keys for a server that they start. */
+const httpKeys = ['headers', 'http_headers', 'env_http_headers', 'bearer_token_env_var', 'oauth'];
+const hookKeys = ['command', 'args'];
+
+/**
+ * The server called `engram`. Servers with other names are the user's, whatever they start.
+ *
+ * @param servers Where the client has its servers.
+ * @param wanted Undefined if there shall be none.
+ */
+export function serverEntry(servers: Path, wanted: Table | undefined): Entry {
+  const path = [...servers, 'engram'];
+  const options = (settings: Table) => serverOptions(valueAt(settings, path));
+  const keys = [...startKeys, ...httpKeys];
+  return {
+    options,
+    add(syntax, text) {
+      if (wanted === undefined) return this.remove(syntax, text);
+      const settings = syntax.read(text);
+      requireObjects(settings, servers);
+      if (valueAt(settings, path) === undefined) return syntax.set(text, path, wanted);
+      // Its configuration may contain secrets, so it is not shown.
+      if (!options(settings)) throw new SyntaxError(`${path.join('.')} is there already, and starts another program`);
+      const { type } = valueAt(settings, path) as Table;
+      return update(syntax, text, path, keys, { ...(type === 'stdio' && { type }), ...wanted });
+    },
+    remove: (syntax, text) => (options(syntax.read(text)) ? syntax.remove(text, path) : text),
+    strip(settings, removes) {
+      if (options(settings)) {
+        const server = valueAt(settings, path) as Table;
+        const all = removes || wanted === undefined;
+        for (const key of all ? Object.keys(server) : keys) delete server[key];
+        // What a new server gets besides.
+        for (const key in wanted) if (isDeepStrictEqual(server[key], wanted[key])) delete server[key];
+        prune(settings, path);
+      }
+      prune(settings, servers);
+    },
+  };
+}
+
+/**
+ * The hook that runs `engram remind`.
+ *
+ * @param list Where the client has the hooks of the event, or groups of them.
+ * @param wanted Undefined if there shall be none.
+ * @param group The settings of a new group, for clients that have groups.
+ */
+export function hookEntry(list: Path, wanted: Table | undefined, group?: Table): Entry {
+  const removeFrom = (syntax: Syntax, text: string, first: number): string => {
+    const settings = syntax.read(text);
+    const path = ownHooks(settings, list).slice(first).at(-1);
+    return path ? removeFrom(syntax, syntax.remove(text, withGroup(settings, list, path)), first) : text;
+  };
+  return {
+    add(syntax, text) {
+      if (wanted === undefined) return this.remove(syntax, text);
+      const settings = syntax.read(text);
+      requireObjects(settings, list.slice(0, -1));
+      const items = valueAt(settings, list);
+      if (items !== undefined && !Array.isArray(items)) throw new SyntaxError(`${list.join('.')} is not an array`);
+      const [first] = ownHooks(settings, list);
+      if (first === undefined) return syntax.append(text, list, group ? { ...group, hooks: [wanted] } : wanted);
+      return update(syntax, removeFrom(syntax, text, 1), first, hookKeys, wanted);
+    },
+    remove: (syntax, text) => removeFrom(syntax, text, 0),
+    strip(settings) {
+      for (const hook of ownHooks(settings, list).reverse()) {
+        const path = withGroup(settings, list, hook);
+        (valueAt(settings, path.slice(0, -1)) as unknown[]).splice(path.at(-1) as number, 1);
+      }
+      prune(settings, list);
+    },
+  };
+}
+
+/** Gives these keys of an object the wanted values, and removes those of them that are not wanted. */
+function update(syntax: Syntax, text: string, path: Path, keys: readonly string[], wanted: Table): string {
+  const present = valueAt(syntax.read(text), path) as Table;
+  const differing = keys.filter((key) => !isDeepStrictEqual(present[key], wanted[key]));
+  let changed = text;
+  // In this order the object is never empty.
+  for (const key of differing) if (key in wanted) changed = syntax.set(changed, [...path, key], wanted[key]);
+  for (const key of differing) if (!(key in wanted)) changed = syntax.remove(changed, [...path, key]);
+  return changed;
+}
+
+function ownHooks(settings: Table, list: Path): Path[] {
+  const items = valueAt(settings, list);
+  if (!Array.isArray(items)) return [];
+  return items.flatMap((item, at) => (isOwnHook(item) ? [[...list, at]] : ownHooks(settings, [...list, at, 'hooks'])));
+}
+
+/** The path of the group if the hook is alone in one, or else that of the hook. */
+function withGroup(settings: Table, list: Path, hook: Path): Path {
+  const isAlone = hook.length > list.length + 1 && (valueAt(settings, hook.slice(0, -1)) as unknown[]).length === 1;
+  return isAlone ? hook.slice(0, -2) : hook;
+}
+
+function requireObjects(settings: Table, path: Path): void {
+  for (let length = 1; length <= path.length; length++) {
+    const value = valueAt(settings, path.slice(0, length));
+    if (value !== undefined && !isTable(value))
+      throw new SyntaxError(`${path.slice(0, length).join('.')} is not an object`);
+  }
+}
+
+/** An empty object or array on the path means the same as none. */
+function prune(settings: Table, path: Path): void {
+  for (let length = path.length; length > 0; length--) {
+    const value = valueAt(settings, path.slice(0, length));
+    if ((isTable(value) || Array.isArray(value)) && Object.keys(value).length === 0)
+      delete (valueAt(settings, path.slice(0, length - 1)) as Table)[path[length - 1]!];
+  }
+}
