@@ -9,6 +9,8 @@ export interface LocalAccess {
   readonly key: string;
   /** The certificate of the node, if it wants TLS. */
   readonly certificate_file?: string;
+  /** The {@link identityOf} its data directory. Nodes of release 38f1757c do not write it. */
+  readonly directory_id?: string;
   /** The process of the node. */
   readonly pid?: number;
   /** Its models. */
@@ -21,7 +23,23 @@ export function localAccessFile(dataDirectory: string): string {
   return join(dataDirectory, 'local-access.json');
 }
 
-/** Undefined when no node that wants keys runs with this data directory. */
+/** The same for every path that leads to a directory, and another for a copy of it. Undefined if there is none. */
+export function identityOf(directory: string): Promise<string | undefined> {
+  return stat(directory, { bigint: true }).then(
+    ({ dev, ino }) => `${dev}:${ino}`,
+    () => undefined,
+  );
+}
+
+export async function isSameDirectory(one: string, other: string): Promise<boolean> {
+  const identity = await identityOf(one);
+  return identity !== undefined && identity === (await identityOf(other));
+}
+
+/**
+ * Undefined when no node that wants keys has run with this data directory. A copy of a directory has the file of the original, so
+ * callers check whose node it names before they use it.
+ */
 export async function readLocalAccess(dataDirectory: string): Promise<LocalAccess | undefined> {
   const path = localAccessFile(dataDirectory);
   try {

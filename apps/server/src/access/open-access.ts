@@ -69,7 +69,7 @@ export async function openAccess({
       seal?.close();
       calls.end();
       await audit.close();
-      await withdrawLocalAccess(dataDirectory);
+      await withdrawLocalAccess(dataDirectory, local.text);
     },
   };
 }

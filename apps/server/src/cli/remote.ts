@@ -4,7 +4,14 @@ import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EngramError, parseDuration } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { isOwn, localAccessFile, readLocalAccess, type LocalAccess } from '../access/local-access.js';
+import {
+  identityOf,
+  isOwn,
+  isSameDirectory,
+  localAccessFile,
+  readLocalAccess,
+  type LocalAccess,
+} from '../access/local-access.js';
 import { isOfAgents } from '../mcp/own-certificate.js';
 import type { ApiClient, ApiClientOptions } from './api-client.js';
 import { print, type Cli } from './cli.js';
@@ -68,8 +75,11 @@ async function accessOf(
   // The file may have a byte order mark, or a comment below the key.
   const key = text?.trim().split(/\s/, 1)[0] || undefined;
   const named = url ?? (env['ENGRAM_URL'] || undefined);
+  // With --url the user has named the node, and the directory only has the key.
+  const ofDirectory = async (directory: string, local: LocalAccess | undefined) =>
+    local && (url !== undefined || (await isNodeOf(directory, local, timeout, interrupted))) ? local : undefined;
   if (dataDir !== undefined) {
-    let local = await readLocalAccess(dataDir);
+    let local = await ofDirectory(dataDir, await readLocalAccess(dataDir));
     // The file outlives a node that was killed. One without a certificate was started by hand.
     const mayBeShared = local === undefined || local.certificate_file !== undefined;
     const begins = mayBegin === true && local === undefined && !existsSync(join(dataDir, 'node.json'));
@@ -80,7 +90,7 @@ async function accessOf(
     }
     if (local) return { ...(await withCertificate(local)), ...(url !== undefined && { url }) };
     throw new EngramError('unavailable', `No node that wants keys runs with the data directory ${dataDir}.`, {
-      hint: 'No agent has used that directory. Any other node must run, with server.auth_mode set to "keys" or "optional".',
+      hint: 'No agent has used that directory. Any other node must run, with server.auth_mode set to "keys" or "optional"; for one in a container, add --url.',
     });
   }
   if (named !== undefined || key !== undefined) return { url: named ?? defaultUrl, key };
@@ -89,12 +99,41 @@ async function accessOf(
   // A node keeps the file private. One that others may read has come with a repository, and may name any server.
   const areOwn = (await isOwn(found)) && (await isOwn(localAccessFile(found), 0o077));
   const local = areOwn ? await readLocalAccess(found).catch(() => undefined) : undefined;
-  if (local) return withCertificate(local);
+  if (local) {
+    if (await ofDirectory(found, local)) return withCertificate(local);
+    // The default URL is likely to be that of the original.
+    throw new EngramError('unavailable', `${resolve(found)} is a copy of a data directory, and no node runs with it.`, {
+      hint: 'Start one with `engram start`, or name a node with --url.',
+    });
+  }
   const ofAgents = userDirectory(env);
   const otherNode =
     (await isOfAgents(ofAgents)) &&
     `Add --data-dir ${ofAgents} for the node of your agents, start one with \`engram start\``;
   return { url: defaultUrl, key, ...(otherNode && { otherNode }) };
+}
+
+/** False for the file of another directory's node, which a copy of that directory has. */
+async function isNodeOf(
+  directory: string,
+  local: LocalAccess,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (local.directory_id !== undefined) return local.directory_id === (await identityOf(directory));
+  const access = await withCertificate(local).catch(() => undefined);
+  if (access === undefined) return false;
+  const { ApiClient } = await import('./api-client.js');
+  const client = new ApiClient({ ...access, timeoutMs, signal });
+  try {
+    return await isSameDirectory((await client.status()).data_directory, directory);
+  } catch (error) {
+    // A node that is gone, or does not know the key, refuses the command too. A slow one may not.
+    if (!(error instanceof EngramError) || error.code === 'deadline_exceeded') throw error;
+    return true;
+  } finally {
+    client.close();
+  }
 }
 
 /** The usual directory of this user's agents, also before the first of them has run, or another one that they have used. */

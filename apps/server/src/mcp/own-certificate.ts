@@ -17,7 +17,7 @@ const validDays = 36_500;
  */
 export async function ownCertificate(dataDirectory: string): Promise<OwnCertificate> {
   const directory = directoryIn(dataDirectory);
-  const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
+  const files = { cert: ownCertificateFile(dataDirectory), key: join(directory, 'key.pem') };
   if (await isThere(files.key)) return files;
   const { createAuthority, issueCertificate } = await import('../certs/authority.js');
   const validity = { days: validDays, nowMs: Date.now() };
@@ -38,6 +38,10 @@ export async function ownCertificate(dataDirectory: string): Promise<OwnCertific
     await removePath(made, { recursive: true, force: true });
   }
   return files;
+}
+
+export function ownCertificateFile(dataDirectory: string): string {
+  return join(directoryIn(dataDirectory), 'cert.pem');
 }
 
 /** Whether agents have started a node with this data directory. */

@@ -1,4 +1,14 @@
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -7,6 +17,7 @@ import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { createAuthority, issueCertificate } from '../certs/authority.js';
+import { run } from '../cli/fake-cli.js';
 import { runNode } from './node-process.js';
 import { readNote, writeNote } from './noted-models.js';
 import { SharedNode, type SharedNodeOptions } from './shared-node.js';
@@ -37,15 +48,15 @@ function agent(embedder?: string, reranker?: string, more: Partial<SharedNodeOpt
 }
 
 /** What programs of the same user know about the node. */
-const known = (): { readonly pid: number; readonly url: string } | undefined => {
+const known = (directory = dataDirectory): { readonly pid: number; readonly url: string } | undefined => {
   try {
-    return JSON.parse(readFileSync(join(dataDirectory, 'local-access.json'), 'utf8')) as never;
+    return JSON.parse(readFileSync(join(directory, 'local-access.json'), 'utf8')) as never;
   } catch {
     return undefined;
   }
 };
-function endNode(signal: NodeJS.Signals): void {
-  const { pid } = known() ?? {};
+function endNode(signal: NodeJS.Signals, directory = dataDirectory): void {
+  const { pid } = known(directory) ?? {};
   if (pid !== undefined && existsSync(`/proc/${pid}`)) process.kill(pid, signal);
 }
 
@@ -86,6 +97,41 @@ test('another program at the port of a node that was killed learns nothing', asy
   expect((await after.memory.list()).memories).toHaveLength(2);
   expect(requests).toBe(0);
   impostor.close();
+});
+
+test('a link leads to the node of a directory; a copy gets its own, and one that was moved under its node is refused', async () => {
+  const [link, copy, moved] = ['link', 'copy', 'moved'].map((name) => `${dataDirectory}-${name}`) as [
+    string,
+    string,
+    string,
+  ];
+  onTestFinished(() => {
+    for (const directory of [copy, moved]) endNode('SIGKILL', directory);
+    for (const directory of [link, copy, moved]) rmSync(directory, { recursive: true, force: true });
+  });
+  const contents = async (directory: string) =>
+    (await agent(undefined, undefined, { dataDirectory: directory }).memory.list()).memories.map(
+      ({ content }) => content,
+    );
+  await agent().memory.remember('before the copy');
+  const { pid } = known()!;
+  symlinkSync(dataDirectory, link, 'junction');
+  cpSync(dataDirectory, copy, { recursive: true });
+  await agent(undefined, undefined, { dataDirectory: link }).memory.remember('after the copy');
+  expect(known()!.pid).toBe(pid);
+
+  // Also as release 38f1757c writes the file.
+  for (const access of [known(), { ...known(), directory_id: undefined }]) {
+    writeFileSync(join(copy, 'local-access.json'), JSON.stringify(access));
+    const ran = await run(['store', 'lost'], { env: { ENGRAM_NODE_DATA_DIR: copy } });
+    expect(ran).toMatchObject({ code: 1, err: expect.stringContaining('is a copy') });
+  }
+  expect(await contents(copy)).toEqual(['before the copy']);
+  expect((await run(['store', 'in the copy', '--data-dir', copy])).code).toBe(0);
+  expect(await contents(dataDirectory)).toEqual(['before the copy', 'after the copy']);
+
+  renameSync(dataDirectory, moved);
+  await expect(contents(moved)).rejects.toThrow(`was moved from ${dataDirectory}`);
 });
 
 test('a directory that others may change is refused', async () => {

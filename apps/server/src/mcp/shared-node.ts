@@ -3,10 +3,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient, EngramError, type Fetch } from '@engram/client';
 import { EngramError as CommandError } from '@engram/kernel';
 import { unlessAborted } from '@engram/kernel/node';
-import { isOwn, readLocalAccess, type LocalAccess } from '../access/local-access.js';
+import { identityOf, isOwn, isSameDirectory, readLocalAccess, type LocalAccess } from '../access/local-access.js';
 import { modelRoles, noModel } from '../embedding/model-names.js';
 import { writeNote, type Settings } from './noted-models.js';
 import { runNode, thisProgram, type NodeProcessOptions } from './node-process.js';
+import { ownCertificateFile } from './own-certificate.js';
 import { pinnedFetch } from './pinned-fetch.js';
 
 /** How often to look whether a node that starts is ready. */
@@ -28,6 +29,8 @@ export interface SharedNodeOptions extends NodeProcessOptions {
 /** The node as it was found: its URL and key, and how to call it. */
 interface Found extends LocalAccess {
   readonly fetch: Fetch;
+  /** Its data directory, as it knows it. */
+  readonly path: string;
   close(): void;
 }
 
@@ -43,6 +46,8 @@ export class SharedNode {
   #found: Promise<Found> | undefined;
   #hasLooked = false;
   #hasFound = false;
+  /** The key of a node that has another directory. Asking it again would keep it running. */
+  #foreignKey: string | undefined;
   #warned: string | undefined;
   #isClosed = false;
 
@@ -92,8 +97,7 @@ export class SharedNode {
     let starting = false;
     let failure: EngramError | undefined;
     for (const began = performance.now(); !this.#isClosed; await pause(lookEveryMs)) {
-      const known = await readLocalAccess(dataDirectory);
-      const found = known?.certificate_file === undefined ? undefined : await answering(known, known.certificate_file);
+      const found = await this.#ownNode();
       if (found && (!mayReplace || this.#otherModels(found).length === 0)) return this.#accepted(found);
       if (found) await stop(found);
       if (failure) throw failure;
@@ -114,6 +118,28 @@ export class SharedNode {
         });
     }
     throw new EngramError('shutting_down', 'this client has ended', { hint: 'Start it again.' });
+  }
+
+  /** The node of this directory, if it answers. In a copy of a directory, the file names the node of the original. */
+  async #ownNode(): Promise<Found | undefined> {
+    const { dataDirectory } = this.#options;
+    const known = await readLocalAccess(dataDirectory);
+    if (known?.certificate_file === undefined || known.key === this.#foreignKey) return undefined;
+    const { directory_id: identity, certificate_file: certificateFile } = known;
+    if (identity !== undefined && identity !== (await identityOf(dataDirectory))) return undefined;
+    const found = await answering(known, [certificateFile, ownCertificateFile(dataDirectory)]);
+    if (found === undefined || (await isSameDirectory(found.path, dataDirectory))) return found;
+    // A node that was started by hand may be in a container, and have another path for the same directory.
+    if (identity !== undefined && certificateFile !== ownCertificateFile(found.path)) return found;
+    found.close();
+    // It would create its next files at the old path.
+    if (identity !== undefined)
+      throw new EngramError('unavailable', `${dataDirectory} was moved from ${found.path} while its node ran`, {
+        hint: `Close your agents and wait a minute for that node to end, or end its process ${found.pid}.`,
+        retryable: false,
+      });
+    this.#foreignKey = known.key;
+    return undefined;
   }
 
   /** What the node has instead of the models that this agent has named. */
@@ -179,17 +205,23 @@ function notFound(dataDirectory: string): EngramError {
   });
 }
 
-/** After a crash, the file still names the node that is gone, and its port may be that of another program. */
-async function answering(access: LocalAccess, certificateFile: string): Promise<Found | undefined> {
-  // The data directory may have been moved since.
-  const certificate = await readFile(certificateFile, 'utf8').catch(() => undefined);
+/**
+ * After a crash, the file still names the node that is gone, and its port may be that of another program.
+ *
+ * @param certificateFiles Where its certificate is, and where that is if the data directory was moved.
+ */
+async function answering(access: LocalAccess, certificateFiles: readonly [string, string]): Promise<Found | undefined> {
+  const certificate = await readFile(certificateFiles[0], 'utf8')
+    .catch(() => readFile(certificateFiles[1], 'utf8'))
+    .catch(() => undefined);
   if (certificate === undefined) return undefined;
   const { fetch, close } = pinnedFetch(certificate);
   try {
     const headers = { authorization: `Bearer ${access.key}` };
     const signal = AbortSignal.timeout(answerMs);
-    const { status } = await fetch(`${access.url}/api/v1/system/health`, { headers, signal });
-    if (status !== 401) return { ...access, fetch, close };
+    const response = await fetch(`${access.url}/api/v1/system/status`, { headers, signal });
+    const { data_directory: path } = (await response.json()) as { readonly data_directory?: string };
+    if (path !== undefined) return { ...access, path, fetch, close };
   } catch {
     // Nobody with the key of the certificate answers.
   }
