@@ -54,7 +54,8 @@ export class SharedNode {
   constructor(options: SharedNodeOptions) {
     this.#options = options;
     this.#life = setInterval(() => {
-      if (this.#found) void this.fetch('http://node/livez', {}).catch(() => undefined);
+      if (this.#found)
+        void this.fetch('http://node/livez', { signal: AbortSignal.timeout(answerMs) }).catch(() => undefined);
     }, signOfLifeMs).unref();
   }
 
