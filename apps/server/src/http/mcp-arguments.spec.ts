@@ -84,6 +84,7 @@ test.each([
   ['remember', { content: 'x', tag: 'a' }, 'did you mean tags?'],
   ['remember', { content: 'x', '\ud83d': 1 }, 'no argument "\\u{d83d}"'],
   ['recall', { query: '' }, 'query: '],
+  ['recall', { query: ' ' }, 'query is blank'],
   ['recall', { query: 'x', limit: 'five' }, 'limit: '],
   ['recall', { query: 'x', limit: '1.5' }, 'limit: '],
   ['recall', { query: 'x', after: 'yesterday' }, 'after '],
@@ -98,7 +99,7 @@ test('a long text is cut in front of an emoji, and a lone surrogate is not echoe
   const call = agentIn('cut');
   const start = 'kiwi '.repeat(400).slice(0, 1_997);
   await call('remember', { content: `${start}👩‍👩‍👧 and more` });
-  expect((await call('recall', { query: 'kiwi' })).memories[0].content).toBe(`${start}…`);
+  expect((await call('recall', { query: 'kiwi \ud83d' })).memories[0].content).toBe(`${start}…`);
   await ask('tools/call', '{"name":"\\ud83d"}');
 });
 

@@ -124,7 +124,11 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
     },
     ({ query, tags, limit, space, ...filter }) =>
       answered(async () => {
-        const cue = { text: query, ...(tags?.length && { tags }), ...filterOf(filter) };
+        const only = { ...(tags?.length && { tags }), ...filterOf(filter) };
+        if (query.trim() === '' && Object.keys(only).length === 0)
+          throw new EngramError('invalid_argument', 'query is blank', { hint: 'Send words or a question.' });
+        // A query is not stored, so half of a character can be replaced.
+        const cue = { text: query.replace(/\p{Surrogate}/gu, '\uFFFD'), ...only };
         const answer = await memories.recall(cue, { limit, ...(space !== undefined && { space }) });
         return {
           memories: certain(answer.memories).map((hit) => ({
