@@ -502,9 +502,7 @@ describe('import and export', () => {
       { id: 'self', metadata: { 'engram.supersedes': 'self' } },
     );
     const dry = await engram(['import', '-', '--dry-run'], { stdin });
-    expect(dry.out).toMatch(
-      /^[^\n]*2099[^\n]*\n4 lines as engram has them: 1 to store, 3 failed\nThe node checks more.*\n$/,
-    );
+    expect(dry.out).toMatch(/^[^\n]*2099[^\n]*\n4 lines as engram has them: 1 to store, 3 failed\n$/);
     expect(await engram(['import', '-', '--space', 'reserved'], { stdin })).toMatchObject({ code: 1, err: dry.err });
     expect(dry.code).toBe(1);
   });
@@ -530,7 +528,7 @@ describe('import and export', () => {
   });
 
   test('prints a limited number of invalid lines', async () => {
-    const { code, err } = await engram(['import', '-', '--space', 'bad'], { stdin: 'x\n'.repeat(150) });
+    const { code, err } = await engram(['import', '-', '--space', 'bad'], { stdin: '{}\n'.repeat(150) });
     expect(code).toBe(1);
     expect(err.match(/^line /gm)).toHaveLength(100);
     expect(err).toMatch(/… and 50 more lines that failed\n$/);
@@ -547,13 +545,13 @@ describe('import and export', () => {
         '{"type":"note"}',
       ].join('\n'),
     );
-    const dry = await run(['import', path, '--dry-run', '--url', 'http://127.0.0.1:1']);
+    const dry = await engram(['import', path, '--dry-run', '--space', 'graph']);
     expect([dry.code, dry.err]).toEqual([
       1,
       expect.stringMatching(/^line 4: is an entity without .*\nline 5: is neither /),
     ]);
     expect(dry.out).toMatch(
-      /"content":"Ada: lives in Lisbon".*\n6 lines as server-memory has them: 4 to store, 2 failed\nThe node checks more/s,
+      /"content":"Ada: lives in Lisbon".*\n6 lines as server-memory has them: 4 to store, 2 failed\n$/s,
     );
     const imported = await engram(['import', path, '--space', 'graph']);
     expect([imported.code, imported.out]).toEqual([1, '6 lines: 4 stored, 0 stored before, 2 failed\n']);
@@ -586,7 +584,7 @@ describe('import and export', () => {
     expect(imported).toEqual({
       code: 1,
       out: '2 lines: 1 stored, 0 stored before, 1 failed\n',
-      err: 'line 2: has no text in `memory`\n',
+      err: 'record 2: has no text in `memory`\n',
     });
     for (const stdin of [JSON.stringify([said]), `${JSON.stringify(said)}\n`])
       expect(await json(['import', '-', '--space', 'from-mem0'], { stdin })).toMatchObject({
@@ -607,7 +605,7 @@ describe('import and export', () => {
   test('a file without a list of memories is refused', async () => {
     expect(await engram(['import', '-', '--from', 'mem0'], { stdin: '{\n"a": 1\n}' })).toMatchObject({
       code: 2,
-      err: expect.stringMatching(/^error: the file has no list of memories\nhint: /) as string,
+      err: expect.stringMatching(/^error: the input has no list of memories\nhint: /) as string,
     });
   });
 

@@ -140,7 +140,7 @@ describe('a mistake in calling', () => {
       ['wal-replay'],
       "error: unknown command 'wal-replay'\nhint: Did you mean `engram restore --to MOMENT`? ",
     ],
-    ['a directory to import', ['import', '/'], 'error: / is a directory, not a file\n'],
+    ['the root to import', ['import', '/'], 'error: / is the root or the home directory\n'],
   ])('such as %s exits 2 with a message and a hint', async (_what, argv, message) => {
     const { code, out, err } = await run(argv);
     expect(code).toBe(2);

@@ -1,0 +1,100 @@
+/** Finds the separator and the header of a table, and splits it into rows. */
+import { CsvError, parse, type Options } from 'csv-parse/sync';
+
+/** What a column may be called, best first, in lower case and without punctuation. */
+const columnNames = {
+  content: 'content memory text note notes fact observation body message memo description contents memories',
+  tags: 'tags tag labels label categories category keywords',
+  when: 'when createdat created createdtime createdon createddate timestamp datetime date time',
+  id: 'id',
+  space: 'memoryspace',
+  confidence: 'confidence',
+  expires: 'expiresat engramexpiresat expirationdate expires expiry',
+  metadata: 'metadata',
+  embedding: 'embedding',
+};
+
+export type Role = keyof typeof columnNames;
+
+export interface CsvHeader {
+  readonly separator: string;
+  /** Counts from 1. */
+  readonly line: number;
+  readonly names: readonly string[];
+  /** The index of the column with each role. */
+  readonly columns: Readonly<Partial<Record<Role, number>>>;
+}
+
+/** `cells` is undefined for a row with a quote that is never closed. */
+export interface CsvRow {
+  readonly line: number;
+  readonly cells: readonly string[] | undefined;
+}
+
+const separators = [',', ';', '\t', '|'];
+/** Titles and blank rows may come first. */
+const linesBeforeHeaderMax = 30;
+
+/** The first row with a column of content. One of a single cell, which may be a title, counts only if there is no other. */
+export function csvHeaderOf(text: string): CsvHeader | undefined {
+  const lines = text.split('\n', linesBeforeHeaderMax);
+  const declared = /^"?sep=(.)/i.exec(text)?.[1];
+  const candidates = lines.flatMap((line, index) =>
+    (declared === undefined ? separators : [declared])
+      .map((separator) => {
+        const names = (cellsOfLine(line, separator) ?? []).map((name) => name.trim());
+        return { separator, line: index + 1, names, columns: columnsOf(names) };
+      })
+      .filter(({ columns }) => columns.content !== undefined)
+      .sort((a, b) => b.names.length - a.names.length),
+  );
+  const isWide = ({ names }: CsvHeader): boolean => names.filter((name) => name !== '').length > 1;
+  const [first] = candidates;
+  // Below a header that says `content`, a row such as `a note, text` is data.
+  if (first?.names[first.columns.content!] === 'content') return first;
+  return candidates.find(isWide) ?? first;
+}
+
+/** The rows of `text`, which begins at line `firstLine`. A row with a misplaced quote is read as one line. */
+export function* csvRows(text: string, separator: string, firstLine: number): Generator<CsvRow> {
+  const bytes = Buffer.from(text);
+  let line = firstLine;
+  for (let start = 0; start < bytes.length; ) {
+    const rows: CsvRow[] = [];
+    const from = start;
+    const keep: Options['on_record'] = (cells: string[], { bytes: read }) => {
+      rows.push({ line, cells });
+      for (; start < from + read; start++) if (bytes[start] === 0x0a) line += 1;
+      return null;
+    };
+    const isComplete = tryParse(bytes.subarray(from), { delimiter: separator, on_record: keep }) !== undefined;
+    yield* rows;
+    if (isComplete) return;
+    const end = bytes.indexOf(0x0a, start) + 1 || bytes.length;
+    yield { line: line++, cells: cellsOfLine(bytes.toString('utf8', start, end), separator) };
+    start = end;
+  }
+}
+
+function cellsOfLine(line: string, separator: string): readonly string[] | undefined {
+  const rows = tryParse(line, { delimiter: separator }) ?? tryParse(line, { delimiter: separator, relax_quotes: true });
+  return rows && (rows[0] ?? []);
+}
+
+function tryParse(input: Buffer | string, options: Options): string[][] | undefined {
+  try {
+    return parse(input, { ...options, trim: true, relax_column_count: true, record_delimiter: '\n' });
+  } catch (error) {
+    if (error instanceof CsvError) return undefined;
+    throw error;
+  }
+}
+
+function columnsOf(names: readonly string[]): CsvHeader['columns'] {
+  const plain = names.map((name) => name.toLowerCase().replace(/[^\p{L}\d]/gu, ''));
+  const found = Object.entries(columnNames).flatMap(([role, spellings]) => {
+    const name = spellings.split(' ').find((spelling) => plain.includes(spelling));
+    return name === undefined ? [] : [[role, plain.indexOf(name)] as const];
+  });
+  return Object.fromEntries(found);
+}

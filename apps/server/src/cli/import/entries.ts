@@ -1,0 +1,62 @@
+/** What the reader of each form yields. */
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** A memory that is ready to be sent. `place` says where it is in the input, such as `line 7`. */
+export interface Draft {
+  readonly kind: 'draft';
+  readonly place: string;
+  /** The body of a store request, without the id. */
+  readonly fields: Fields;
+  /** Not checked yet if the input gave it. */
+  readonly id: unknown;
+  /** Whether the id is a hash of the memory. A memory with that id is then the same one, even if details differ. */
+  readonly isDerived: boolean;
+  /** The hash of the record as it is spelled, for records that can be spelled in several ways. See `ids.ts`. */
+  readonly literalId?: string;
+  /** When it was stored before it was exported. */
+  readonly storedAt?: string;
+}
+
+export interface Failure {
+  readonly kind: 'failure';
+  readonly place: string;
+  readonly reason: string;
+}
+
+/** Something that was left out or assumed. Equal texts are reported once. */
+export interface Remark {
+  readonly kind: 'remark';
+  readonly place?: string;
+  readonly text: string;
+}
+
+/** A memory that the other product has let expire. */
+export interface Expired {
+  readonly kind: 'expired';
+}
+
+/** All notes of one file. They come together, because a moved note is recognised by what the file has lost. */
+export interface NotesFile {
+  readonly kind: 'notes-file';
+  readonly source: string;
+  readonly drafts: readonly Draft[];
+}
+
+export type Entry = Draft | Failure | Remark | Expired | NotesFile;
+
+export function failure(place: string, reason: string): Failure {
+  return { kind: 'failure', place, reason };
+}
+
+export function remark(text: string, place?: string): Remark {
+  return { kind: 'remark', text, ...(place !== undefined && { place }) };
+}
+
+export function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+export function isText(value: unknown): value is string {
+  return typeof value === 'string' && value.trim() !== '';
+}

@@ -1,0 +1,45 @@
+/** The YAML between two `---` lines at the start of a Markdown file. */
+import { parseDocument } from 'yaml';
+import { isObject, type Fields } from './entries.js';
+
+export interface MarkdownPart {
+  /** Every value is a text, a list or a map: `007` stays `007`. */
+  readonly matter: Fields;
+  /** The number of lines of the file before the body. */
+  readonly linesBefore: number;
+  readonly body: string;
+}
+
+const charactersMax = 16_384;
+
+/** A file has one part, except for an export of mem0's plugin, which has front matter for each memory. */
+export function* partsOf(markdown: string): Generator<MarkdownPart> {
+  const exported = /^(?=---\nid: .*\ncreated_at: )/m;
+  let linesBefore = 0;
+  for (const text of markdown.search(exported) === 0 ? markdown.split(exported) : [markdown]) {
+    const [block = '', yaml] =
+      /^\n*---[ \t]*\n(\S.*?)\n(?:---|\.\.\.)[ \t]*(?:\n|$)/s.exec(text.slice(0, charactersMax)) ?? [];
+    const matter = yaml === undefined ? undefined : matterOf(yaml);
+    yield matter === undefined
+      ? { matter: {}, linesBefore, body: text }
+      : { matter, linesBefore: linesBefore + lineEndsIn(block), body: text.slice(block.length) };
+    linesBefore += lineEndsIn(text);
+  }
+}
+
+/** Undefined if the lines are text between two rules. */
+function matterOf(yaml: string): Fields | undefined {
+  const document = parseDocument(yaml, { schema: 'failsafe', logLevel: 'silent' });
+  // Agents and editors write `description: a: b` and `globs: *.ts`, which are not YAML.
+  if (document.errors.length === 0 && !/(^|[\s[,])[*&]\S/.test(yaml)) {
+    const value: unknown = document.toJS();
+    return isObject(value) && !/^#.*\n\n/.test(yaml) ? value : undefined;
+  }
+  const pairs = yaml.split(/\n(?=\S)/).map((entry) => /^([\w-]+):(.*)$/s.exec(entry));
+  if (pairs.includes(null)) return undefined;
+  return Object.fromEntries(pairs.map((pair) => [pair![1]!, pair![2]!.trim()]));
+}
+
+function lineEndsIn(text: string): number {
+  return text.split('\n').length - 1;
+}

@@ -1,0 +1,101 @@
+/** Finds the records in a JSON value, and gives each to the reader of its product. */
+import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
+import type { Parsed } from './json-values.js';
+import { isEngramRecord, readEngram } from './read-engram.js';
+import { isGraphRecord, readGraph } from './read-graph.js';
+import { isMem0Record, missingPages, noScope, readMem0, scopeOf, type Mem0Scope } from './read-mem0.js';
+
+export type JsonForm = 'engram' | 'server-memory' | 'mem0';
+
+export interface Reading {
+  /** The form of records that do not show their own. */
+  readonly form: JsonForm;
+  /** Whether the user has named the form, which then holds for every record. */
+  readonly isNamed: boolean;
+}
+
+/** The keys under which documents list their records. */
+const memoryLists = ['results', 'memories', 'data', 'items'];
+const graphLists = ['entities', 'relations', 'relationships', 'nodes', 'edges'];
+export const listKeys = [...memoryLists, ...graphLists];
+
+/** The forms of the records in a value. Empty if it has no record of a known form. */
+export function formsIn(value: unknown): readonly JsonForm[] {
+  if (Array.isArray(value)) return value.flatMap(formsIn);
+  if (!isObject(value)) return [];
+  const form = formOf(value);
+  return form === undefined ? listsOf(value).flatMap((key) => formsIn(value[key])) : [form];
+}
+
+/** Whether a value lists records, instead of being one. */
+export function isList(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some((item) => isObject(item) || isList(item));
+  return isObject(value) && formOf(value) === undefined && listsOf(value).length > 0;
+}
+
+/** @param place Of the value. Empty if it is the whole file. */
+export function* readValue(place: string, parsed: Parsed, reading: Reading): Generator<Entry> {
+  if (!isList(parsed.value)) return yield* readRecord(place, parsed, reading, noScope);
+  let count = 0;
+  const nextPlace = (): string => `${place === '' ? '' : `${place}, `}record ${++count}`;
+  function* readList({ value, rounded }: Parsed, how: Reading, scope: Mem0Scope): Generator<Entry> {
+    const child = (key: string | number): Parsed => ({
+      value: (value as Fields)[key],
+      rounded: (rounded as Fields)[key],
+    });
+    if (Array.isArray(value)) {
+      for (const index of value.keys())
+        yield* isList(value[index])
+          ? readList(child(index), how, scope)
+          : readRecord(nextPlace(), child(index), how, scope);
+      return;
+    }
+    const document = value as Fields;
+    const lists = listsOf(document);
+    const inner = 'scope' in document || 'user' in document ? scopeOf(document) : scope;
+    for (const key of lists) {
+      const list = document[key];
+      const isGraph = graphLists.includes(key);
+      yield* readList(child(key), isGraph ? { form: 'server-memory', isNamed: true } : how, inner);
+      if (!isGraph && Array.isArray(list)) yield* missingPages(document, list.length);
+    }
+    for (const [key, other] of Object.entries(document))
+      if (!lists.includes(key) && !isUsedAsScope(key, document) && hasContent(other))
+        yield remark(`${JSON.stringify(key)} of the document was left out`);
+  }
+  yield* readList(parsed, reading, noScope);
+}
+
+function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading, scope: Mem0Scope): Generator<Entry> {
+  if (!isObject(value)) return yield failure(place, 'is not a JSON object');
+  if (value !== rounded && JSON.stringify(value) !== JSON.stringify(rounded))
+    yield remark('an integer that a JSON number would round is kept as a string', place);
+  const form = reading.isNamed ? reading.form : (formOf(value) ?? reading.form);
+  if (form === 'engram') yield readEngram(place, value, rounded as Fields);
+  else if (form === 'mem0') yield* readMem0(place, value, rounded as Fields, scope);
+  else yield* readGraph(place, value);
+}
+
+function formOf(record: Fields): JsonForm | undefined {
+  if (record['type'] === 'entity' || record['type'] === 'relation') return 'server-memory';
+  if (isMem0Record(record) && !isObject(record['memory'])) return 'mem0';
+  if (isEngramRecord(record)) return 'engram';
+  return isGraphRecord(record) ? 'server-memory' : undefined;
+}
+
+/** A list may be wrapped once more, as in `{"data": {"results": []}}`. */
+function listsOf(document: Fields): readonly string[] {
+  return Object.keys(document).filter((key) => {
+    const list = document[key];
+    return Array.isArray(list) ? listKeys.includes(key) || formsIn(list.slice(0, 1)).length > 0 : isList(list);
+  });
+}
+
+function isUsedAsScope(key: string, document: Fields): boolean {
+  return key === 'scope' || ('user' in document && ['user', 'apps', 'categories', 'memory_categories'].includes(key));
+}
+
+/** Counts, links and status words of a response are no content. */
+function hasContent(value: unknown): boolean {
+  return typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : isText(value) && value.length > 200;
+}

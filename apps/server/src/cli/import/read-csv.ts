@@ -1,0 +1,123 @@
+/** Tables: a memory for each row. Columns without a role become metadata, as text. */
+import { describeValue, isMemoryId } from '@engram/kernel';
+import { metadataKeys } from '@engram/memory/choices';
+import { csvHeaderOf, csvRows, type CsvHeader, type Role } from './csv-rows.js';
+import { failure, isObject, remark, type Entry } from './entries.js';
+import { rowIdOf } from './ids.js';
+import { parseJson } from './json-values.js';
+import { joinLines } from './line-faults.js';
+import { fittingTags, splitTags } from './tags.js';
+import type { Text } from './text.js';
+import { dateOrderOf, readTime, zoneAssumed, type DateOrder } from './times.js';
+import { Unreadable } from './unreadable.js';
+
+interface Table extends CsvHeader {
+  /** The key in the metadata for each column. */
+  readonly keys: readonly string[];
+  readonly dateOrder: DateOrder | undefined;
+}
+
+/** @throws Unreadable for a table without a column of content */
+export async function* readCsv(text: Text): AsyncGenerator<Entry> {
+  const whole = yield* joinLines(await text.whole());
+  if (whole.trim() === '') return;
+  const header = csvHeaderOf(whole);
+  const lines = whole.split('\n');
+  if (header === undefined)
+    throw new Unreadable(
+      text.name,
+      `has no column of content; its first row is ${describeValue(lines.find((line) => line.trim() !== ''))}`,
+      'In the header row, name the column with the text of the memories content.',
+    );
+  for (const [index, line] of lines.slice(0, header.line - 1).entries())
+    if (/[\p{L}\d]/u.test(line) && !/^"?sep=/i.test(line))
+      yield remark('a row above the header was left out', `line ${index + 1}`);
+  // With one column, a comma is part of the text.
+  const separator = header.names.length === 1 ? '\0' : header.separator;
+  const rows = [...csvRows(lines.slice(header.line).join('\n'), separator, header.line + 1)];
+  const { when = -1, expires = -1 } = header.columns;
+  const dates = rows.flatMap(({ cells }) => [cells?.[when] ?? '', cells?.[expires] ?? '']);
+  const table = { ...header, keys: keysOf(header.names), dateOrder: dateOrderOf(dates) };
+  for (const { line, cells } of rows) {
+    const isBlank = cells?.every((cell) => cell.trim() === '');
+    // Files that were joined repeat their header.
+    if (isBlank || (cells && header.names.every((name, index) => name === cells[index]))) continue;
+    if (cells === undefined) yield failure(`line ${line}`, 'has a quote that is not closed');
+    else yield* readRow(`line ${line}`, cells.map(withoutFormula), table);
+  }
+}
+
+function* readRow(place: string, cells: readonly string[], table: Table): Generator<Entry> {
+  const { names, columns, keys } = table;
+  if (cells.slice(names.length).some((cell) => cell !== ''))
+    return yield failure(
+      place,
+      `has ${cells.length} cells, the header ${names.length}; put text with ${JSON.stringify(table.separator)} in quotes`,
+    );
+  const used = new Set<number | undefined>();
+  /** The value of a role. A cell that does not fit its role stays in the metadata. */
+  const take = <T>(role: Role, read: (cell: string) => T | undefined): T | undefined => {
+    const cell = cells[columns[role] ?? -1] ?? '';
+    const value = cell.trim() === '' ? undefined : read(cell);
+    if (value !== undefined) used.add(columns[role]);
+    return value;
+  };
+  const content = take('content', String);
+  if (content === undefined) return yield failure(place, `has no text in the column ${names[columns.content!]}`);
+  const times: Partial<Record<Role, string>> = {};
+  for (const role of ['when', 'expires'] as const) {
+    const cell = cells[columns[role] ?? -1] ?? '';
+    if (/^(|-|n\/?a|null|none|nan|never)$/i.test(cell)) continue;
+    const time = readTime(cell, table.dateOrder);
+    if (time.kind !== 'time') {
+      const fault = time.kind === 'ambiguous' ? 'has no clear order of day and month' : 'is not a date';
+      const fix = 'write it like 2024-01-31, or rename the column to keep it as text';
+      return yield failure(place, `${names[columns[role]!]} ${describeValue(cell)} ${fault}; ${fix}`);
+    }
+    if (time.has === 'clock') yield remark(zoneAssumed, place);
+    times[role] = take(role, () => time.iso)!;
+  }
+  const tags = yield* fittingTags(place, take('tags', splitTags) ?? []);
+  // Row numbers repeat from file to file, so they cannot be ids.
+  const id = take('id', (cell) => (isMemoryId(cell) && !/^[\d.]+$/.test(cell) ? cell : undefined));
+  const optional = {
+    memory_space: take('space', String),
+    confidence: take('confidence', readShare),
+    embedding: take('embedding', (cell) => jsonIn(cell, Array.isArray)),
+    when: times.when,
+  };
+  const given = take('metadata', (cell) => jsonIn(cell, isObject));
+  const others = keys.map((key, index) => [key, used.has(index) ? '' : (cells[index] ?? '')] as const);
+  const metadata = {
+    ...given,
+    ...Object.fromEntries(others.filter(([, cell]) => cell !== '')),
+    ...(times.expires !== undefined && { [metadataKeys.expiresAt]: times.expires }),
+  };
+  const fields = { content, tags, ...optional, ...(Object.keys(metadata).length > 0 && { metadata }) };
+  yield { kind: 'draft', place, fields, id: id ?? rowIdOf(fields), isDerived: id === undefined };
+}
+
+function keysOf(names: readonly string[]): readonly string[] {
+  const reserved: readonly string[] = Object.values(metadataKeys);
+  return names.map((name, index) => {
+    if (name === '' || names.indexOf(name) < index) return `${name || 'column'} ${index + 1}`;
+    return reserved.includes(name.toLowerCase()) ? name.toLowerCase() : name;
+  });
+}
+
+/** `="007"` is how exports keep a spreadsheet from making a number of a text. */
+function withoutFormula(cell: string): string {
+  return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell;
+}
+
+/** `0.8`, `0,8` or `80%`. */
+function readShare(cell: string): number | undefined {
+  const [, digits, percent] = /^(\d*[.,]?\d+(?:e[+-]?\d+)?)\s?(%)?$/i.exec(cell.slice(0, 40)) ?? [];
+  const share = Number(digits?.replace(',', '.')) / (percent === undefined ? 1 : 100);
+  return share <= 1 ? share : undefined;
+}
+
+function jsonIn<T>(cell: string, fits: (value: unknown) => value is T): T | undefined {
+  const parsed = parseJson(cell);
+  return !(parsed instanceof SyntaxError) && fits(parsed.value) ? parsed.value : undefined;
+}

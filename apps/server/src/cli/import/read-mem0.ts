@@ -1,0 +1,123 @@
+/** Memories of mem0: from its Python and TypeScript clients, its command line, and OpenMemory. */
+import { describeValue } from '@engram/kernel';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
+import { literalIdOf, mem0IdOf } from './ids.js';
+import { fittingTags, splitTags } from './tags.js';
+import { readTime, zoneAssumed } from './times.js';
+
+/** What a response says about all of its memories. */
+export interface Mem0Scope {
+  /** Fields that a memory has unless it has its own. */
+  readonly owners: Fields;
+  /** A backup of OpenMemory refers to these by id. */
+  readonly names: ReadonlyMap<unknown, unknown>;
+}
+
+export const noScope: Mem0Scope = { owners: {}, names: new Map() };
+
+export function isMem0Record(record: Fields): boolean {
+  if (!('content' in record)) return 'memory' in record || textOf(record) !== undefined;
+  const has = (...keys: string[]): boolean => keys.some((key) => key in record);
+  return has('created_at', 'createdAt', 'categories') && !has('when', 'memory_space', 'confidence', 'embedding');
+}
+
+export function scopeOf({ scope, user, apps, categories }: Fields): Mem0Scope {
+  const named = [user, apps, categories].flat().filter(isObject);
+  const owners = Object.entries(isObject(scope) ? snakeCased(scope) : {}).filter(([key]) => key.endsWith('_id'));
+  return {
+    owners: Object.fromEntries(owners),
+    names: new Map(named.filter(({ id }) => isText(id)).map(({ id, user_id: userId, name }) => [id, userId ?? name])),
+  };
+}
+
+/** Says so if a response is one page of several. */
+export function* missingPages(response: Fields, listed: number): Generator<Entry> {
+  const total = response['count'] ?? response['total'];
+  const hasMore = typeof total === 'number' && total > listed;
+  if (hasMore || isText(response['next']))
+    yield remark(`this is one page${hasMore ? ` of ${total} memories` : ' of more'}; import the other pages too`);
+  else if (listed === 20 && total === undefined && 'results' in response)
+    yield remark('get_all() of mem0 returns 20 memories unless top_k is given; there may be more');
+}
+
+/** @param rounded The record as `JSON.parse` reads it, which is what its literal id is made of. */
+export function* readMem0(place: string, record: Fields, rounded: Fields, scope: Mem0Scope): Generator<Entry> {
+  const content = textOf(record);
+  if (content === undefined) return yield failure(place, 'has no text in `memory`');
+  const given = { ...scope.owners, ...snakeCased(record) };
+  if (given['state'] === 'deleted' || given['event'] === 'DELETE')
+    return yield remark('a memory that was deleted there was left out', place);
+  const { categories, category_ids: categoryIds, tags: ownTags, metadata_: openMetadata, ...rest } = given;
+  const { metadata: ownMetadata = openMetadata, memory: _text, hash: _hash, score: _score, ...mem0 } = rest;
+  for (const key of ['content', 'data']) if (mem0[key] === content) delete mem0[key];
+  for (const key of ['user_id', 'app_id']) if (scope.names.has(mem0[key])) mem0[key] = scope.names.get(mem0[key]);
+  const tags = yield* fittingTags(place, [
+    ...[mem0['user_id'], mem0['agent_id']].map((id) => (typeof id === 'number' ? String(id) : id)),
+    ...(Array.isArray(categories)
+      ? categories.map((one) => (isObject(one) ? one['name'] : one))
+      : splitTags(categories)),
+    ...splitTags(categoryIds).map((id) => scope.names.get(id)),
+    ...splitTags(ownTags),
+  ]);
+  const when = yield* timeOf(place, mem0, 'created_at');
+  if (when !== undefined) delete mem0['created_at'];
+  const expiry = yield* timeOf(place, mem0, 'expiration_date');
+  // mem0 keeps a memory until the end of that day in UTC.
+  const expiresAt = expiry?.has === 'date' ? `${expiry.iso.slice(0, 10)}T23:59:59.999Z` : expiry?.iso;
+  if (expiresAt !== undefined && Date.parse(expiresAt) <= Date.now() && !tags.includes(pinnedTag))
+    return yield { kind: 'expired' };
+  if (ownMetadata !== undefined && !isObject(ownMetadata)) mem0['metadata'] = ownMetadata;
+  const metadata = {
+    ...(isObject(ownMetadata) && ownMetadata),
+    ...(expiresAt !== undefined && { [metadataKeys.expiresAt]: expiresAt }),
+    mem0,
+  };
+  yield {
+    kind: 'draft',
+    place,
+    fields: { content, tags, ...(when !== undefined && { when: when.iso }), metadata },
+    id: mem0IdOf(content, metadata),
+    isDerived: true,
+    literalId: literalIdOf(literalFields(rounded)),
+  };
+}
+
+/** `data` has the text in a payload of the vector store, and in some responses to `add`. */
+function textOf({ memory, content, data, hash }: Fields): string | undefined {
+  return [memory, content, isObject(data) ? data['memory'] : hash && data].find(isText);
+}
+
+/** The TypeScript clients write `userId` for `user_id`. Null stands for an absent field. */
+function snakeCased(record: Fields): Record<string, unknown> {
+  const snake = (key: string): string => key.replace(/(?<=[a-z])[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  const entries = Object.entries(record).filter(([, value]) => value !== null && value !== '');
+  return Object.fromEntries(entries.map(([key, value]) => [snake(key), value]));
+}
+
+function* timeOf(place: string, mem0: Fields, key: string): Generator<Entry, { iso: string; has: string } | undefined> {
+  if (mem0[key] === undefined) return undefined;
+  const time = readTime(mem0[key]);
+  if (time.kind !== 'time') {
+    const where = `${place}, ${describeValue(mem0[key])}`;
+    yield remark(`${key} is not a clear time, so it is only kept in the metadata`, where);
+    return undefined;
+  }
+  if (time.has === 'clock') yield remark(zoneAssumed, place);
+  return time;
+}
+
+/** The memory that Engram 0.1 made of a record. Only its hash is used, so this must stay as it is. */
+function literalFields(record: Fields): Fields {
+  const { memory, categories, created_at: created, metadata, hash: _hash, score: _score, ...others } = record;
+  const whenMs = typeof created === 'string' ? Date.parse(created) : Number.NaN;
+  const mem0 = Object.fromEntries(Object.entries(others).filter(([, value]) => value !== null));
+  const user = typeof mem0['user_id'] === 'string' ? [mem0['user_id']] : [];
+  const areTexts = Array.isArray(categories) && categories.every((one) => typeof one === 'string');
+  return {
+    content: memory,
+    tags: [...new Set([...user, ...(areTexts ? categories : [])])],
+    ...(!Number.isNaN(whenMs) && { when: new Date(whenMs).toISOString() }),
+    metadata: { ...(isObject(metadata) && metadata), mem0 },
+  };
+}

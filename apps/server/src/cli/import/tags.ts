@@ -1,0 +1,33 @@
+import { memoryLimits } from '@engram/memory/core';
+import { isText, remark, type Entry } from './entries.js';
+
+/** The tags that a memory can have. One that it cannot have is reported, and does not cost the memory. */
+export function* fittingTags(place: string, candidates: readonly unknown[]): Generator<Entry, readonly string[]> {
+  const { tagsMax, tagBytesMax } = memoryLimits;
+  const all = [...new Set(candidates)].filter((tag): tag is string => typeof tag === 'string' && tag !== '');
+  const tags = all.filter((tag) => Buffer.byteLength(tag) <= tagBytesMax).slice(0, tagsMax);
+  if (tags.length < all.length)
+    yield remark(`tags were left out: a memory has up to ${tagsMax}, of up to ${tagBytesMax} bytes each`, place);
+  return tags;
+}
+
+/** A list, or one text such as `a, b`, `a|b` or `['a', 'b']`. */
+export function splitTags(value: unknown): readonly string[] {
+  if (Array.isArray(value)) return value.filter(isText);
+  if (!isText(value)) return [];
+  const list = /^\[(.*)\]$/s.exec(value.trim())?.[1];
+  const quoted = list?.match(/"(?:[^"\\]|\\.)*"|'[^']*'/g);
+  if (quoted) return quoted.map(unquote);
+  return (list ?? value)
+    .split(/[,;|\n]/)
+    .map((tag) => tag.trim())
+    .filter(isText);
+}
+
+function unquote(text: string): string {
+  try {
+    return JSON.parse(text) as string;
+  } catch {
+    return text.slice(1, -1);
+  }
+}

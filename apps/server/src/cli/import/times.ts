@@ -1,0 +1,89 @@
+/** Reads times as programs and spreadsheets write them. The result never depends on the zone of this machine. */
+import { parseRfc3339 } from '@engram/kernel';
+
+export type DateOrder = 'day-first' | 'month-first';
+
+export type TimeReading =
+  | { readonly kind: 'time'; readonly iso: string; readonly has: 'date' | 'clock' | 'zone' }
+  /** Such as 01/02/2024. */
+  | { readonly kind: 'ambiguous' }
+  | { readonly kind: 'unknown' };
+
+export const zoneAssumed = 'a time without a zone was read as UTC';
+
+const months = 'january february march april may june july august september october november december'.split(' ');
+const clockPattern =
+  /(?:T|,? (?:at )?)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([ap])\.?m\.?)? ?(Z|UTC|GMT|(?:UTC|GMT)?([+-]\d\d):?(\d\d)?)?$/i;
+const numericDate = /^(\d\d?)([/.-]) ?(\d\d?)\2 ?(\d{4}|\d\d)$/;
+
+/** @param order How dates such as 01/02/2024 are meant, if that is known. */
+export function readTime(value: unknown, order?: DateOrder): TimeReading {
+  if (typeof value !== 'string' && typeof value !== 'number') return { kind: 'unknown' };
+  const text = String(value).trim().replace(/\s+/g, ' ');
+  if (text.length > 64) return { kind: 'unknown' };
+  // Seconds or milliseconds since 1970, from 2001 on. Shorter numbers may be anything.
+  if (/^\d{10}(\.\d+)?$/.test(text)) return timeAt(Math.round(Number(text) * 1_000), 'zone');
+  if (/^\d{13}$/.test(text)) return timeAt(Number(text), 'zone');
+  const clock = clockPattern.exec(text);
+  const date = readDate(text.slice(0, clock?.index), order);
+  if (date === 'ambiguous') return { kind: 'ambiguous' };
+  if (date === undefined) return { kind: 'unknown' };
+  const [, hour = '0', minute = '00', second = '00', fraction = '0', half, zone, zoneHour, zoneMinute = '00'] =
+    clock ?? [];
+  if (half !== undefined && Number(hour) > 12) return { kind: 'unknown' };
+  const hours = half === undefined ? hour : (Number(hour) % 12) + (half.toLowerCase() === 'p' ? 12 : 0);
+  const offset = zoneHour === undefined ? 'Z' : `${zoneHour}:${zoneMinute}`;
+  const ms = parseRfc3339(
+    `${date.map(twoDigits).join('-')}T${twoDigits(hours)}:${minute}:${second}.${fraction}${offset}`,
+  );
+  return ms === undefined ? { kind: 'unknown' } : timeAt(ms, clock === null ? 'date' : zone ? 'zone' : 'clock');
+}
+
+/** The order that the dates of one column prove, by a day above 12. Undefined if they prove none, or both. */
+export function dateOrderOf(values: readonly string[]): DateOrder | undefined {
+  const orders = new Set<DateOrder>();
+  for (const value of values) {
+    const [, first, , second] =
+      numericDate.exec(value.slice(0, 64).replace(/\s+/g, ' ').replace(clockPattern, '')) ?? [];
+    if (Number(first) > 12 && Number(second) <= 12) orders.add('day-first');
+    if (Number(second) > 12 && Number(first) <= 12) orders.add('month-first');
+  }
+  return orders.size === 1 ? [...orders][0] : undefined;
+}
+
+/** Year, month and day. */
+function readDate(text: string, order: DateOrder | undefined): readonly string[] | 'ambiguous' | undefined {
+  const yearFirst = /^(\d{4})[/.-](\d\d?)[/.-](\d\d?)$/.exec(text) ?? /^((?:19|20)\d\d)(\d\d)(\d\d)$/.exec(text);
+  if (yearFirst !== null) return yearFirst.slice(1);
+  const [, first, separator, second, year] = numericDate.exec(text) ?? [];
+  if (first === undefined || second === undefined || year === undefined) return readNamedDate(text);
+  // Nobody writes the month first with dots.
+  const known = separator === '.' ? 'day-first' : order;
+  // 24/05/13 may also begin with its year.
+  if (year.length === 2 && separator !== '.' && known !== 'month-first') return 'ambiguous';
+  const fullYear = year.length === 4 ? year : `${Number(year) < 70 ? 20 : 19}${year}`;
+  if (known === undefined && Math.max(Number(first), Number(second)) <= 12 && Number(first) !== Number(second))
+    return 'ambiguous';
+  const isDayFirst = known === undefined ? Number(first) > 12 : known === 'day-first';
+  return isDayFirst ? [fullYear, second, first] : [fullYear, first, second];
+}
+
+/** `5 March 2024`, `05-Mar-2024`, `Tue, Mar 5th, 2024`. */
+function readNamedDate(text: string): readonly string[] | undefined {
+  const words = text.toLowerCase().replace(/^(mon|tue|wed|thu|fri|sat|sun)[a-z]*,? /, '');
+  const { day, name, year } =
+    (
+      /^(?<day>\d\d?)(?:st|nd|rd|th|\.)?[ -](?<name>[a-z]{3,})[.,]?[ -](?<year>\d{4})$/.exec(words) ??
+      /^(?<name>[a-z]{3,})\.? (?<day>\d\d?)(?:st|nd|rd|th)?,? (?<year>\d{4})$/.exec(words)
+    )?.groups ?? {};
+  const month = name === undefined ? -1 : months.findIndex((full) => full.startsWith(name));
+  return month === -1 ? undefined : [year!, String(month + 1), day!];
+}
+
+function timeAt(ms: number, has: 'date' | 'clock' | 'zone'): TimeReading {
+  return { kind: 'time', iso: new Date(ms).toISOString(), has };
+}
+
+function twoDigits(value: string | number): string {
+  return String(value).padStart(2, '0');
+}
