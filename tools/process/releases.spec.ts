@@ -8,7 +8,7 @@ import { openMemories } from '@engram/memory';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ClusterProcesses } from '../harness/cluster-processes.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
-import { linesOf, recordOf, releases, root } from '../releases/releases.js';
+import { exceptionsOf, linesOf, recordOf, releases, root } from '../releases/releases.js';
 import { call, contentsOf, engineOptions, startCluster } from '../releases/stored-data.js';
 import { surfaceOf } from '../releases/surface.js';
 
@@ -16,8 +16,7 @@ test('every command, flag, route, field, key and metric of a release is still th
   const today = new Set(await surfaceOf(root));
   for (const release of releases) {
     const gone = linesOf(recordOf(release, 'surface.txt')).filter((line) => !today.has(line));
-    const exceptions = recordOf(release, 'surface-exceptions.txt');
-    expect.soft(gone, release).toEqual(existsSync(exceptions) ? linesOf(exceptions).sort() : []);
+    expect.soft(gone, release).toEqual(exceptionsOf(release, 'surface'));
   }
 });
 

@@ -1,17 +1,15 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { brokenDeclarations } from './broken-declarations.js';
-import { entryPointsOf, linesOf, recordOf, releases, root } from './releases.js';
+import { entryPointsOf, exceptionsOf, recordOf, releases, root } from './releases.js';
 
 test('every declaration of a release still holds, but for its listed exceptions', () => {
   const records = releases.map((release) => readFileSync(recordOf(release, 'declarations.txt'), 'utf8'));
   const broken = brokenDeclarations(records, entryPointsOf(root));
-  for (const [index, release] of releases.entries()) {
-    const exceptions = recordOf(release, 'declarations-exceptions.txt');
-    expect.soft(broken[index], release).toEqual(existsSync(exceptions) ? linesOf(exceptions).sort() : []);
-  }
+  for (const [index, release] of releases.entries())
+    expect.soft(broken[index], release).toEqual(exceptionsOf(release, 'declarations'));
 });
 
 test('the comparison reports what breaks a program, and accepts additions and renames with an alias', () => {

@@ -1,5 +1,5 @@
 /** The releases whose programs and data must keep working, and where their records are. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 export const root: string = resolve(import.meta.dirname, '../..');
@@ -17,6 +17,15 @@ export function linesOf(file: string): string[] {
   return readFileSync(file, 'utf8')
     .split(/\r?\n/)
     .filter((line) => line !== '' && !line.startsWith('#'));
+}
+
+/** What a release had and nothing stands for today, from the files in one of its `gone-…` directories. */
+export function exceptionsOf(release: string, kind: 'declarations' | 'surface'): string[] {
+  const directory = recordOf(release, `gone-${kind}`);
+  if (!existsSync(directory)) return [];
+  return readdirSync(directory)
+    .flatMap((file) => linesOf(join(directory, file)))
+    .sort();
 }
 
 export interface EntryPoint {

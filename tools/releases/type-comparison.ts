@@ -185,6 +185,8 @@ export class TypeComparison {
     const [released, offered] = [primitiveOf(was), primitiveOf(is)];
     if (released.flags & ts.TypeFlags.UniqueESSymbol) return (offered.flags & ts.TypeFlags.UniqueESSymbol) !== 0;
     if (maker === 'library' && released.isNumberLiteral() && offered.isNumberLiteral()) return true;
+    // A sentence may be reworded.
+    if (released.isStringLiteral() && released.value.includes(' ') && offered.isStringLiteral()) return true;
     return this.#checker.isTypeAssignableTo(released, offered);
   }
 
