@@ -3,12 +3,16 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
 
 const root = resolve(import.meta.dirname, '../..');
 const directory = join(root, 'tools/ops');
 const scripts = readdirSync(directory).filter((name) => name.endsWith('.sh'));
 const called = scripts.filter((name) => name !== 'common.sh');
+
+beforeEach(({ skip }) =>
+  skip(process.platform === 'win32' || spawnSync('bash', ['--version']).status !== 0, 'the scripts need bash'),
+);
 
 test.each(called)('%s says how it is called, and refuses what it does not know', (name) => {
   const run = (...args: string[]) => spawnSync(join(directory, name), args, { encoding: 'utf8' });

@@ -94,8 +94,10 @@ export async function startServerProcess(options: ServerOptions): Promise<Server
     startMs: performance.now() - began,
     output,
     hasEnded: () => gone,
-    kill(signal) {
-      child.kill(signal);
+    async kill(signal) {
+      // On Windows every signal ends the process at once, so a graceful stop is requested over HTTP.
+      const wasAsked = process.platform === 'win32' && signal === 'SIGTERM' && (await askToStop(url));
+      if (!wasAsked) child.kill(signal);
       return exited;
     },
   };
@@ -128,6 +130,13 @@ function keepTail(child: ChildProcess, logFile: string | undefined): () => strin
   child.stdout?.on('data', keep);
   child.stderr?.on('data', keep);
   return () => text;
+}
+
+function askToStop(url: string): Promise<boolean> {
+  return request(`${url}/api/v1/shutdown`, { method: 'POST' }).then(
+    async ({ statusCode, body }) => (await body.dump(), statusCode < 300),
+    () => false,
+  );
 }
 
 async function twoFreePorts(): Promise<{ http: number; grpc: number }> {

@@ -10,7 +10,7 @@ const command = [
   '--import',
   'tsx',
   '--import',
-  join(import.meta.dirname, 'cut-off.mjs'),
+  new URL('cut-off.mjs', import.meta.url).href,
   join(root, 'apps/server/src/main.ts'),
   'start',
 ];

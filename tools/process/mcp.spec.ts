@@ -42,7 +42,10 @@ async function call({ client }: Agent, name: string, given: Record<string, unkno
   return structuredContent as Record<string, unknown>;
 }
 
-test('eight agents start at once and lose nothing, while one of them is suspended and their node is killed', async () => {
+test('eight agents start at once and lose nothing, while one of them is suspended and their node is killed', async ({
+  skip,
+}) => {
+  skip(process.platform === 'win32', 'Windows cannot suspend a process with a signal');
   const all = await Promise.all(Array.from({ length: 8 }, (_, at) => start(`agent-${at}`)));
   console.log(`connected after ${all.map(({ connectedMs }) => Math.round(connectedMs)).join(', ')} ms`);
   const remember = (agent: Agent, at: number, round: number) =>
@@ -99,7 +102,10 @@ test('a backup goes into a new data directory, and calls are answered although t
   process.kill(nodeOfAgents(join(root, 'data')), 'SIGKILL');
 });
 
-test('a client that engram setup has configured gets the tools, and its next session begins with what it remembered', async () => {
+test('a client that engram setup has configured gets the tools, and its next session begins with what it remembered', async ({
+  skip,
+}) => {
+  skip(process.platform === 'win32', 'it runs the hook with sh');
   const [home, project] = [join(root, 'home of Ada'), join(root, 'lighthouse')];
   mkdirSync(home, { recursive: true });
   mkdirSync(join(project, '.git'), { recursive: true });

@@ -201,5 +201,5 @@ inBrowser('engram page shows the memories of agents to whoever has its address, 
   await page.getByText('Forgotten.').waitFor();
   await page.context().close();
   command.kill('SIGINT');
-  expect(await once(command, 'exit')).toEqual([0, null]);
+  expect(await once(command, 'exit')).toEqual(process.platform === 'win32' ? [null, 'SIGINT'] : [0, null]);
 });

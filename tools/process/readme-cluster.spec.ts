@@ -67,7 +67,10 @@ function startNode(line: string): Promise<void> {
   });
 }
 
-test('three nodes form one cluster and keep three replicas; without a majority, the last one reports that', async () => {
+test('three nodes form one cluster and keep three replicas; without a majority, the last one reports that', async ({
+  skip,
+}) => {
+  skip(process.platform === 'win32', 'the lines of the README are for a POSIX shell');
   const [starts, others] = [
     lines.filter((line) => line.includes(' start ')),
     lines.filter((line) => !line.includes(' start ')),

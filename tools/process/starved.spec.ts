@@ -13,7 +13,10 @@ async function starve({ kill, hasEnded }: ServerProcess, signal: AbortSignal): P
   }
 }
 
-test('nodes that answer after a third of a second form a cluster, accept writes, and replace a failed primary', async () => {
+test('nodes that answer after a third of a second form a cluster, accept writes, and replace a failed primary', async ({
+  skip,
+}) => {
+  skip(process.platform === 'win32', 'Windows cannot suspend a process with a signal');
   const copies = await ReplicatedSpace.start('starved', {
     environment: { ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16', ENGRAM_CLUSTER_SWIM_PRESET: 'lan' },
   });

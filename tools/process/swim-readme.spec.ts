@@ -86,7 +86,8 @@ async function perform(terminal: Terminal, cell: string): Promise<void> {
   expect(cell).toBe('');
 }
 
-test('two terminals see each other join and leave, line by line as in the README', async () => {
+test('two terminals see each other join and leave, line by line as in the README', async ({ skip }) => {
+  skip(process.platform === 'win32', 'on Windows a process cannot send a signal that another can handle');
   expect(rows.length).toBeGreaterThanOrEqual(5);
   const here = await withFreePorts();
   for (const row of rows) {

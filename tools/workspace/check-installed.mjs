@@ -20,7 +20,14 @@ const OTHER_NODES = ['20', '22', '24'].filter((major) => !process.version.starts
 const published = readTarballs();
 const scratch = mkdtempSync(join(tmpdir(), 'engram-installed-'));
 const project = join(scratch, 'project');
-const bin = (name) => join(project, 'node_modules/.bin', name);
+const isWindows = process.platform === 'win32';
+/** The script of a command. What npm puts in `.bin` on Windows is a batch file, which only a shell can start. */
+const bin = (name) =>
+  isWindows
+    ? join(project, 'node_modules/@engram', name === 'engram' ? 'server' : name, 'bin', `${name}.js`)
+    : join(project, 'node_modules/.bin', name);
+/** The program and the arguments that run a command with the Node on the PATH. */
+const command = (name, ...args) => (isWindows ? ['node', [bin(name), ...args]] : [bin(name), args]);
 const registry = await forbidRegistry();
 const packages = published.map(({ manifest: { name } }) => name);
 
@@ -42,7 +49,7 @@ try {
       ],
       {
         cwd: project,
-        shell: process.platform === 'win32',
+        shell: isWindows,
       },
     ),
     ...OTHER_NODES.map((version) => installNode(version)),
@@ -71,7 +78,7 @@ try {
     join(root, 'node_modules/typescript-native/bin/tsc'),
     ...['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', 'all.mts'],
   ]);
-  await check('netsim runs a scenario', bin('netsim'), ['run', '--scenario', 'kill-one', '--seed', '1']);
+  await check('netsim runs a scenario', ...command('netsim', 'run', '--scenario', 'kill-one', '--seed', '1'));
   await Promise.all([dirname(process.execPath), ...others].map(useServer));
   const setUp = setUpClient();
   await check(
@@ -102,14 +109,14 @@ async function setUpClient() {
   };
   // Only there does that variable move the data directory of the user.
   if (process.platform !== 'linux') return console.log('skipped: engram setup --install would write to your home');
-  const setup = await run(bin('engram'), ['setup', 'claude-code', '--install', '--yes'], {
+  const setup = await run(...command('engram', 'setup', 'claude-code', '--install', '--yes'), {
     env,
     timeout: 3 * LIMIT_MS,
   });
   expect('engram setup installs a copy for clients', setup.status === 0, setup);
   if (setup.status !== 0) return;
-  const { command, args } = JSON.parse(readFileSync(join(claude, '.claude.json'), 'utf8')).mcpServers.engram;
-  const help = await run(command, [...args, '--help'], { env, timeout: LIMIT_MS });
+  const { command: program, args } = JSON.parse(readFileSync(join(claude, '.claude.json'), 'utf8')).mcpServers.engram;
+  const help = await run(program, [...args, '--help'], { env, timeout: LIMIT_MS });
   expect('the client starts that copy', args[0].startsWith(data) && help.stdout.includes('engram mcp'), { args, help });
 }
 
@@ -118,7 +125,7 @@ async function useServer(node) {
   const env = { ...process.env, PATH: `${node}${delimiter}${process.env.PATH}` };
   const version = (await run('node', ['--version'], { env })).stdout.trim();
   const data = mkdtempSync(join(scratch, 'data-'));
-  const server = spawn(bin('engram'), ['start', '--data-dir', data, '--http-port', '0', '--grpc-port', '0'], {
+  const server = spawn(...command('engram', 'start', '--data-dir', data, '--http-port', '0', '--grpc-port', '0'), {
     cwd: project,
     env,
     timeout: LIMIT_MS,
@@ -133,13 +140,15 @@ async function useServer(node) {
   const started = await Promise.race([ready, ended.then(() => false)]);
   if (started) {
     const url = ['--url', /http:\/\/[\d.:]+/.exec(output)[0]];
-    const stored = await run(bin('engram'), ['store', 'The grey cat is called Ash', ...url], {
+    const stored = await run(...command('engram', 'store', 'The grey cat is called Ash', ...url), {
       env,
       timeout: LIMIT_MS,
     });
-    const recalled = await run(bin('engram'), ['recall', 'cat', ...url], { env, timeout: LIMIT_MS });
+    const recalled = await run(...command('engram', 'recall', 'cat', ...url), { env, timeout: LIMIT_MS });
     expect(`Node ${version}: engram stores and recalls`, recalled.stdout.includes('called Ash'), { stored, recalled });
-    server.kill('SIGTERM');
+    // On Windows every signal ends the process at once.
+    if (isWindows) await fetch(`${url[1]}/api/v1/shutdown`, { method: 'POST' });
+    else server.kill('SIGTERM');
   }
   const [status, signal] = await ended;
   expect(

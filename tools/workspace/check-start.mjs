@@ -17,11 +17,11 @@ const [httpPort, grpcPort] = await Promise.all([freePort(), freePort()]);
 const url = `http://127.0.0.1:${httpPort}`;
 const data = mkdtempSync(join(tmpdir(), 'engram-start-'));
 
-const node = spawn(
-  'npm',
-  ['start', '--', '--data-dir', data, '--http-port', `${httpPort}`, '--grpc-port', `${grpcPort}`],
-  { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] },
-);
+const isWindows = process.platform === 'win32';
+const flags = ['--data-dir', data, '--http-port', `${httpPort}`, '--grpc-port', `${grpcPort}`];
+// On Windows npm is a batch file, which only a shell can start.
+const [command, ...args] = isWindows ? [`npm start -- "${flags.join('" "')}"`] : ['npm', 'start', '--', ...flags];
+const node = spawn(command, args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'], shell: isWindows });
 const exited = once(node, 'exit');
 let banner = '';
 node.stdout.on('data', (chunk) => (banner += chunk));
@@ -36,6 +36,26 @@ try {
   for (const part of ['engram 0.', 'node-', url, `127.0.0.1:${grpcPort}`, data])
     expect(`the banner names ${part}`, banner.includes(part), banner);
 
+  const hasCurl = spawnSync('curl', ['--version']).status === 0;
+  if (hasCurl && !isWindows) checkReadme();
+  else console.log('skipped: the lines of the README need a POSIX shell and curl');
+  const shown = banner
+    .split('\n')
+    .filter((line) => /^ {2}(store|recall|status) {2,}/.test(line))
+    .map((line) => line.trim().replace(/^\w+\s+/, ''));
+  expect('the banner shows three lines', shown.length === 3, banner);
+  for (const line of shown.filter((each) => hasCurl || !each.startsWith('curl ')))
+    expect(`the banner’s line works: ${line}`, run(line).status === 0, run(line));
+} finally {
+  // On Windows a signal would end only the shell around npm.
+  if (isWindows) spawnSync('taskkill', ['/pid', `${node.pid}`, '/t', '/f']);
+  else node.kill('SIGTERM');
+  await exited;
+  expect('stopping npm stops the node', await gone(), `${url} still answers`);
+  rmSync(data, { recursive: true, force: true, maxRetries: 10 });
+}
+
+function checkReadme() {
   const [store, recall, status] = readmeLines();
   const stored = run(store);
   expect('the README’s store line stores', stored.stdout.includes('"durability"'), stored);
@@ -47,17 +67,6 @@ try {
     said.status === 0 && /alive: 0/.test(said.stdout),
     said,
   );
-  const shown = banner
-    .split('\n')
-    .filter((line) => /^ {2}(store|recall|status) {2,}/.test(line))
-    .map((line) => line.trim().replace(/^\w+\s+/, ''));
-  expect('the banner shows three lines', shown.length === 3, banner);
-  for (const line of shown) expect(`the banner’s line works: ${line}`, run(line).status === 0, run(line));
-} finally {
-  node.kill('SIGTERM');
-  await exited;
-  expect('stopping npm stops the node', await gone(), `${url} still answers`);
-  rmSync(data, { recursive: true, force: true });
 }
 
 /** The lines of the README's second shell block, with the port of this run. */
@@ -69,7 +78,7 @@ function readmeLines() {
 }
 
 function run(line) {
-  return spawnSync('sh', ['-c', line], { cwd: root, encoding: 'utf8', env: { ...process.env, ENGRAM_URL: url } });
+  return spawnSync(line, { shell: true, cwd: root, encoding: 'utf8', env: { ...process.env, ENGRAM_URL: url } });
 }
 
 /** Whether the node has released its port. Polls for as long as a graceful stop may take. */

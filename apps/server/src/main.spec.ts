@@ -70,7 +70,9 @@ test('a node starts, answers its command line, locks its data directory, and sto
   expect(await second.exited).toEqual({ code: 1, signal: null });
   expect(second.err()).toMatch(/^error: The data directory .* is in use by another engram process.*\nhint: /);
 
-  node.child.kill('SIGTERM');
+  // On Windows every signal of another process ends the node at once.
+  if (process.platform === 'win32') await fetch(`${node.url}/api/v1/shutdown`, { method: 'POST' });
+  else node.child.kill('SIGTERM');
   expect(await node.exited).toEqual({ code: 0, signal: null });
   // Logs go to standard error, as one JSON object per line without a terminal.
   const logged = node

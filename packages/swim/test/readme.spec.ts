@@ -53,7 +53,8 @@ test('the package loads no native addon, as its first lines state', async () => 
   await run('addons.mjs').prints('addons: []\n');
 });
 
-test('nodes in two terminals see each other join, leave and die', async () => {
+test('nodes in two terminals see each other join, leave and die', async ({ skip }) => {
+  skip(process.platform === 'win32', 'on Windows a process cannot send a signal that another can handle');
   const first = `127.0.0.1:${await freePort()}`;
   const second = `127.0.0.1:${await freePort()}`;
   writeFileSync(

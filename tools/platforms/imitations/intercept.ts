@@ -50,7 +50,9 @@ function wrap(owner: object, name: string, rule: Rule, style: 'returns' | 'calls
   const original = functions[name];
   if (original === undefined) return;
   const before = (args: unknown[]) => (depth > 0 ? undefined : insideRule(() => rule(args)));
-  const after = (check: ReturnType<Rule>, result: unknown) => (check && insideRule(() => check(result as never)), result);
+  const after = (check: ReturnType<Rule>, result: unknown) => (
+    check && insideRule(() => check(result as never)), result
+  );
   const forms: Record<typeof style, Call> = {
     returns(...args) {
       const check = before(args);

@@ -308,7 +308,8 @@ describe('a node that runs alone', () => {
     expect(await statuses(first, second, third)).toEqual([401, 401, 200]);
   });
 
-  test('only the user of the node can read the files with keys, and they contain no secret of a client', () => {
+  test('only the user of the node can read the files with keys, and they contain no secret of a client', ({ skip }) => {
+    skip(process.platform === 'win32', 'Windows has no file modes');
     for (const name of ['keys.json', 'local-access.json'])
       expect((statSync(join(alone.dataDirectory, name)).mode & 0o777).toString(8)).toBe('600');
     const stored = readFileSync(join(alone.dataDirectory, 'keys.json'), 'utf8');

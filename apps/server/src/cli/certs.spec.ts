@@ -23,7 +23,8 @@ test('a first cluster gets an authority, and a certificate and a key for each no
   expect(out).toContain(`wrote ${directory}/n1.crt`);
   const files = readdirSync(directory);
   expect(files).toEqual(['ca.crl', 'ca.crt', 'ca.key', 'n1.crt', 'n1.key', 'n2.crt', 'n2.key']);
-  expect(files.map((file) => statSync(join(directory, file)).mode & 0o777)).toEqual(files.map(() => 0o600));
+  if (process.platform !== 'win32')
+    expect(files.map((file) => statSync(join(directory, file)).mode & 0o777)).toEqual(files.map(() => 0o600));
   const [ca, n1, n2] = await show();
   expect(ca).toMatchObject({ of: 'authority', problems: [] });
   expect(n1).toMatchObject({ of: 'node', name: 'n1', cluster: 'blue', problems: [] });
@@ -85,7 +86,8 @@ test('revoke ends all certificates of a node, also one that was replaced, until 
   expect(revokedSerialsIn(read('ca.crl'))?.size).toBe(serials!.size + 1);
 });
 
-test('show names what is wrong: another key, another authority, a key that others can read', async () => {
+test('show names what is wrong: another key, another authority, a key that others can read', async ({ skip }) => {
+  skip(process.platform === 'win32', 'Windows has no file modes');
   await create('--node', 'n1', '--node', 'n2');
   const other = join(directory, 'other');
   await run(['certs', 'create', '--out', other, '--node', 'n1']);

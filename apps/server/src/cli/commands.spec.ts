@@ -244,7 +244,8 @@ describe('recall', () => {
   });
 });
 
-test('a file that has come with a repository does not lead the command line to another server', async () => {
+test('a file that has come with a repository does not lead the command line to another server', async ({ skip }) => {
+  skip(process.platform === 'win32', 'Windows has no file modes');
   const data = join(directory, 'cloned');
   const file = join(data, 'local-access.json');
   mkdirSync(data, { mode: 0o700 });

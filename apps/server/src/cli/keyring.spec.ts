@@ -99,7 +99,7 @@ test('a broken file of keys leaves the previous ones in use, and the health repo
 
 test('only the owner can read the file; unknown keys and the last one cannot be removed', async () => {
   const [, only = ''] = /added key (\w+)/.exec((await keyring('add', keysFile)).out) ?? [];
-  expect(statSync(keysFile).mode & 0o777).toBe(0o600);
+  if (process.platform !== 'win32') expect(statSync(keysFile).mode & 0o777).toBe(0o600);
   const unknown = await keyring('use', keysFile, '00000000', '--force');
   expect([unknown.code, unknown.err]).toEqual([2, expect.stringContaining(`It has ${only}.`)]);
   const last = await keyring('remove', keysFile, only, '--force');

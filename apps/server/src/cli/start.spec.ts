@@ -50,7 +50,7 @@ async function started(env: Record<string, string> = {}, cli = fakeCli()): Promi
 }
 
 test('the banner shows the node, its addresses and three commands to copy', () => {
-  expect(renderBanner(new FakeServer())).toMatchInlineSnapshot(`
+  expect(renderBanner(new FakeServer(), 'sh')).toMatchInlineSnapshot(`
     "
       engram 1.2.3
 
@@ -79,11 +79,20 @@ test('the banner of a node that listens on every interface shows an address that
 });
 
 test('the banner of a node that wants keys says how to make the first one, and its commands show no key to other users', () => {
-  const banner = renderBanner({ ...new FakeServer(), close: async () => {}, wantsKeys: true, dataDirectory: '/data' });
+  const banner = renderBanner(
+    { ...new FakeServer(), close: async () => {}, wantsKeys: true, dataDirectory: '/data' },
+    'sh',
+  );
   expect(banner).toMatch(/keys create --name me --role writer --space '\*' --data-dir \/data$/m);
   for (const command of ["store '.+'", "recall '.+'", 'status'])
     expect(banner).toMatch(new RegExp(` -- ${command} --data-dir /data$`, 'm'));
   expect(banner).not.toMatch(/curl|Bearer/);
+});
+
+test('the commands of the banner are quoted for the shell of the system', () => {
+  const server = { ...new FakeServer(), close: async () => {}, dataDirectory: '/Application Support' };
+  expect(renderBanner({ ...server, wantsKeys: true }, 'sh')).toContain("status --data-dir '/Application Support'");
+  expect(renderBanner(server, 'cmd')).toMatch(/ store "The first thing I remember"\n.* recall "first thing"\n/);
 });
 
 describe('a signal', () => {

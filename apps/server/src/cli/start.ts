@@ -1,4 +1,4 @@
-import { localShell, quoteCommand, stopSignals, type StopSignal } from '@engram/kernel/node';
+import { localShell, quoteCommand, stopSignals, type Shell, type StopSignal } from '@engram/kernel/node';
 import { Option, type Command } from 'commander';
 import type { Logger } from 'pino';
 import type { Flags, LoadedConfig } from '../config/index.js';
@@ -156,18 +156,11 @@ async function closedInTime(
 }
 
 /** The addresses and commands that a user needs first, ready to be copied. */
-export function renderBanner({
-  version,
-  nodeId,
-  httpAddress,
-  grpcAddress,
-  swimAddress,
-  dataDirectory,
-  isHttps,
-  wantsKeys,
-}: StartedServer): string {
+export function renderBanner(
+  { version, nodeId, httpAddress, grpcAddress, swimAddress, dataDirectory, isHttps, wantsKeys }: StartedServer,
+  shell: Shell = localShell(),
+): string {
   const url = `${isHttps ? 'https' : 'http'}://${reachable(httpAddress)}`;
-  const shell = localShell();
   const words = (...all: string[]): string => quoteCommand(all, shell);
   // On this machine, the data directory stands for the address and the key.
   const elsewhere = wantsKeys

@@ -1,20 +1,11 @@
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
+import { isProcessRunning } from '@engram/kernel/node';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { createAuthority, issueCertificate } from '../certs/authority.js';
 import { run } from '../cli/fake-cli.js';
@@ -57,7 +48,7 @@ const known = (directory = dataDirectory): { readonly pid: number; readonly url:
 };
 function endNode(signal: NodeJS.Signals, directory = dataDirectory): void {
   const { pid } = known(directory) ?? {};
-  if (pid !== undefined && existsSync(`/proc/${pid}`)) process.kill(pid, signal);
+  if (pid !== undefined && isProcessRunning(pid)) process.kill(pid, signal);
 }
 
 test('agents that come at the same time share one node, which outlives the first and is started again when it was killed', async () => {

@@ -1,7 +1,8 @@
 /** Locking of a data directory between independent processes. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseNodeId, Random } from '@engram/kernel';
@@ -56,9 +57,9 @@ test('of several processes that start together one gets the directory, and killi
   expect(holding).toHaveLength(1);
 
   const later = await start();
-  expect(later.said).toMatch(
-    new RegExp(`is in use by another engram process \\(pid ${holding[0]!.child.pid}, since 20\\d\\d-`),
-  );
+  // Windows lets nobody read who holds the lock.
+  const who = process.platform === 'win32' ? '' : ` (pid ${holding[0]!.child.pid}, since 20`;
+  expect(later.said).toContain(`is in use by another engram process${who}`);
 
   await kill(holding[0]!.child);
   expect((await start()).said).toBe('holds it');
@@ -71,6 +72,23 @@ test.skipIf(!hasContainers)(
     expect((await start(container)).said).toContain('is in use by another engram process');
   },
 );
+
+test('the lock of release 38f1757c and this one exclude each other in both orders', async ({ skip }) => {
+  skip(process.platform !== 'linux' || existsSync('/etc/alpine-release'), 'that release ran only on Linux with glibc');
+  const { tryLock } = createRequire(import.meta.url)('fs-native-extensions') as {
+    tryLock(fd: number, offset: number, length: number): boolean;
+  };
+  const opened = await openDataDirectory(directory, undefined, Random.fromSeed('lock'));
+  const released = openSync(join(directory, 'engram.lock'), 'r+');
+  expect(tryLock(released, 4_096, 1)).toBe(false);
+  await opened.release();
+
+  expect(tryLock(released, 4_096, 1)).toBe(true);
+  await expect(openDataDirectory(directory, undefined, Random.fromSeed('lock'))).rejects.toMatchObject({
+    code: 'data_directory_locked',
+  });
+  closeSync(released);
+});
 
 test('damaged data is set aside once, without the identity of the node and the writes that no other node has', async () => {
   const opened = await openDataDirectory(directory, parseNodeId('a'), Random.fromSeed('aside'));

@@ -1,0 +1,53 @@
+# Installs Engram from git, starts a node, stores, kills and recalls on every supported system (docs/platforms.md).
+name: Platforms
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency:
+  group: platforms-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  native:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025, windows-11-arm]
+        node: [20, 22, 24]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # npm clones this checkout
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm run platforms
+      - run: node tools/workspace/check-start.mjs
+
+  # In a container of its own, because the actions of GitHub do not run in Alpine on arm64.
+  alpine:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        node: [20, 22, 24]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: |
+          docker run --rm --init --volume "$PWD:/checkout:ro" "node:${{ matrix.node }}-alpine" sh -ec '
+            apk add --no-cache git
+            cp -R /checkout /engram
+            cd /engram
+            npm run platforms
+            node tools/workspace/check-start.mjs'
