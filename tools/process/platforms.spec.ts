@@ -49,6 +49,7 @@ describe.for(['macos', 'windows'] as const)('under the rules of %s', (system) =>
   });
 });
 
-test.runIf(process.platform !== 'linux')('the smoke test passes on this system', async () => {
-  await expect(smokeTest({ program: engramCommand('build'), scratch })).resolves.toBeUndefined();
-});
+if (process.platform !== 'linux')
+  test('the smoke test passes on this system', async () => {
+    await expect(smokeTest({ program: engramCommand('build'), scratch })).resolves.toBeUndefined();
+  });

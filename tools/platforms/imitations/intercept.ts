@@ -11,7 +11,7 @@ type Call = (this: unknown, ...args: unknown[]) => unknown;
 export type Rule = (args: unknown[]) => ((result: never) => void) | void;
 
 /** The functions of `node:fs` as they were, for the rules themselves. */
-export const real = { ...fs };
+export const real: typeof fs = { ...fs };
 
 /** Has the files of the test, and in `processes/` a file for each process whose open files count. */
 export const scratch = process.env['IMITATION_DIRECTORY']!;
