@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
+import { retryWhileBusy } from '@engram/kernel/node';
 
 /** Where a command on the machine of a node finds the node, and the key of that machine. */
 export interface LocalAccess {
@@ -44,11 +45,11 @@ export async function readLocalAccess(dataDirectory: string): Promise<LocalAcces
   const path = localAccessFile(dataDirectory);
   try {
     // An administrator may use the nodes of others.
-    if (process.getuid?.() !== 0 && (await stat(path)) && !(await isOwn(path)))
+    if ((process.getuid?.() ?? 0) !== 0 && (await stat(path)) && !(await isOwn(path)))
       throw new EngramError('forbidden', `${path} belongs to another user, or others may change it.`, {
         hint: 'Name the data directory of a node of your own, or a node with --url.',
       });
-    return JSON.parse(await readFile(path, 'utf8')) as LocalAccess;
+    return JSON.parse(await retryWhileBusy(() => readFile(path, 'utf8'))) as LocalAccess;
   } catch (cause) {
     if (cause instanceof EngramError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;
