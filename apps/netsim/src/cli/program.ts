@@ -1,6 +1,7 @@
 import { Command, CommanderError, Option } from 'commander';
 import { availableParallelism } from 'node:os';
 import { EngramError } from '@engram/kernel';
+import { expandHome } from '@engram/kernel/node';
 import { clusterFlaws } from '../clusters/flaws/index.js';
 import { clusterScenarios } from '../clusters/scenarios/index.js';
 import { plantedBugs } from '../planted-bugs/index.js';
@@ -53,6 +54,9 @@ export async function runCli(argv: readonly string[], cli: Cli): Promise<number 
   }
 }
 
+/** No shell expands `~` in `--out=~/x`, or on Windows. */
+const readPath = (path: string): string => expandHome(path);
+
 function programFor(cli: Cli, done: (code: number | undefined) => void): Command {
   const program = new Command('netsim')
     .description(
@@ -74,9 +78,13 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
     .addOption(new Option('--seed <number>', 'determines the whole run').argParser(parseSeed).default('1', '1'))
     .option('--nodes <count>', 'instead of those of the scenario', parseCount(nodesMax))
     .option('--flaw <name>', 'plant a bug, to test that a check finds it; `netsim scenarios` lists them')
-    .option('--report <file>', 'draw the run as a page of HTML')
-    .option('--save <file>', 'write the run for `netsim replay`')
-    .option('--history <file>', 'clusters: write what the clients asked and were answered, for `netsim check`')
+    .option('--report <file>', 'draw the run as a page of HTML', readPath)
+    .option('--save <file>', 'write the run for `netsim replay`', readPath)
+    .option(
+      '--history <file>',
+      'clusters: write what the clients asked and were answered, for `netsim check`',
+      readPath,
+    )
     .option('--shrink', 'if the run fails, look for a smaller one that fails the same way')
     .option('--preset <name>', 'membership: fast, lan or wan; slower ones stretch the times of faults', parsePreset)
     .option('--loss <share>', 'membership: share of the datagrams lost on every link, from 0 to 1', parseShare)
@@ -103,17 +111,19 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
       done(await sweep(cli, scenarioOf('sweep', scenario, options), options)),
     );
   program
-    .command('replay <file>')
+    .command('replay')
+    .argument('<file>', '', readPath)
     .description('repeat a run that `netsim run --save` has written, and compare the trace hash')
     .option('--transcript', 'print what happened, line by line')
-    .option('--report <file>', 'draw the run as a page of HTML')
+    .option('--report <file>', 'draw the run as a page of HTML', readPath)
     .action(async (file: string, options: ShowOptions) => done(await replay(cli, file, options)));
   program
-    .command('shrink <file>')
+    .command('shrink')
+    .argument('<file>', '', readPath)
     .description('look for a smaller run that fails the same way, and write it for `netsim replay`')
     .option('--checker <name>', 'checker that must keep failing (default: the first that fails)')
     .option('--attempts <count>', 'maximum number of runs', parseCount(attemptsMax), shrinkAttemptsDefault)
-    .option('--out <file>', 'file to write (default: <file>.min.json)')
+    .option('--out <file>', 'file to write (default: <file>.min.json)', readPath)
     .action(async (file: string, options: ShrinkCommandOptions) => done(await shrinkFile(cli, file, options)));
   program
     .command('figures')
@@ -130,7 +140,7 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
       'start no run after this time; 0 only shows the results in the file',
       parseMinutes,
     )
-    .option('--out <file>', 'append each run at once, and skip runs that the file has (JSON lines)')
+    .option('--out <file>', 'append each run at once, and skip runs that the file has (JSON lines)', readPath)
     .action(async (options: FiguresOptions) => done(await figures(cli, options)));
   program
     .command('scenarios')
@@ -154,10 +164,11 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
         .argParser(parseMs)
         .default(60_000, '60s'),
     )
-    .option('--out <file>', 'write the history for `netsim check`')
+    .option('--out <file>', 'write the history for `netsim check`', readPath)
     .action(async (urls: readonly string[], options: RecordOptions) => done(await record(cli, urls, options)));
   program
-    .command('check <file>')
+    .command('check')
+    .argument('<file>', '', readPath)
     .description('check a history that `netsim record` or `netsim run --history` has written, or another program')
     .action((file: string) => done(check(cli, file)));
   program
