@@ -102,7 +102,7 @@ async function accessOf(
   if (local) {
     if (await ofDirectory(found, local)) return withCertificate(local);
     // The default URL is likely to be that of the original.
-    throw new EngramError('unavailable', `${resolve(found)} is a copy of a data directory, and no node runs with it.`, {
+    throw new EngramError('unavailable', `No node runs with ${resolve(found)}: it is a copy, or its node was killed.`, {
       hint: 'Start one with `engram start`, or name a node with --url.',
     });
   }

@@ -1,7 +1,7 @@
 /** Recognises Engram in the configuration of a client by what an entry starts, whoever has written the entry. */
 import { isTable } from './syntax.js';
 
-const program = /(?:^|[\\/])engram(?:\.(?:js|cmd|exe|ps1))?$|^@engram\/server(?:@.*)?$/i;
+const program = /(?:^|[\\/])engram(?:\.(?:js|cmd|exe|ps1|git))?$|^@engram\/server(?:@.*)?$/i;
 const options = /^--(?:url|api-key-file|ca|data-dir|space|embedder|reranker|for)$/;
 const word = /(?:'[^']*'|"[^"]*"|\\'|[^\s'"])+/g;
 
