@@ -53,14 +53,20 @@ async function fromTarballs(): Promise<string> {
 }
 
 function npm(...args: string[]): Promise<void> {
-  const words = ['npm', ...args, '--no-audit', '--no-fund'];
+  const words = ['npm', ...args, '--prefer-offline', '--no-audit', '--no-fund'];
   // On Windows npm is a batch file, which only a shell can start.
   return process.platform === 'win32' ? run([quoteCommand(words, 'cmd')], { shell: true }) : run(words);
 }
 
 async function underWine(node: string, paths: readonly string[]): Promise<void> {
   const onDrive = (path: string): string => `Z:${path.replaceAll('/', '\\')}`;
-  const env = { PATH: process.env['PATH'], HOME: scratch, WINEPREFIX: join(scratch, 'wine'), WINEDEBUG: '-all' };
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: scratch,
+    LANG: 'C.UTF-8',
+    WINEPREFIX: join(scratch, 'wine'),
+    WINEDEBUG: '-all',
+  };
   const NODE_OPTIONS = preloading(onDrive(await bundle('lmdb-under-wine', scratch)));
   try {
     await run(['wine', 'winecfg', '-v', 'win10'], { env });

@@ -237,7 +237,8 @@ describe('nothing is written', () => {
   });
 });
 
-test('a configuration that is a link into a repository stays one', async () => {
+test('a configuration that is a link into a repository stays one', async ({ skip }) => {
+  skip(process.platform === 'win32', 'on Windows a symbolic link needs a privilege');
   write('dotfiles/mcp.json', '{}');
   mkdirSync(join(home, '.cursor'));
   symlinkSync('../dotfiles/mcp.json', join(home, '.cursor/mcp.json'));
@@ -247,7 +248,8 @@ test('a configuration that is a link into a repository stays one', async () => {
   expect(Object.keys(files())).not.toContain('.cursor/hooks.json');
 });
 
-test('a link whose target does not exist yet stays one, and a file keeps its mode', async () => {
+test('a link whose target does not exist yet stays one, and a file keeps its mode', async ({ skip }) => {
+  skip(process.platform === 'win32', 'on Windows a symbolic link needs a privilege');
   write('.cursor/hooks.json', '{"version":1}');
   chmodSync(join(home, '.cursor/hooks.json'), 0o640);
   symlinkSync('../dotfiles/mcp.json', join(home, '.cursor/mcp.json'));
