@@ -132,6 +132,18 @@ describe('JSON', () => {
     expect(await read(printed)).toMatchObject({ texts: ['a', 'b'], failures: [], remarks: [] });
   });
 
+  test('a valid document with unusual line breaks, and a copy with its code fence, are read whole', async () => {
+    for (const text of [
+      '{"results":[{"memory":"a"},\n{"memory":"b"}]}',
+      '```json\n{"memory":"a"}\n{"memory":"b"}\n```',
+    ])
+      expect(await read(text, 'm.json')).toMatchObject({ texts: ['a', 'b'], failures: [], remarks: [] });
+  });
+
+  test('a record without content is not taken for a document because of its metadata', async () => {
+    expect((await read(lines({ contnet: 'a', metadata: { items: [] } }))).fields).toHaveLength(1);
+  });
+
   test('an integer that would be rounded is kept as a string, with a remark', async () => {
     expect(await read('{"content":"a","metadata":{"chat":9007199254740993,"n":3}}')).toMatchObject({
       fields: [{ metadata: { chat: '9007199254740993', n: 3 } }],
@@ -263,6 +275,15 @@ describe('Markdown', () => {
     expect(await notes('---', '- one', '', '---', '- two')).toEqual(['one', 'two']);
   });
 
+  test('knows the markers of other editors', async () => {
+    expect(await notes('#\u00a0A', '-\u00a0one', '•\ttwo', '', 'three', '§', 'four')).toEqual([
+      'A: one',
+      'A: two',
+      'A: three',
+      'A: four',
+    ]);
+  });
+
   test('says what it leaves out', async () => {
     expect((await read('<!-- draft -->\n\n# Empty\n', 'n.md')).remarks).toEqual([
       'an HTML comment was left out',
@@ -320,6 +341,13 @@ describe('CSV', () => {
     expect(await read('content,n\n"open,1\na 5" disk,2\nx,y,3\n"last",4\n')).toMatchObject({
       texts: ['a 5" disk', 'last'],
       failures: ['line 2: has a quote that is not closed', expect.stringMatching(/^line 4: has 3 cells/)],
+    });
+  });
+
+  test('makes no memory of a code fence or of totals', async () => {
+    expect(await read('```csv\ncontent,n\na,1\nTotal,1\n```\n', 't.csv')).toMatchObject({
+      texts: ['a'],
+      remarks: ['a row of totals was left out'],
     });
   });
 

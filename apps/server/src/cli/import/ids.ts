@@ -34,10 +34,10 @@ export function recordIdOf({ content, tags, confidence, embedding, when, metadat
 /** A memory of mem0 is its id there and its text. Without an id, it is its text, its owners and its metadata. */
 export function mem0IdOf(content: unknown, { mem0, ...metadata }: Fields): string {
   const own = isObject(mem0) ? mem0 : {};
-  if (own['id'] !== undefined) return hash('mem0', [content, own['id']]);
+  if (own['id'] !== undefined) return hash('mem0', [plain(String(content)), own['id']]);
   const owners = ['user', 'agent', 'run'].map((owner) => own[`${owner}_id`] ?? own[`${owner}Id`]);
   const others = Object.entries(metadata).filter(([key]) => !key.startsWith('engram.'));
-  return hash('mem0', [content, owners, sortKeys(Object.fromEntries(others))]);
+  return hash('mem0', [plain(String(content)), owners, sortKeys(Object.fromEntries(others))]);
 }
 
 /** A row of a table, in any order of columns and tags, whenever it was last updated. */

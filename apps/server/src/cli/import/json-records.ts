@@ -87,6 +87,7 @@ function formOf(record: Fields): JsonForm | undefined {
 function listsOf(document: Fields): readonly string[] {
   return Object.keys(document).filter((key) => {
     const list = document[key];
+    if (key === 'metadata') return false;
     return Array.isArray(list) ? listKeys.includes(key) || formsIn(list.slice(0, 1)).length > 0 : isList(list);
   });
 }

@@ -38,8 +38,7 @@ const parser = new MarkdownIt({ html: true }).disable([
 ]);
 
 export function* notesOf(markdown: string): Generator<Note | LeftOut> {
-  // Word processors mark items with •, and some agents put § between their notes.
-  const tokens = parser.parse(markdown.replace(/^( *)•[ \t]/gm, '$1- ').replace(/^§$/gm, ''), {});
+  const tokens = parser.parse(withUsualMarkers(markdown), {});
   const tooDeep = tokens.find(({ level, map }) => level >= levelsMax - 1 && map !== null);
   if (tooDeep) yield { line: lineOf(tooDeep), leftOut: 'text that is nested too deeply' };
   const lines = markdown.split('\n');
@@ -63,6 +62,17 @@ export function* notesOf(markdown: string): Generator<Note | LeftOut> {
     else if (isEmpty) yield { line, leftOut: 'a heading without text below it' };
     yield* notes;
   }
+}
+
+/** Word processors mark items with •, web pages leave no-break spaces, and some agents put § between their notes. */
+function withUsualMarkers(markdown: string): string {
+  return markdown
+    .replace(
+      /^([ \u00a0]*)([-*+•]|#{1,6}|\d+\.)[ \u00a0]/gm,
+      (_all, indent: string, marker: string) => `${' '.repeat(indent.length)}${marker === '•' ? '-' : marker} `,
+    )
+    .replace(/^( *)•\t/gm, '$1- ')
+    .replace(/^§$/gm, '');
 }
 
 function treeOf(tokens: readonly Token[]): readonly Block[] {
@@ -110,7 +120,7 @@ function* notesOfBlocks(
       continue;
     }
     const raw = textOf(block);
-    const text = type === 'html_block' ? raw.replace(/<!--.*?-->/gs, '').trim() : raw;
+    const text = type === 'html_block' ? withoutComments(raw) : raw;
     if (text !== raw) yield { line, leftOut: 'an HTML comment' };
     if (text === '' || (type === 'html_block' && /^(<\/?\w+>\s*)+$/.test(text))) continue;
     const continues = marker !== undefined || type === 'fence' || type === 'code_block' || open?.text.endsWith(':');
@@ -142,6 +152,11 @@ function* rowsOf(table: Block, context: readonly string[], lines: readonly strin
     const text = hasMore ? written : cells.filter((cell) => cell !== '').join('; ');
     if (text !== '') yield { line, context, text };
   }
+}
+
+/** A comment that is never closed is text. */
+function withoutComments(html: string): string {
+  return html.replace(/<!--.*?(-->|$)/gs, (comment, end) => (end === '' ? comment : '')).trim();
 }
 
 function unquoted(blocks: readonly Block[]): readonly Block[] {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
 import { isOfAgents } from '../../mcp/own-certificate.js';
 import type { ApiClient } from '../api-client.js';
-import { print, type Cli } from '../cli.js';
+import { harmless, print, type Cli } from '../cli.js';
 import type { ImportForm, ImportOptions } from '../import.js';
 import { userDirectory } from '../mcp.js';
 import { defaultUrl, withClient } from '../remote.js';
@@ -47,7 +47,8 @@ export async function withNode(cli: Cli, options: ImportOptions, form: ImportFor
       );
       return withNode(cli, { ...options, dataDir: ofAgents }, form, action);
     }
-    if (dryRun) return action(undefined);
-    throw error;
+    if (!dryRun) throw error;
+    if (isNamed) print(cli.stderr, harmless(`note: ${error.message}`));
+    return action(undefined);
   }
 }

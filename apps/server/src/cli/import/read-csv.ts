@@ -22,7 +22,7 @@ export async function* readCsv(text: Text): AsyncGenerator<Entry> {
   const whole = yield* joinLines(await text.whole());
   if (whole.trim() === '') return;
   const header = csvHeaderOf(whole);
-  const lines = whole.split('\n');
+  const lines = whole.replace(/^```\w*(\n.*\n)```\s*$/s, '$1').split('\n');
   if (header === undefined)
     throw new Unreadable(
       text.name,
@@ -38,11 +38,13 @@ export async function* readCsv(text: Text): AsyncGenerator<Entry> {
   const { when = -1, expires = -1 } = header.columns;
   const dates = rows.flatMap(({ cells }) => [cells?.[when] ?? '', cells?.[expires] ?? '']);
   const table = { ...header, keys: keysOf(header.names), dateOrder: dateOrderOf(dates) };
+  const last = rows.findLast(({ cells }) => cells?.some((cell) => cell !== ''));
   for (const { line, cells } of rows) {
     const isBlank = cells?.every((cell) => cell.trim() === '');
     // Files that were joined repeat their header.
     if (isBlank || (cells && header.names.every((name, index) => name === cells[index]))) continue;
     if (cells === undefined) yield failure(`line ${line}`, 'has a quote that is not closed');
+    else if (line === last?.line && isTotal(cells)) yield remark('a row of totals was left out', `line ${line}`);
     else yield* readRow(`line ${line}`, cells.map(withoutFormula), table);
   }
 }
@@ -86,6 +88,8 @@ function* readRow(place: string, cells: readonly string[], table: Table): Genera
     embedding: take('embedding', (cell) => jsonIn(cell, Array.isArray)),
     when: times.when,
   };
+  if (optional.confidence === undefined && cells[columns.confidence ?? -1])
+    yield remark('a confidence that is no number from 0 to 1 is only kept in the metadata', place);
   const given = take('metadata', (cell) => jsonIn(cell, isObject));
   const others = keys.map((key, index) => [key, used.has(index) ? '' : (cells[index] ?? '')] as const);
   const metadata = {
@@ -95,6 +99,11 @@ function* readRow(place: string, cells: readonly string[], table: Table): Genera
   };
   const fields = { content, tags, ...optional, ...(Object.keys(metadata).length > 0 && { metadata }) };
   yield { kind: 'draft', place, fields, id: id ?? rowIdOf(fields), isDerived: id === undefined };
+}
+
+function isTotal(cells: readonly string[]): boolean {
+  const [label = '', ...sums] = cells.filter((cell) => cell !== '');
+  return /^(grand )?(totals?|sum):?$/i.test(label) && sums.length > 0 && sums.every((cell) => !/\p{L}/u.test(cell));
 }
 
 function keysOf(names: readonly string[]): readonly string[] {

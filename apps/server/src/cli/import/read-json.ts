@@ -50,7 +50,8 @@ function isJsonLines(head: string): boolean {
     .filter((line) => line !== '');
   // The head may end inside a long first line.
   if (lines.length <= 1) return lines.every((line) => /^\{\s*"/.test(line));
-  const whole = lines.filter((line, at) => /^[{[].*[}\]]$/s.test(line) && !/^[,\]}]/.test(lines[at + 1] ?? ''));
+  const isValue = (line: string): boolean => /^[{[].*[}\]]$/s.test(line) && !(parseJson(line) instanceof SyntaxError);
+  const whole = lines.filter((line, at) => !/^[,\]}]/.test(lines[at + 1] ?? '') && isValue(line));
   const open = lines.filter((line) => /[,[{]$/.test(line));
   return whole.length > 0 && whole.length >= open.length;
 }
@@ -63,7 +64,7 @@ function* readLine(line: TextLine, reading: Reading): Generator<Entry> {
   if (!(parsed instanceof SyntaxError)) return yield* readValue(`line ${number}`, parsed, reading);
   const pieces = [...salvage(text, isKnown)];
   if (pieces.some((piece) => 'parsed' in piece)) yield* readPieces(text, number, pieces, reading);
-  else if (/[^\s\0\x1a]/.test(text)) yield failure(`line ${number}`, `is not JSON: ${parsed.message}`);
+  else if (!isPadding(text)) yield failure(`line ${number}`, `is not JSON: ${parsed.message}`);
 }
 
 function* readDocument(name: string, parsed: Parsed, reading: Reading): Generator<Entry> {
@@ -88,9 +89,14 @@ function* readPieces(text: string, firstLine: number, pieces: readonly Piece[], 
     for (; counted < piece.offset; counted++) if (text[counted] === '\n') line += 1;
     if ('parsed' in piece) yield* readValue(`line ${line}`, piece.parsed, reading);
     else if (listOpening.test(piece.damaged.slice(-64))) isDocument = true;
-    else yield failure(`line ${line}`, `is not JSON: ${textStart(piece.damaged, 300)}`);
+    else if (!isPadding(piece.damaged)) yield failure(`line ${line}`, `is not JSON: ${textStart(piece.damaged, 300)}`);
   }
   if (isDocument) yield remark('the document is damaged or cut off; only its complete records were read');
+}
+
+/** What a crash leaves behind, or the code fence that was copied with the text. */
+function isPadding(text: string): boolean {
+  return /^([\s\0\x1a]*|```\w*)$/.test(text);
 }
 
 function notJson(name: string, text: string, error: SyntaxError): Error {

@@ -80,6 +80,7 @@ export async function storeInput(
     throw error;
   }
   progress?.stop();
+  if (report.lines === 0 && input.form !== 'engram') report.remark(remark('there are no memories in it'));
   if (node === undefined) report.remark(remark('no node was asked, so memories that it has already count as to store'));
   return report.finish(json);
 }
