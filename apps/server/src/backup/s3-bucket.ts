@@ -33,7 +33,7 @@ export async function connectBucket(location: string, silenceMs = 20_000): Promi
   const { name, prefix, encodedPrefix } = parseLocation(location);
   const sdk = await import('@aws-sdk/client-s3').catch((cause: unknown) => {
     throw new EngramError('invalid_argument', 'Backups in S3 need the package @aws-sdk/client-s3.', {
-      hint: 'Install it next to engram: npm install @aws-sdk/client-s3@^3.900.0 (with --global if engram is global)',
+      hint: 'Install it next to engram: npm install @aws-sdk/client-s3@^3.900.0 (add --global for a global installation)',
       cause,
     });
   });

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { parse as parseJsonWithComments } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { readNote, writeNote } from '../mcp/noted-models.js';
 import { clientNames } from '../setup/client-names.js';
 import { clients } from '../setup/clients.js';
@@ -23,10 +23,28 @@ import { serverEntry } from '../setup/entries.js';
 import { json } from '../setup/json-text.js';
 import { edited } from '../setup/part.js';
 import type { Path } from '../setup/syntax.js';
-import { npxCommand } from '../setup/start-command.js';
-import { version } from '../version.js';
+import { nodeCommand } from '../setup/start-command.js';
+import { programFile } from '../program-file.js';
 import { run, type FakeCliOptions } from './fake-cli.js';
 import { userDirectory } from './mcp.js';
+
+/** A stand-in for the built program, so that these tests need no build. `check-installed.mjs` has the real one. */
+vi.mock('../program-file.js', async () => {
+  const [fs, os, path] = await Promise.all([import('node:fs'), import('node:os'), import('node:path')]);
+  return { programFile: path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'engram-program-')), 'bin/engram.js') };
+});
+const standIn = dirname(dirname(programFile));
+beforeAll(() => {
+  for (const folder of ['bin', 'dist']) mkdirSync(join(standIn, folder));
+  writeFileSync(join(standIn, 'package.json'), '{"name":"@engram/server","version":"1.0.0"}');
+  writeFileSync(join(standIn, 'dist/main.js'), '');
+  writeFileSync(
+    programFile,
+    `require('fs').writeFileSync(process.env.HOME + '/was-called', process.argv.slice(2).join(' '));
+    if (process.env.FAILS_WITH) console.error(process.env.FAILS_WITH), process.exit(1);`,
+  );
+});
+afterAll(() => rmSync(standIn, { recursive: true }));
 
 let home: string;
 beforeEach(() => {
@@ -39,7 +57,7 @@ afterEach(() => {
 });
 
 const setup = (argv: readonly string[], { env, ...options }: FakeCliOptions = {}) =>
-  run(['setup', '--npx', ...argv], { ...options, env: { HOME: home, ...env } });
+  run(['setup', ...argv], { ...options, env: { HOME: home, ...env } });
 
 function write(name: string, text: string): void {
   mkdirSync(dirname(join(home, name)), { recursive: true });
@@ -63,10 +81,10 @@ const withoutCopies = () =>
   Object.fromEntries(Object.entries(files()).filter(([name]) => !name.endsWith('.before-engram')));
 
 const target = ['--data-dir', '/memories', '--space', 'work'];
-const npx = { command: 'npx', args: ['-y', '@engram/server', 'mcp', ...target] };
+const started = nodeCommand(programFile, ['mcp', ...target]);
 const hook = (client: string) => ({
   type: 'command',
-  command: `npx -y @engram/server remind --for ${client} ${target.join(' ')}`,
+  command: `${started.command} ${programFile} remind --for ${client} ${target.join(' ')}`,
   timeout: 20,
 });
 
@@ -77,7 +95,7 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
       [
         '.claude.json',
         '{\n  "numStartups": 4,\n  "mcpServers": { "other": { "command": "x" } }\n}',
-        { numStartups: 4, mcpServers: { other: { command: 'x' }, engram: { type: 'stdio', ...npx } } },
+        { numStartups: 4, mcpServers: { other: { command: 'x' }, engram: { type: 'stdio', ...started } } },
       ],
       [
         '.claude/settings.json',
@@ -85,9 +103,9 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
         { hooks: { SessionStart: [{ matcher: 'startup|clear', hooks: [hook('claude-code')] }] } },
       ],
     ],
-    'claude-desktop': [['.config/Claude/claude_desktop_config.json', '{}', { mcpServers: { engram: npx } }]],
+    'claude-desktop': [['.config/Claude/claude_desktop_config.json', '{}', { mcpServers: { engram: started } }]],
     cursor: [
-      ['.cursor/mcp.json', '\uFEFF{"mcpServers":{"other":{}}}', { mcpServers: { other: {}, engram: npx } }],
+      ['.cursor/mcp.json', '\uFEFF{"mcpServers":{"other":{}}}', { mcpServers: { other: {}, engram: started } }],
       [
         '.cursor/hooks.json',
         '{"version":1,"hooks":{"stop":[]}}',
@@ -101,7 +119,7 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
       [
         '.config/Code/User/mcp.json',
         '{\r\n    // Mine\r\n    "servers": {\r\n        "other": {}, // the best\r\n    },\r\n}\r\n',
-        { servers: { other: {}, engram: { type: 'stdio', ...npx } } },
+        { servers: { other: {}, engram: { type: 'stdio', ...started } } },
       ],
       ['.copilot/hooks/engram.json', '', { hooks: { SessionStart: [hook('vscode')] } }],
     ],
@@ -111,7 +129,7 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
         'model = "o" # mine\n\n[[hooks.Stop]]\nhooks = []\n\n[mcp_servers.other]\ncommand = "x"',
         {
           model: 'o',
-          mcp_servers: { other: { command: 'x' }, engram: npx },
+          mcp_servers: { other: { command: 'x' }, engram: started },
           hooks: { Stop: [{ hooks: [] }], SessionStart: [{ matcher: 'startup|clear', hooks: [hook('codex')] }] },
         },
       ],
@@ -120,7 +138,7 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
       [
         '.config/opencode/opencode.jsonc',
         '{\n  // Mine\n  "mcp": {}\n}\n',
-        { mcp: { engram: { type: 'local', command: [npx.command, ...npx.args], enabled: true } } },
+        { mcp: { engram: { type: 'local', command: [started.command, ...started.args], enabled: true } } },
       ],
     ],
   };
@@ -187,10 +205,10 @@ describe('what others have changed since', () => {
     await setup(['claude-desktop', '--yes']);
     const file = '.config/Claude/claude_desktop_config.json';
     const env = { ENGRAM_KEY: 'engram_x' };
-    write(file, JSON.stringify({ mcpServers: { engram: { ...npx, env } } }));
+    write(file, JSON.stringify({ mcpServers: { engram: { ...started, env } } }));
     await setup(['claude-desktop', '--yes', '--url', 'https://engram.example:7432']);
-    const args = ['-y', '@engram/server', 'mcp', '--url', 'https://engram.example:7432'];
-    expect(JSON.parse(read(file))).toEqual({ mcpServers: { engram: { command: 'npx', args, env } } });
+    const args = [programFile, 'mcp', '--url', 'https://engram.example:7432'];
+    expect(JSON.parse(read(file))).toEqual({ mcpServers: { engram: { command: started.command, args, env } } });
   });
 });
 
@@ -244,7 +262,7 @@ test('a configuration that is a link into a repository stays one', async ({ skip
   symlinkSync('../dotfiles/mcp.json', join(home, '.cursor/mcp.json'));
   await setup(['cursor', '--no-hook', '--yes']);
   expect(lstatSync(join(home, '.cursor/mcp.json')).isSymbolicLink()).toBe(true);
-  expect(read('dotfiles/mcp.json')).toContain('@engram/server');
+  expect(read('dotfiles/mcp.json')).toContain('engram.js');
   expect(Object.keys(files())).not.toContain('.cursor/hooks.json');
 });
 
@@ -276,7 +294,7 @@ describe('entries are known by what they start', () => {
     const text = JSON.stringify({ mcpServers: { engram: { ...engram, disabled: true }, work } });
     write('.cursor/mcp.json', text);
     const { out } = await setup(['cursor', '--yes', ...target]);
-    expect(parse('.cursor/mcp.json')).toEqual({ mcpServers: { engram: { ...npx, disabled: true }, work } });
+    expect(parse('.cursor/mcp.json')).toEqual({ mcpServers: { engram: { ...started, disabled: true }, work } });
     expect(out.includes('add --url https://engram.example:7432/mcp.')).toBe('url' in engram);
     expect(out).not.toContain(key);
     write('.cursor/mcp.json', text);
@@ -307,7 +325,7 @@ describe('entries are known by what they start', () => {
 
 test('what Codex has put between the comments of release 38f1757c stays, and the copy has it too', async () => {
   const [docs, features] = ['\n[mcp_servers.docs]\ncommand = "docs"\n', '\n[features]\nmemories = true\n'];
-  const ours = ({ command, args }: typeof npx, line: string) =>
+  const ours = ({ command, args }: typeof started, line: string) =>
     `[mcp_servers.engram]\ncommand = "${command}"\nargs = [ "${args.join('", "')}" ]\nrequired = true\n${docs}\n[[hooks.SessionStart]]\n\n[[hooks.SessionStart.hooks]]\ncommand = "${line}"\n${features}`;
   const tables = ours(
     { command: 'node', args: ['/old/bin/engram.js', 'mcp'] },
@@ -315,7 +333,7 @@ test('what Codex has put between the comments of release 38f1757c stays, and the
   );
   const old = `model = "o"\n\n# engram setup: from here\n${tables}# engram setup: to here\n`;
   for (const [options, wanted] of [
-    [target, `model = "o"\n\n${ours(npx, hook('codex').command)}`],
+    [target, `model = "o"\n\n${ours(started, hook('codex').command)}`],
     [['--remove'], `model = "o"\n${docs}${features}`],
   ] as const) {
     write('.codex/config.toml', old);
@@ -328,7 +346,7 @@ test('what Codex has put between the comments of release 38f1757c stays, and the
 
 test('an edit that would change another setting is refused', () => {
   const careless = { ...json, set: (_text: string, path: Path, value: unknown) => json.set('{}', path, value) };
-  const part = { file: 'mcp.json', syntax: careless, entries: [serverEntry(['mcpServers'], npx)] };
+  const part = { file: 'mcp.json', syntax: careless, entries: [serverEntry(['mcpServers'], started)] };
   expect(() => edited(part, '{"theme":"dark"}', false)).toThrow('without changing other settings');
 });
 
@@ -377,7 +395,7 @@ test('OpenCode has one entry, also if its second file is newer than the setup', 
   await setup(['opencode', '--yes']);
   write('.config/opencode/opencode.jsonc', '{}');
   await setup(['opencode', '--yes']);
-  expect(read('.config/opencode/opencode.jsonc')).toContain('@engram/server');
+  expect(read('.config/opencode/opencode.jsonc')).toContain('engram.js');
   expect(read('.config/opencode/opencode.json')).not.toContain('engram');
 });
 
@@ -387,7 +405,7 @@ test('paths are absolute, ENGRAM_URL is written, and a key never is', async () =
   expect(out).toMatch(/note: the key in ENGRAM_KEY is not written\./);
   expect(Object.values(files()).join()).not.toContain('engram_secret');
   const { mcpServers } = JSON.parse(read('.cursor/mcp.json')) as { mcpServers: { engram: { args: string[] } } };
-  expect(mcpServers.engram.args.slice(3)).toEqual([
+  expect(mcpServers.engram.args.slice(2)).toEqual([
     '--url',
     'http://10.0.0.5:7432',
     '--data-dir',
@@ -403,87 +421,55 @@ test('a setup that leaves out where the memories were warns of it', async () => 
 });
 
 describe('with a copy of its own', () => {
-  const copy = `.local/share/engram/program/${version}`;
-  const script = `${copy}/node_modules/@engram/server/bin/engram.js`;
-  /** With a mock of npm, which notes where and how it was called. `check-installed.mjs` has the real one. */
-  function install(ends: string, ...argv: string[]) {
-    write('bin/npm', `#!/bin/sh\necho "$PWD $*" >> "$HOME/npm-was-called"\n${ends}\n`);
-    chmodSync(join(home, 'bin/npm'), 0o755);
-    write(script, '');
-    const env = { HOME: home, XDG_DATA_HOME: join(home, '.local/share'), PATH: join(home, 'bin') };
-    return run(['setup', '--install', '--yes', ...argv], { env });
-  }
-  const calls = (): string[] => read('npm-was-called').trim().split('\n');
+  test.each(['--install', '--npx'])('%s makes it once, and clients start it by its path', async (option) => {
+    expect((await setup(['cursor', '--yes', option])).out).toContain('+ a copy of this Engram');
+    expect((await setup(['claude-desktop', '--yes', option])).out).not.toContain('+ a copy of this Engram');
+    const [script, ...others] = Object.keys(files()).filter((name) => name.endsWith('engram.js'));
+    expect([read(script!), others]).toEqual([readFileSync(programFile, 'utf8'), []]);
+    for (const file of ['.cursor/mcp.json', '.cursor/hooks.json']) {
+      expect(read(file)).toContain(join(home, script!));
+      expect(read(file)).not.toContain('npx');
+    }
+  });
 
-  test.runIf(process.platform === 'linux')(
-    'clients start it by its path, and it is installed once, or again for models',
-    async () => {
-      await install('exit 0', 'cursor');
-      await install('exit 0', 'claude-desktop');
-      expect(calls()).toEqual([expect.stringMatching(`${copy} install .* @engram/server@${version}$`)]);
-      for (const file of ['.cursor/mcp.json', '.cursor/hooks.json']) {
-        expect(read(file)).toContain(join(home, script));
-        expect(read(file)).not.toContain('npx');
-      }
-      await install('exit 0', 'cursor', '--embedder', 'e5');
-      expect(calls()[1]).toMatch(new RegExp(` @engram/embedder@${version}$`));
-    },
-  );
-
-  test.runIf(process.platform === 'linux')(
-    'an installation that fails changes no client, and is made again',
-    async () => {
-      expect(await install('exit 1', 'cursor')).toMatchObject({
-        code: 1,
-        err: expect.stringContaining('nothing was written'),
-      });
-      expect(files()).not.toHaveProperty(['.cursor/mcp.json']);
-      expect((await install('exit 0', 'cursor')).code).toBe(0);
-      expect(calls()).toHaveLength(2);
-    },
-  );
+  test('one that cannot be made changes no client', async () => {
+    write(relative(home, join(userDirectory({ HOME: home }), 'program')), 'a file is in the way');
+    expect((await setup(['cursor', '--yes', '--install'])).code).toBe(1);
+    expect(files()).not.toHaveProperty(['.cursor/mcp.json']);
+  });
 });
 
 describe('with models', () => {
-  /** A mock of npx, which notes its arguments. The real one would need a registry with these packages. */
-  function npxThat(ends: string): FakeCliOptions {
-    write('bin/npx', `#!/bin/sh\necho "$@" > "$HOME/npx-was-called"\n${ends}\n`);
-    chmodSync(join(home, 'bin/npx'), 0o755);
-    return { env: { PATH: join(home, 'bin') } };
-  }
-  const packages = '-y -p @engram/server -p @engram/embedder engram';
+  const failing = { env: { FAILS_WITH: 'no such model' } };
   const serverArgs = (): string =>
-    (JSON.parse(read('.cursor/mcp.json')) as { mcpServers: { engram: typeof npx } }).mcpServers.engram.args.join(' ');
-
-  test('they are fetched with the command that the client gets, and the hook shares its packages', async () => {
-    const models = `--embedder e5 --reranker ${home}`;
-    const done = await setup(
-      ['cursor', '--yes', '--embedder', 'e5', '--reranker', relative('.', home)],
-      npxThat('exit 0'),
+    (JSON.parse(read('.cursor/mcp.json')) as { mcpServers: { engram: typeof started } }).mcpServers.engram.args.join(
+      ' ',
     );
+
+  test('they are fetched with the command that the client gets', async () => {
+    const options = `--data-dir ${userDirectory({ HOME: home })} --embedder e5 --reranker ${home}`;
+    const done = await setup(['cursor', '--yes', '--embedder', 'e5', '--reranker', relative('.', home)]);
     expect(done.code).toBe(0);
-    expect(read('npx-was-called')).toMatch(new RegExp(`^${packages} fetch-models --data-dir /.*engram ${models}\n$`));
-    expect(serverArgs()).toBe(`${packages} mcp --data-dir ${userDirectory({ HOME: home })} ${models}`);
-    expect(read('.cursor/hooks.json')).toContain(`"npx ${packages} remind --for cursor --data-dir `);
+    expect(read('was-called')).toBe(`fetch-models ${options}`);
+    expect(serverArgs()).toBe(`${programFile} mcp ${options}`);
   });
 
   test('one that cannot be had leaves the client as it was', async () => {
-    const failed = await setup(['cursor', '--yes', '--embedder', 'e5'], npxThat('echo no such model >&2; exit 1'));
+    const failed = await setup(['cursor', '--yes', '--embedder', 'e5'], failing);
     expect(failed).toMatchObject({ code: 1, err: expect.stringMatching(/no such model\nerror: nothing was written/) });
-    expect(Object.keys(files()).sort()).toEqual(['bin/npx', 'npx-was-called']);
+    expect(Object.keys(files())).toEqual(['was-called']);
   });
 
-  test('`none` needs no package, and replaces what an earlier setup wrote', async () => {
-    await setup(['cursor', '--yes', '--embedder', 'e5'], npxThat('exit 0'));
-    expect((await setup(['cursor', '--yes', '--embedder', 'none'], npxThat('exit 1'))).code).toBe(0);
-    expect(serverArgs()).toMatch(/^-y @engram\/server mcp --data-dir .* --embedder none$/);
-    expect(read('.cursor/hooks.json')).not.toContain('@engram/embedder');
+  test('`none` fetches nothing, and replaces what an earlier setup wrote', async () => {
+    await setup(['cursor', '--yes', '--embedder', 'e5']);
+    expect((await setup(['cursor', '--yes', '--embedder', 'none'], failing)).code).toBe(0);
+    expect(serverArgs()).toMatch(/engram\.js mcp --data-dir .* --embedder none$/);
   });
 
   test('a mistyped name is refused before anything is fetched', async () => {
-    const refused = await setup(['cursor', '--yes', '--embedder', 'minlm'], npxThat('exit 0'));
+    const refused = await setup(['cursor', '--yes', '--embedder', 'minlm']);
     expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('minilm, e5') });
-    expect(Object.keys(files())).toEqual(['bin/npx']);
+    expect(files()).toEqual({});
   });
 
   test('those that stay in use without being named are mentioned', async () => {
@@ -501,7 +487,7 @@ describe('with models', () => {
   });
 
   test('they hold for all clients at once', async () => {
-    await setup(['cursor', '--yes', '--embedder', 'e5', '--data-dir', home], npxThat('exit 0'));
+    await setup(['cursor', '--yes', '--embedder', 'e5', '--data-dir', home]);
     expect(await readNote(home, 'models')).toEqual({ embedder: 'e5' });
   });
 
@@ -520,13 +506,13 @@ test('a node that runs on this machine is mentioned, with the option that uses i
   expect((await setup(['cursor', '--print', '--url', 'http://x'])).out).not.toContain('note:');
 });
 
-test('on Windows a shell starts npx, and the files are where Windows has them', () => {
+test('on Windows the files are where Windows has them', () => {
   const env = { USERPROFILE: 'C:\\Users\\ada', APPDATA: 'C:\\Users\\ada\\AppData\\Roaming' };
-  const server = npxCommand(false, ['mcp'], 'win32');
-  expect(server).toEqual({ command: 'cmd', args: ['/c', 'npx', '-y', '@engram/server', 'mcp'] });
   const machine = { platform: 'win32', env, exists: () => false, list: () => [] } as const;
   const places = clientNames.flatMap((name) =>
-    clients[name].parts(machine, { server, reminder: undefined }).map(({ file }) => file.slice(env.USERPROFILE.length)),
+    clients[name]
+      .parts(machine, { server: started, reminder: undefined })
+      .map(({ file }) => file.slice(env.USERPROFILE.length)),
   );
   expect(places).toEqual([
     '\\.claude.json',
@@ -551,7 +537,7 @@ describe('on Windows', () => {
         exists: (file) => existing.test(file),
         list: () => packages,
       },
-      { server: npx, reminder: program },
+      { server: started, reminder: program },
     );
 
   test('hooks are lines of PowerShell, and that of Claude Code needs no shell', () => {

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { EngramError, parseSpaceId } from '@engram/kernel';
-import { Argument, Option, type Command } from 'commander';
+import { Argument, type Command } from 'commander';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
 import { merged, readNote, writeNote } from '../mcp/noted-models.js';
 import { isOfAgents } from '../mcp/own-certificate.js';
@@ -47,11 +47,7 @@ export function setupCommand(program: Command, cli: Cli): void {
       '--install',
       'install a copy of Engram for your clients (default: if npx runs this; otherwise they start this program)',
     )
-    .addOption(
-      new Option('--npx', 'let the client start npx, which runs code that its working directory names').conflicts(
-        'install',
-      ),
-    )
+    .option('--npx', 'the same as --install: Engram is not on npm, so no client can start it through npx')
     .option('--no-hook', 'do not remind the agent of its memories when a session begins')
     .option('--remove', 'remove what setup has written')
     .option('--print', 'only show the changes')
@@ -75,8 +71,8 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     import('../setup/describe-change.js'),
     import('../setup/part.js'),
   ]);
-  const { remove = false, npx = false, install = !npx && commands.runsUnderNpx() } = options;
-  if (!npx && !install && !remove && !existsSync(resolve(programFile, '../../dist/main.js')))
+  const { remove = false, install = options.npx ?? commands.runsUnderNpx() } = options;
+  if (!remove && !existsSync(resolve(programFile, '../../dist/main.js')))
     throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first.');
   const target = remove ? [] : targetOf(cli, options);
   const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
@@ -90,13 +86,9 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   const needed = models.filter(([, model]) => model !== noModel).flat();
   const noted = remove || target.includes('--url') ? {} : await readNote(dataDirectory, 'models');
   const inUse = merged(named, noted);
-  const withModels = Object.keys(inUse).length > 0;
-  const copy = install && !remove ? ownCopy(userDirectory(cli.env), withModels) : undefined;
+  const copy = install && !remove ? ownCopy(userDirectory(cli.env)) : undefined;
   const missingCopy = copy?.isInstalled === false ? copy : undefined;
-  const start = (...args: readonly string[]) =>
-    npx
-      ? commands.npxCommand(withModels, args, process.platform)
-      : commands.nodeCommand(copy?.script ?? programFile, args);
+  const start = (...args: readonly string[]) => commands.nodeCommand(copy?.script ?? programFile, args);
   const client = clients[name];
   const parts = client.parts(
     { platform: process.platform, env: cli.env, exists: existsSync, list: namesIn },
@@ -116,7 +108,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   const dropped = earlier ? droppedOptions(await withImpliedDirectory(cli, name, earlier), target, options) : [];
   for (const note of remove ? [] : [...dropped, ...missingFiles(options), ...modelNotes(named, noted)])
     print(cli.stdout, note);
-  if (missingCopy) print(cli.stdout, `${missingCopy.directory}\n  + a copy of Engram, from npm`);
+  if (missingCopy) print(cli.stdout, `${missingCopy.directory}\n  + a copy of this Engram`);
   if (open.length === 0 && !missingCopy) {
     const state = remove ? 'has nothing of Engram in its configuration' : 'is set up already';
     return print(cli.stdout, `${client.title} ${state}; nothing changed`);
@@ -130,7 +122,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       );
     if (!/^y(es)?$/i.test(await ask(cli, 'Make these changes? [y/N] '))) return print(cli.stdout, 'nothing changed');
   }
-  await missingCopy?.install((npm, directory) => prepare(cli, 'installing Engram', npm, directory));
+  await missingCopy?.install();
   // As the client will, and not in this directory. So a mistake shows here, and no client waits for a download.
   if (needed.length > 0)
     await prepare(cli, 'fetching the models', start('fetch-models', '--data-dir', dataDirectory, ...needed), homedir());

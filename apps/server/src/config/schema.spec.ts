@@ -53,7 +53,7 @@ describe('the schema', () => {
   });
 });
 
-test('docs/configuration.md matches the schema; update it with `npx engram config reference > docs/configuration.md`', () => {
+test('docs/configuration.md matches the schema; update it with `engram config reference > docs/configuration.md`', () => {
   expect(readFileSync(new URL('../../../../docs/configuration.md', import.meta.url), 'utf8')).toBe(
     renderConfigReference(),
   );

@@ -1,43 +1,44 @@
 /**
- * A copy of this version of Engram that all clients of a user start (docs/decisions/0057). Each version has a directory of its own, so
- * that an upgrade changes no file of a node that runs.
+ * A copy of the running Engram that all clients of a user start. Each build has a directory of its own, so that an upgrade changes no
+ * file of a node that runs.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { programFile } from '../program-file.js';
 import { version } from '../version.js';
-import { npmCommand, type StartCommand } from './start-command.js';
+import { copyPackages, programDigest, programPackages } from './copy-program.js';
 
 export interface OwnCopy {
   readonly directory: string;
   readonly script: string;
-  /** Whether it has all that it needs. */
   readonly isInstalled: boolean;
-  /** @param run Runs a command in a directory, and rejects if it fails. */
-  install(run: (command: StartCommand, directory: string) => Promise<void>): Promise<void>;
+  install(): Promise<void>;
 }
 
-/** @param withModels Whether it needs the package for models. One that it has stays in any case. */
-export function ownCopy(userDirectory: string, withModels: boolean): OwnCopy {
-  const directory = join(userDirectory, 'program', version);
+/** @param program The directory of the package `@engram/server`. */
+export function ownCopy(userDirectory: string, program = dirname(dirname(programFile))): OwnCopy {
+  const packages = programPackages(program);
+  const directory = join(userDirectory, 'program', `${version}-${programDigest(packages)}`);
   const script = join(directory, 'node_modules/@engram/server/bin/engram.js');
-  const packages = ['server', ...(withModels ? ['embedder'] : [])];
-  // npm may have been interrupted, so the files of a package are no proof.
-  const doneFile = (name: string): string => join(directory, `${name}.installed`);
   return {
     directory,
     script,
-    isInstalled: existsSync(script) && packages.every((name) => existsSync(doneFile(name))),
-    async install(run) {
+    isInstalled: existsSync(script),
+    async install() {
       // Agents refuse a data directory that others may change.
-      await mkdir(directory, { recursive: true, mode: 0o700 });
-      // Without it, npm would install into a project further up.
-      if (!existsSync(join(directory, 'package.json')))
-        await writeFile(join(directory, 'package.json'), '{"private":true}\n');
-      const wanted = packages.map((name) => `@engram/${name}@${version}`);
-      const options = ['--save-exact', '--no-audit', '--no-fund', '--loglevel=error'];
-      await run(npmCommand('npm', ['install', ...options, ...wanted], process.platform), directory);
-      for (const name of packages) await writeFile(doneFile(name), '');
+      await mkdir(dirname(directory), { recursive: true, mode: 0o700 });
+      // The copy gets its name when it is complete, so an interrupted one is never started.
+      const partial = await mkdtemp(`${directory}.partial-`);
+      try {
+        await copyPackages(packages, partial);
+        // Another setup may have finished first.
+        if (existsSync(script)) return;
+        await rm(directory, { recursive: true, force: true });
+        await rename(partial, directory);
+      } finally {
+        await rm(partial, { recursive: true, force: true });
+      }
     },
   };
 }

@@ -28,14 +28,3 @@ function isThisNode(link: string): boolean {
     return false;
   }
 }
-
-/** On Windows npm and npx are batch files, which only a shell can start. */
-export function npmCommand(name: 'npm' | 'npx', args: readonly string[], platform: NodeJS.Platform): StartCommand {
-  return platform === 'win32' ? { command: 'cmd', args: ['/c', name, ...args] } : { command: name, args };
-}
-
-/** Starts the published package through npx, which obeys the `.npmrc` and the `node_modules` of the working directory. */
-export function npxCommand(withModels: boolean, args: readonly string[], platform: NodeJS.Platform): StartCommand {
-  const program = withModels ? ['-p', '@engram/server', '-p', '@engram/embedder', 'engram'] : ['@engram/server'];
-  return npmCommand('npx', ['-y', ...program, ...args], platform);
-}
