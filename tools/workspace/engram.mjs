@@ -9,7 +9,7 @@ if (program) {
   await import(program.href);
 } else {
   console.error(
-    'Engram was installed from git without its `prepare` script, which builds it. Install it again with npm and --ignore-scripts=false.',
+    'Engram was installed from git without its `prepare` script, which builds it. Install it again with npm, and let that script run (--ignore-scripts=false, allowScripts).',
   );
   process.exitCode = 1;
 }

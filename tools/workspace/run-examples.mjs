@@ -151,8 +151,8 @@ async function asThreeProcesses(directory, use) {
 }
 
 async function kill({ child }) {
-  child.kill('SIGKILL');
-  await once(child, 'exit');
+  // False if the example has crashed, which was reported.
+  if (child.kill('SIGKILL')) await once(child, 'exit');
 }
 
 /** Ports that were free a moment ago, for UDP and TCP alike. */
