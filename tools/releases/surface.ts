@@ -57,6 +57,7 @@ interface Command {
   aliases(): string[];
   parseAsync(): Promise<Command>;
   readonly commands: readonly Command[];
+  readonly _defaultCommandName?: string | null;
   readonly registeredArguments: readonly { variadic: boolean; required: boolean; argChoices?: string[] }[];
   readonly options: readonly { short?: string; long?: string; required: boolean; argChoices?: string[] }[];
 }
@@ -78,6 +79,8 @@ function flagsOf(command: Command, path: string): string[] {
       ...[short, long].flatMap((flag) => (flag === undefined ? [] : `${path} ${flag}${required ? ' VALUE' : ''}`)),
       ...argChoices.map((choice) => `${path} ${long!} = ${choice}`),
     ]),
+    // The default subcommand takes the flags that are given to its parent.
+    ...command.commands.flatMap((each) => (each.name() === command._defaultCommandName ? flagsOf(each, path) : [])),
     ...command.commands.flatMap((each) =>
       [each.name(), ...each.aliases()].flatMap((name) => flagsOf(each, `${path} ${name}`)),
     ),

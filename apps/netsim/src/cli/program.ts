@@ -189,8 +189,7 @@ interface ScenarioOption {
   readonly scenario?: string;
 }
 
-/** The scenario was an option in the first versions. */
-const scenarioOption = (): Option => new Option('--scenario <name>', 'the same as the argument').hideHelp();
+const scenarioOption = (): Option => new Option('--scenario <name>', 'the same as the argument');
 
 function scenarioOf(command: string, argument: string | undefined, { scenario = argument }: ScenarioOption): string {
   if (scenario === undefined)

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
+import { defaultCommand } from './default-command.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
 import type { Audit } from './wire-types.js';
@@ -10,7 +11,7 @@ interface ListOptions extends RemoteOptions {
 
 export function auditCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const audit = program.command('audit').description('show who administered a node, and who was refused');
-  withRemoteOptions(audit.command('list', { isDefault: true }))
+  withRemoteOptions(defaultCommand(audit, 'list'))
     .description('list the latest entries of the audit log of a node; exits 1 if the log was changed')
     .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
     .action((options: ListOptions) =>

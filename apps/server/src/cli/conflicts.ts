@@ -2,6 +2,7 @@ import { conflictStrategies } from '@engram/memory/choices';
 import { Argument, Option, type Command } from 'commander';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
+import { defaultCommand } from './default-command.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
 import type { Conflict, ConflictList, ConflictsResolved } from './wire-types.js';
@@ -23,7 +24,7 @@ export function conflictsCommand(program: Command, cli: Cli, exit: (code: number
     .command('conflicts')
     .description('resolve ids under which nodes that did not see each other stored different memories');
   const space = ['-s, --space <space>', 'where the memories are (default: default)'] as const;
-  withRemoteOptions(conflicts.command('list', { isDefault: true }))
+  withRemoteOptions(defaultCommand(conflicts, 'list'))
     .description('list the ids; exits 3 if a node did not answer')
     .option('-a, --all', 'also those that are resolved')
     .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)

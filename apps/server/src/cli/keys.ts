@@ -3,6 +3,7 @@ import { replaceFile } from '@engram/kernel/node';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { roleNames } from '../access/roles.js';
 import { jsonText, print, type Cli } from './cli.js';
+import { defaultCommand } from './default-command.js';
 import { collect, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
 import type { KeySummary, NewKey } from './wire-types.js';
@@ -44,7 +45,7 @@ export function keysCommand(program: Command, cli: Cli): void {
         await show(cli, created, options, `created ${describe(created)}; nobody can see it again`);
       }),
     );
-  withRemoteOptions(keys.command('list', { isDefault: true }))
+  withRemoteOptions(defaultCommand(keys, 'list'))
     .description('list the keys, without their secrets')
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => {

@@ -39,6 +39,13 @@ const commands = [
 ];
 
 describe('help', () => {
+  test.each(['spaces', 'keys', 'conflicts', 'audit'])(
+    'of %s shows the options that it takes without a command',
+    async (command) => {
+      expect((await run([command, '--help'])).out).toMatch(/it runs `list`.*\n {2}--url <url>[^]*--json/);
+    },
+  );
+
   test('names every command and the exit codes', async () => {
     const { code, out, err } = await run(['--help']);
     expect(code).toBe(0);

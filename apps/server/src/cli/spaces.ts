@@ -3,6 +3,7 @@ import { EngramError } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
+import { defaultCommand } from './default-command.js';
 import { describeMissing } from './missing.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { readableBytes, renderTable } from './tables.js';
@@ -16,7 +17,7 @@ interface PolicyOptions extends RemoteOptions {
 
 export function spacesCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const command = program.command('spaces').description('list the spaces of the cluster, or set how one is kept');
-  withRemoteOptions(command.command('list', { isDefault: true }))
+  withRemoteOptions(defaultCommand(command, 'list'))
     .description('list the spaces of the cluster with what they hold')
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await spaces(cli, client, options))),

@@ -69,7 +69,7 @@ export function resolveConfig({
   const problems = [...fromFile.problems, ...fromEnvironment.problems, ...fromFlags.problems];
   const settings = mergeLayers([fromFile.settings, fromEnvironment.settings, fromFlags.settings]);
   implySources(settings);
-  const warnings = expandPaths(settings);
+  const warnings = [...deprecations([...fromFile.settings, ...fromEnvironment.settings]), ...expandPaths(settings)];
   problems.push(...readSecretFiles(settings));
   const values = new Map(defaults);
   const broken = new Set<string>();
@@ -135,6 +135,15 @@ export function resolveConfig({
 
 function warningOf(key: string, setting: Setting | undefined, message: string): ConfigWarning {
   return { key, message, ...(setting === undefined ? {} : { source: describeSource(setting.source) }) };
+}
+
+function deprecations(settings: readonly Setting[]): ConfigWarning[] {
+  return settings.flatMap((setting) => {
+    const { path, deprecated, source } = setting;
+    if (deprecated === undefined) return [];
+    const name = source.kind === 'environment' ? keys.get(path)!.variable : path;
+    return warningOf(path, setting, `${deprecated} is deprecated. Rename it to ${name}.`);
+  });
 }
 
 /** Replaces a leading `~` in every path. Warns where a directory that is really called `~` has that path, as it may hold data. */

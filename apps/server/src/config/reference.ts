@@ -105,6 +105,9 @@ const spellingRules = [
 function renderAliases(): string {
   const rows = [...aliases.values()]
     .filter(({ derived }) => derived !== true)
-    .map((alias) => `| \`${alias.path}\` | \`${alias.of}\`${alias.portOnly === true ? ' (its port)' : ''} |`);
+    .map(
+      (alias) =>
+        `| \`${alias.path}\` | \`${alias.of}\`${alias.portOnly === true ? ' (its port)' : ''}${alias.deprecated === true ? ' (with a warning)' : ''} |`,
+    );
   return ['## Other spellings', '', ...spellingRules, '', '| spelling | key |', '|---|---|', ...rows].join('\n');
 }

@@ -393,7 +393,10 @@ const cluster = z.object({
     ca_file: optionalFile({
       description: 'The authorities that issue the certificates of etcd, in PEM format. Those of Node.js when not set.',
     }),
-    cert_file: optionalFile({ description: 'The certificate that this node shows to etcd, when it asks for one.' }),
+    cert_file: optionalFile({
+      description:
+        'The certificate that this node shows to etcd, when it asks for one. If etcd has users, the certificate must have no common name.',
+    }),
     key_file: optionalFile({ description: 'The key of `cert_file`.' }),
   }),
   advertise: optionalAddress({

@@ -82,6 +82,7 @@ test('the parts of a score are returned on request, and their sum is the score',
     expect(answer.body.memories.length).toBeGreaterThan(1);
     for (const { score, parts } of answer.body.memories)
       expect(Object.values(parts ?? {}).reduce((sum, part) => sum + part, 0)).toBe(score);
+    expect(answer.body.memories[0]?.parts).toHaveProperty('associations', 0);
   }
 });
 

@@ -296,7 +296,8 @@ export const RecallAnswer = Type.Object(
         score: Unit('How well the memory answers the cue.'),
         parts: Type.Optional(
           Type.Record(Type.String(), Type.Number(), {
-            description: 'What the score is the sum of; only with `explain`.',
+            description:
+              'What the score is the sum of; only with `explain`. `associations` is deprecated and always 0.',
           }),
         ),
       }),

@@ -3,6 +3,7 @@ import { parseDuration, parseMemoryId, parseSpaceId, type SpaceId } from '@engra
 import type { Cue, Memory, MemoryFilter, SpacePolicy, SpaceSummary, Pattern } from '@engram/memory';
 import { placementOf, type PlacementView } from '@engram/cluster/node';
 import type { Static, TSchema } from 'typebox';
+import { retiredScoreParts } from '../deprecated.js';
 import { durabilityOf, nodeHealthOf, peersOf, type Membership } from '../cluster/index.js';
 import {
   checkIdempotencyKey,
@@ -151,7 +152,7 @@ export function recallFields(answer: RecallAnswer, include: 'embedding' | undefi
       fields.confidence = confidence;
       fields.stated_confidence = memory.confidence;
       fields.score = score;
-      if (parts !== undefined) fields.parts = { ...parts };
+      if (parts !== undefined) fields.parts = { ...parts, ...retiredScoreParts };
       return fields;
     }),
     confidence,

@@ -1,6 +1,6 @@
 import type { StatsFs } from 'node:fs';
 import type { ErrorCode, NodeId } from '@engram/kernel';
-import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import {
   operationNames,
   requestRoutes,
@@ -26,7 +26,9 @@ import {
   type MetricName,
   type refusedKeys,
 } from './definitions.js';
+import { EventLoopLag } from './event-loop-lag.js';
 import { OperationCounts } from './operation-counts.js';
+import { registerProcessMetrics } from './process-metrics.js';
 
 /** How long a scrape waits for the file system, in milliseconds. */
 const diskAnswerMs = 1_000;
@@ -77,22 +79,15 @@ export class ServerMetrics {
   >;
   readonly #byOperation = countsByOperation();
   readonly #forwarded = countsByOperation();
+  readonly #lag: EventLoopLag;
   #sources: Partial<MetricSources> = {};
   #utilization = performance.eventLoopUtilization();
   #swim: SwimMetrics | undefined;
   #discovery: DiscoveryMetrics | undefined;
 
   constructor(version: string) {
-    // Percentiles of the event loop lag would wake the process a hundred times a second, and cost an idle node more than a third
-    // of its processor time. The utilization says as much.
-    collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 2 ** 31 - 1 });
-    for (const what of ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'])
-      this.#registry.removeSingleMetric(`nodejs_eventloop_lag_${what}_seconds`);
-    // Listing the handles can abort the process: Node.js 20 does not expect one whose object was collected meanwhile.
-    // `nodejs_active_resources` says the same.
-    for (const what of ['handles', 'requests'])
-      for (const name of [`nodejs_active_${what}`, `nodejs_active_${what}_total`])
-        this.#registry.removeSingleMetric(name);
+    registerProcessMetrics(this.#registry);
+    this.#lag = new EventLoopLag(this.#registry);
     this.#gauges.engram_build_info.set({ version }, 1);
     this.#gauges.engram_up.set(0);
     readHistogram(this.#registry, 'engram_memory_operation_duration_seconds', () => timed(this.#byOperation));
@@ -115,11 +110,13 @@ export class ServerMetrics {
 
   succeeded(operation: OperationName, seconds: number): void {
     this.#byOperation[operation].took(seconds);
+    this.#lag.sample();
   }
 
   /** The node that was asked counts the operation. A second count would make every share of errors look smaller. */
   answeredForwarded(operation: OperationName, seconds: number): void {
     this.#forwarded[operation].took(seconds);
+    this.#lag.sample();
   }
 
   /** Counts a refused or failed operation. It is not timed, because fast refusals would distort the histogram. */
@@ -147,6 +144,7 @@ export class ServerMetrics {
   /** Counts where requests or items were answered. */
   routed(operation: OperationName, route: RequestRoute, requests = 1): void {
     this.#byOperation[operation].routes[route] += requests;
+    this.#lag.sample();
   }
 
   routeRetried(): void {
@@ -186,6 +184,7 @@ export class ServerMetrics {
   /** All metrics in the Prometheus text format. */
   async render(): Promise<string> {
     this.#read();
+    this.#lag.publish();
     // A disk that does not answer must not hide the other metrics.
     await within(diskAnswerMs, this.#readDisk()).catch(() => false);
     return this.#registry.metrics();
