@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { incompatibleReason } from '../cluster/incompatible-release.js';
 import type { ApiClient } from './api-client.js';
 import { clusterOperations, until } from './cluster-operations.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
@@ -114,8 +115,10 @@ function renderHealth(
     last_refresh ?? '-',
     oneLine(last_error ?? '-', 60),
   ]);
+  const incompatible = nodes.flatMap((node) => (node.incompatible === true ? [node.id] : []));
   return [
     counts,
+    ...(incompatible.length > 0 ? [incompatibleReason(incompatible)] : []),
     ...(state === 'forming' ? [`this node belongs to no cluster yet: ${waiting_for ?? ''}`] : []),
     ...(state === 'joined' && !quorum && coordinator?.problem === undefined
       ? ['this node does not reach a majority of the cluster, so it takes no writes']

@@ -46,6 +46,20 @@ test.each([
   expect(found[0]).toMatch(says);
 });
 
+test.each([
+  [
+    'the node that is asked has met one',
+    { quorum: false, nodes: [node('n1', { self: true, version: '0.2.0' }), node('n2', { incompatible: true })] },
+  ],
+  ['it is the node that is asked', { quorum: undefined, nodes: [node('n1'), node('n2', { self: true })] }],
+])('a node of af5a3e8 is named with the steps, and no other advice, when %s', (_, more) => {
+  expect(problems(more)).toEqual([expect.stringMatching(/: n2 runs the release af5a3e8.*stop all nodes/)]);
+});
+
+test('a node of af5a3e8 that runs alone can be upgraded', () => {
+  expect(problems({ mode: 'single', quorum: undefined, nodes: [node('n1', { self: true })] })).toEqual([]);
+});
+
 test('a text that is no version is refused', () => {
   expect(() => upgradeChecks(health(), 'latest')).toThrow(/not a version/);
 });

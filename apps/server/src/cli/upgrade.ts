@@ -1,5 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
+import { incompatibleReason } from '../cluster/incompatible-release.js';
 import type { ApiClient } from './api-client.js';
 import { UsageError } from './failures.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
@@ -68,12 +69,23 @@ export function upgradeChecks(health: ClusterHealth, to: string): readonly Upgra
   const target = parts(to);
   if (target === undefined) throw new UsageError(`${to} is not a version`, 'Write it like 0.2.0.');
   const { nodes, quorum, format, under_replicated: lacking, dead_nodes: dead, suspect_nodes: suspect } = health;
+  const check = (what: string, problem: string | false): UpgradeCheck => ({ what, ...(problem && { problem }) });
+  // Only af5a3e8 responds without `quorum`.
+  const isAskedIncompatible = (quorum as boolean | undefined) === undefined;
+  const incompatible = nodes.filter((node) => node.incompatible === true || (node.self && isAskedIncompatible));
+  // The advice of the other checks would mislead: no waiting helps. A node that runs alone only needs a restart.
+  if (incompatible.length > 0)
+    return [
+      check(
+        'one protocol between the nodes',
+        health.mode !== 'single' && incompatibleReason(incompatible.map(({ id }) => id)),
+      ),
+    ];
   const tooFar = nodes.filter(({ version }) => !isNext(parts(version ?? ''), target));
   const versions = new Set(nodes.map(({ version }) => version));
   const resting = nodes.filter(
     ({ roster, minority_mode: isInMinorityMode }) => roster === 'draining' || isInMinorityMode === true,
   );
-  const check = (what: string, problem: string | false): UpgradeCheck => ({ what, ...(problem && { problem }) });
   return [
     check(
       'one release at a time',

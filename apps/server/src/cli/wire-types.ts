@@ -171,6 +171,7 @@ export interface ClusterMember {
   readonly roster?: 'active' | 'draining' | 'decommissioning' | 'removed';
   readonly self: boolean;
   readonly minority_mode?: boolean;
+  readonly incompatible?: boolean;
   readonly keys?: readonly string[];
   readonly address?: string;
   readonly http?: string;

@@ -12,6 +12,8 @@ export interface MemberView {
   readonly services?: NodeServices;
   /** Whether an operator has turned its minority mode on, as it says. @default false */
   readonly isInMinorityMode?: boolean;
+  /** Whether it runs af5a3e8, with which this node cannot replicate. @default false */
+  readonly isIncompatible?: boolean;
   /** Ids of the keys that it accepts, as it says. It encrypts with the first one. Absent without keys. */
   readonly keyIds?: readonly string[];
   /** The SWIM generation: grows with every start of the process. */

@@ -9,6 +9,7 @@ import {
 } from '@engram/cluster/node';
 import type { AckLevel, EngineHealth } from '@engram/engine/node';
 import type { ClusterHealth, ClusterHealthStatus } from './cluster-health.js';
+import { incompatibleReason } from './incompatible-release.js';
 import { healthOfCluster, formationBlocker, type Membership } from './membership.js';
 
 export interface NodeHealth {
@@ -39,6 +40,7 @@ export function nodeHealthOf(engine: EngineHealth, membership: Membership, place
   const reasons = [
     ...new Set([
       ...engine.reasons,
+      ...reasonsIncompatible(membership),
       ...(trouble === undefined ? [] : [trouble]),
       ...unready,
       ...reasonsUncalled(membership, placement),
@@ -63,7 +65,8 @@ export function readinessOf(
   placement: PlacementView,
 ): { ready: boolean; reasons: string[] } {
   const unready = reasonsUnready(membership, placement);
-  return { ready: ready && unready.length === 0, reasons: [...new Set([...reasons, ...unready])] };
+  const causes = unready.length > 0 ? reasonsIncompatible(membership) : [];
+  return { ready: ready && unready.length === 0, reasons: [...new Set([...reasons, ...causes, ...unready])] };
 }
 
 export interface NodeDurability {
@@ -108,9 +111,15 @@ export function clusterSummaryOf(membership: Membership, placement: PlacementVie
     lacks ? 'critical' : 'healthy',
     isForming || underReplicated > 0 || isWithoutPrimary ? 'degraded' : 'healthy',
     reasonsUncoordinated(placement).length > 0 ? 'degraded' : 'healthy',
+    reasonsIncompatible(membership).length > 0 ? 'degraded' : 'healthy',
   ];
   const status = (['critical', 'degraded'] as const).find((worst) => statuses.includes(worst)) ?? 'healthy';
   return { ...health, status, quorum: !isForming && !lacks, underReplicated };
+}
+
+function reasonsIncompatible(membership: Membership): readonly string[] {
+  const ids = membership.nodes().flatMap(({ id, isIncompatible }) => (isIncompatible ? [id] : []));
+  return ids.length === 0 ? [] : [incompatibleReason(ids)];
 }
 
 /** A coordinator that only answers reads lets the primaries go on, and nothing else. */
@@ -126,8 +135,8 @@ const uncalledMax = 3;
 function reasonsUncalled(membership: Membership, placement: PlacementView): readonly string[] {
   return membership
     .nodes()
-    .flatMap(({ id, state, self }) => {
-      const problem = self || state === 'left' ? undefined : placement.problemWith(id);
+    .flatMap(({ id, state, self, isIncompatible }) => {
+      const problem = self || state === 'left' || isIncompatible ? undefined : placement.problemWith(id);
       // Otherwise this node would be healthy again for the seconds between the first doubt and the verdict.
       if (state === 'suspect' && problem?.isRefusal === false) return [`${id} does not answer: ${problem.reason}`];
       // A node with other keys runs, although membership takes it for dead.

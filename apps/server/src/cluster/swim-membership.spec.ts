@@ -8,10 +8,12 @@ import { machineHost, PeerTls } from '@engram/cluster/node';
 import { EngramError, parseClusterId, parseNodeId } from '@engram/kernel';
 import { systemRandom } from '@engram/kernel/node';
 import { encodePacket, packetHeader, parseAddress } from '@engram/swim/core';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { mapOf } from '../../test/fake-placement.js';
+import { Server, ServerCredentials, status } from '@grpc/grpc-js';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { FakePlacement, mapOf } from '../../test/fake-placement.js';
 import { createCertificates } from '../certs/certificate-directory.js';
 import { resolveConfig } from '../config/index.js';
+import { clusterSummaryOf, nodeHealthOf } from './node-health.js';
 import { openSwimMembership, type SwimMembershipOptions } from './swim-membership.js';
 import { healthOfCluster, peersOf, type MembershipLifecycle } from './membership.js';
 
@@ -515,4 +517,48 @@ describe('a start that fails', () => {
       member('one', { bind: '192.0.2.1:7946', env: { ENGRAM_CLUSTER_SWIM_KEYS: key } }),
     ).rejects.toMatchObject({ code: 'invalid_config', message: expect.stringContaining('192.0.2.1:7946') as string });
   });
+});
+
+/** Stands for the gRPC port of a release, as its real process responds. Only af5a3e8 has the service, and refuses with `code`. */
+async function grpcPort(code?: status): Promise<string> {
+  const server = new Server();
+  onTestFinished(() => server.forceShutdown());
+  const same = (bytes: Buffer) => bytes;
+  if (code !== undefined)
+    server.register(
+      '/engram.v1.Register/Exchange',
+      (call: NodeJS.EventEmitter) => void call.emit('error', { code }),
+      same,
+      same,
+      'bidi',
+    );
+  return new Promise((resolve) =>
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, port) => resolve(`127.0.0.1:${port}`)),
+  );
+}
+
+test('nodes of af5a3e8 are named in the log and in health until they leave, and one of 38f1757c is not', async () => {
+  const today = await member('today');
+  await today.join(services);
+  const released = async (id: string, code?: status) => {
+    const node = await member(id, { seed: today });
+    await node.join({ grpc: await grpcPort(code), version: '0.1.0' });
+    return node;
+  };
+  await released('compatible');
+  const old = [await released('formed', status.INVALID_ARGUMENT), await released('forming', status.UNAVAILABLE)];
+  const placement = new FakePlacement();
+  const named = (texts: readonly string[]) => texts.filter((text) => text.includes('af5a3e8'));
+  const reasons = () => named(nodeHealthOf({ status: 'healthy', reasons: [] }, today, placement).reasons);
+
+  await expect.poll(reasons).toEqual([expect.stringMatching(/^formed, forming run .*stop all nodes/)]);
+  expect(
+    named(today.warned)
+      .map((line) => line.split(' ')[0])
+      .sort(),
+  ).toEqual(['formed', 'forming']);
+  expect(clusterSummaryOf(today, placement).status).not.toBe('healthy');
+
+  for (const node of old) await node.leave(5_000);
+  await expect.poll(reasons).toEqual([]);
 });

@@ -37,6 +37,8 @@ import {
 } from '@engram/cluster/node';
 import { formatAddress, type Config } from '../config/index.js';
 import { EventLog } from './event-log.js';
+import { IncompatibleNodes } from './incompatible-nodes.js';
+import { incompatibleReason } from './incompatible-release.js';
 import type { MemberView } from './member-view.js';
 import { noNodes, type ClusterEvent, type ClusterEventType, type MembershipLifecycle } from './membership.js';
 import { peerDiscovery } from './peer-discovery.js';
@@ -173,6 +175,9 @@ class SwimMembership implements MembershipLifecycle {
   readonly #keys: KeysFile | undefined;
   /** When each member last changed. Members without an entry have not changed since the start. */
   readonly #changedAtMs = new Map<string, number>();
+  readonly #incompatible = new IncompatibleNodes(({ id, address }) =>
+    this.#log.error({ peer: id, address }, incompatibleReason([id])),
+  );
   #services: NodeServices | undefined;
   /** The last contact with another cluster of the same name. */
   #foreign: { readonly atMs: number; readonly toldAtMs: number; readonly detail: string } | undefined;
@@ -380,6 +385,7 @@ class SwimMembership implements MembershipLifecycle {
 
   async close(): Promise<void> {
     this.#keys?.close();
+    this.#incompatible.close();
     this.#cluster.close();
     await Promise.all([this.#swim.close(), this.#discovery?.stop(), this.#peers.flush()]);
   }
@@ -479,6 +485,7 @@ class SwimMembership implements MembershipLifecycle {
   #changed({ type, member }: MemberChange<MemberMetadata>): void {
     if (type === 'forgotten') this.#changedAtMs.delete(member.name);
     else this.#changedAtMs.set(member.name, this.#wallClockMs());
+    this.#incompatible.observe(this.#nodeOf(member));
     const node = this.#nodeOf(member);
     if (!node.self && type !== 'updated') {
       const details = { peer: node.id, address: node.address, epoch: node.epoch, incarnation: node.incarnation };
@@ -524,6 +531,7 @@ class SwimMembership implements MembershipLifecycle {
               version: metadata.version,
             },
             ...(metadata.minorityMode && { isInMinorityMode: true }),
+            ...(this.#incompatible.has(name) && { isIncompatible: true }),
             ...(metadata.keyIds && { keyIds: metadata.keyIds }),
           }),
       epoch,

@@ -27,7 +27,19 @@ export function nodesFields(membership: Membership, placement: PlacementView): S
 }
 
 function nodeFields(
-  { id, state, self, address, services, isInMinorityMode, keyIds, epoch, incarnation, changedAtMs }: MemberView,
+  {
+    id,
+    state,
+    self,
+    address,
+    services,
+    isInMinorityMode,
+    isIncompatible,
+    keyIds,
+    epoch,
+    incarnation,
+    changedAtMs,
+  }: MemberView,
   roster: RosterState | undefined,
 ): Static<typeof schemas.ClusterNode> {
   return {
@@ -36,6 +48,7 @@ function nodeFields(
     ...(roster !== undefined && { roster }),
     self,
     ...(isInMinorityMode === true && { minority_mode: true }),
+    ...(isIncompatible === true && { incompatible: true }),
     ...(keyIds && { keys: [...keyIds] }),
     ...(address === undefined ? {} : { address }),
     ...services,

@@ -23,6 +23,11 @@ export const ClusterNode = Type.Object(
     minority_mode: Type.Optional(
       Type.Boolean({ description: 'True if an operator lets it take no writes itself; otherwise absent.' }),
     ),
+    incompatible: Type.Optional(
+      Type.Boolean({
+        description: 'True if it runs the release af5a3e8, which cannot replicate with this one; otherwise absent.',
+      }),
+    ),
     keys: Type.Optional(
       Type.Array(Type.String(), {
         description: 'Ids of the keys of the cluster that it accepts. It encrypts with the first one.',
