@@ -117,8 +117,10 @@ export class TypeComparison {
     return true;
   }
 
-  #properties(was: ts.Type, is: ts.Type, maker: Maker, path: string): void {
+  #properties(was: ts.Type, is: ts.Type, passedBy: Maker, path: string): void {
     const checker = this.#checker;
+    // Instances of classes come from the library, also when a caller passes them on.
+    const maker = passedBy === 'caller' && (was.symbol?.flags ?? 0) & ts.SymbolFlags.Class ? 'library' : passedBy;
     for (const property of was.getProperties().filter(isPublic)) {
       const found = is.getProperty(property.name);
       const at = `${path}.${property.name}`;
@@ -129,8 +131,7 @@ export class TypeComparison {
       const found = checker.getIndexInfosOfType(is).find((each) => each.keyType === keyType);
       if (found !== undefined) this.#types(type, found.type, maker, `${path}[]`);
     }
-    // Instances of classes come from the library, also when a caller passes them on.
-    if (maker !== 'caller' || (was.symbol?.flags ?? 0) & ts.SymbolFlags.Class) return;
+    if (maker !== 'caller') return;
     for (const property of is.getProperties().filter(isPublic))
       if (!(property.flags & ts.SymbolFlags.Optional) && was.getProperty(property.name) === undefined)
         this.#report(`${path}.${property.name}`, 'is required');

@@ -1,4 +1,4 @@
-import type { Clock, Random } from '@engram/kernel';
+import type { Random, TimerClock } from '@engram/kernel';
 import type { DiscoverySource, SelfRegistration } from './source.js';
 import type { EndpointSet, SourceFailure } from './core/index.js';
 import type { NameLookup } from './node/name-resolver.js';
@@ -31,7 +31,7 @@ export interface CreateDiscoveryOptions {
   /** @default a stream seeded from system entropy */
   readonly random?: Random;
   /** @default the clock of the machine */
-  readonly clock?: Clock;
+  readonly clock?: TimerClock;
 }
 
 /** An event that is worth logging: changed endpoints, and sources that fail or recover. */

@@ -56,3 +56,5 @@ export type { HistogramSnapshot } from './node/histogram.js';
 
 // Re-exported, so that users need not install the kernel.
 export { EngramError } from '@engram/kernel';
+
+export type { Namesake } from './core/index.js';

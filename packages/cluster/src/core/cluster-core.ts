@@ -51,6 +51,7 @@ import { controlProblem, decodeControl, encodeControl, type ControlMessage } fro
 import { NodeDirectory } from './node-directory.js';
 import { BuiltInCoordinator } from './built-in-coordinator.js';
 import type { Coordinator, CoordinatorPorts, RegisterOutcome } from './coordinator.js';
+import { currentEvent, currentReplicationInput } from './deprecated-events.js';
 import { ExternalCoordinator, type ExternalProblem } from './external-coordinator.js';
 import { AdminCommandQueue } from './admin-command-queue.js';
 import {
@@ -506,7 +507,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'external-answered':
         return this.#external?.answered(event.request, event.answer, now);
       case 'replication':
-        return this.#replicate(event.event, now);
+        return this.#replicate(currentReplicationInput(event.event), now);
       case 'admin-command':
         return this.#verbAsked(event.request, event.verb, now);
       case 'slept':
@@ -516,7 +517,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'leave':
         return this.#leave(now);
       default:
-        return unreachable(event);
+        return this.#absorb(currentEvent(event), now);
     }
   }
 

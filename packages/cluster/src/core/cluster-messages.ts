@@ -2,6 +2,7 @@ import type { ClusterId, NodeId } from '@engram/kernel';
 import type { ClusterMap, MapChange, PlacementStrategy, RosterNode } from '@engram/placement/core';
 import type { ReplicationEffect, ReplicationInput } from '@engram/replication/core';
 import type { AdminCommand, AdminAnswer } from './admin-commands.js';
+import type { DeprecatedClusterEvent, DeprecatedReplicationInput } from './deprecated-events.js';
 import type { ExternalAnswer, ExternalRequest } from './external-messages.js';
 
 /** What a node publishes about itself through membership. The roster stores the same information. */
@@ -35,7 +36,7 @@ export type ClusterEvent =
   /** Answers `ask-external` with the same number. Without an answer, what was asked for may still be done. */
   | { readonly kind: 'external-answered'; readonly request: number; readonly answer: ExternalAnswer | undefined }
   /** Events for replication, except those about leases and assignments: this core sends them itself. */
-  | { readonly kind: 'replication'; readonly event: ReplicationInput }
+  | { readonly kind: 'replication'; readonly event: ReplicationInput | DeprecatedReplicationInput }
   /** An operator sends an admin command. Answered by `admin-answered` with the same number. */
   | { readonly kind: 'admin-command'; readonly request: number; readonly verb: AdminCommand }
   /** The machine was suspended. Leases may have expired on other nodes during that time. */
@@ -46,7 +47,8 @@ export type ClusterEvent =
    */
   | { readonly kind: 'minority-mode-set'; readonly isOn: boolean }
   /** The node must stop. It hands over its partitions, then requests no more leases. */
-  | { readonly kind: 'leave' };
+  | { readonly kind: 'leave' }
+  | DeprecatedClusterEvent;
 
 /** Outputs of a cluster node. */
 export type ClusterEffect =

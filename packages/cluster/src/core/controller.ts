@@ -142,13 +142,17 @@ export interface MoveLimits {
  * The next moves towards a balanced table: new replicas, as `moving` marks in the map, and handovers of primaries. A
  * primary whose own replica must move first hands over to a replica that stays. Nothing moves to a node that is not
  * alive, and nothing at all while moves are paused.
+ *
+ * @param limits A number is deprecated. It limits both `copies` and `handOvers`.
  */
 export function nextMoves(
   map: ClusterMap,
   isAlive: (node: NodeId) => boolean,
   strategy: PlacementStrategy,
-  { copies = 256, handOvers: handOversMax = 16, missingOnly = false, isLost = () => false }: MoveLimits = {},
+  limits: MoveLimits | number = {},
 ): { readonly content: MapContent | undefined; readonly handOvers: readonly PlannedHandover[] } {
+  const given: MoveLimits = typeof limits === 'number' ? { copies: limits, handOvers: limits } : limits;
+  const { copies = 256, handOvers: handOversMax = 16, missingOnly = false, isLost = () => false } = given;
   if (map.movesPaused) return { content: undefined, handOvers: [] };
   const plan = planPlacement(withoutLost(map, isLost), undefined, { strategy });
   const preview = previewMoves(map.table, plan.table);

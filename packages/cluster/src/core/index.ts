@@ -71,3 +71,4 @@ export {
   type WriteMode,
   type WriteObstacle,
 } from './split-status.js';
+export * from './deprecated.js';

@@ -1,5 +1,6 @@
 import type { NodeId } from '@engram/kernel';
 import type { AckLevel, SessionToken } from '@engram/replication/core';
+import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { Durability } from './replicated-log.js';
 import type { ReplicatedValue } from './replicated-value.js';
@@ -81,3 +82,6 @@ export interface ClusterNode extends RunningNode {
   /** Returns which node takes writes for a key, and how complete the replica on this node is. */
   replica(key: string): ReplicaView;
 }
+
+/** @deprecated As a value, this is the class `ClusterNode` of `@engram/cluster/core`. Use `ClusterCore`. */
+export const ClusterNode = DeprecatedCore;

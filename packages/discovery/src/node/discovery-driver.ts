@@ -5,7 +5,7 @@ import {
   msBetween,
   plusMs,
   unreachable,
-  type Clock,
+  type TimerClock,
   type Instant,
   type Random,
 } from '@engram/kernel';
@@ -51,7 +51,7 @@ export interface DiscoveryDriverParts {
   readonly core: DiscoveryOptions;
   readonly own: OwnAddresses;
   readonly random: Random;
-  readonly clock: Clock;
+  readonly clock: TimerClock;
   readonly onEvent: ((event: DiscoveryEvent) => void) | undefined;
 }
 
@@ -67,7 +67,7 @@ export class DiscoveryDriver implements Discovery {
   readonly #meters: ReadonlyMap<string, SourceMeter>;
   readonly #core: DiscoveryCore;
   readonly #driver: Driver<DiscoveryInput, DiscoveryEffect>;
-  readonly #clock: Clock;
+  readonly #clock: TimerClock;
   readonly #random: Random;
   readonly #own: OwnAddresses;
   readonly #onEvent: ((event: DiscoveryEvent) => void) | undefined;

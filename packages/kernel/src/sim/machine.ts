@@ -91,7 +91,7 @@ export class Machine<P extends object = object> implements SimNode<P> {
   acceptor: ((stream: SimStream, from: Address, at: Address) => StreamHandlers) | undefined;
   /** False from a loss of power until the next boot. The machine then does not even refuse connections. */
   kernelAlive = true;
-  readonly #boot: (env: SimEnv) => P;
+  readonly #boot: (env: Required<SimEnv>) => P;
   readonly #context: SimContext;
   readonly #network: Network;
   readonly #options: SimNodeOptions;
@@ -106,7 +106,7 @@ export class Machine<P extends object = object> implements SimNode<P> {
   constructor(
     id: string,
     index: number,
-    boot: (env: SimEnv) => P,
+    boot: (env: Required<SimEnv>) => P,
     options: SimNodeOptions,
     wallClockMs: number,
     context: SimContext,

@@ -178,7 +178,7 @@ export class SimWorld {
    * Adds a machine. `boot` runs at once, or at `startAtMs`, and again at every restart. It starts the process, which
    * may use nothing but `env`. The names of nodes are unique; the protocol identities that `boot` chooses need not be.
    */
-  addNode<P extends object>(id: string, boot: (env: SimEnv) => P, options: SimNodeOptions = {}): SimNode<P> {
+  addNode<P extends object>(id: string, boot: (env: Required<SimEnv>) => P, options: SimNodeOptions = {}): SimNode<P> {
     if (!/^[\w.:-]{1,64}$/.test(id))
       throw new EngramError(
         'invalid_argument',

@@ -14,6 +14,7 @@ import {
 } from './cue.js';
 import { cueWords } from './cue-words.js';
 import { datesOf, matchDates } from './date-match.js';
+import { withAssociations } from './deprecated.js';
 import { Evidence } from './evidence.js';
 import { filterOf, rarestTermOf, type Filter } from './filters.js';
 import type { Bar, LateMatches } from './late-matches.js';
@@ -204,7 +205,7 @@ function bestOf(
         id: table.id(ordinals[row]!),
         score: score[row]!,
         confidence: confidence(row),
-        ...(explain && { parts: partsOf(weights, row) }),
+        ...(explain && { parts: withAssociations(partsOf(weights, row)) }),
       }),
     ),
   );
@@ -278,7 +279,9 @@ function recallLatest(table: MemoryTable, cue: Cue, admits: Filter, options: Rec
         id: table.id(ordinal),
         score: score(ordinal),
         confidence: confidence(ordinal),
-        ...(explain && { parts: { lexical: 0, vector: 0, neighbours: 0, time: 0, recency: score(ordinal) } }),
+        ...(explain && {
+          parts: withAssociations({ lexical: 0, vector: 0, neighbours: 0, time: 0, recency: score(ordinal) }),
+        }),
       }),
     ),
   );

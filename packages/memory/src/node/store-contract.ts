@@ -1,5 +1,6 @@
 import { parseSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Cue, MemoryFilter, Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
+import type { DeprecatedStoreMethods } from './deprecated.js';
 import type { ConflictDecision, LoggedOperation, Operation } from './operation.js';
 import type { Position } from './overlay.js';
 import type { IdempotencyRecord } from './record-codec.js';
@@ -110,7 +111,7 @@ export const defaultSpace: SpaceId = parseSpaceId('default');
  * The log makes a write durable. In a crash the store can lose everything after `durableApplied`. When it is opened
  * again, the caller must apply the log again from `applied.lsn + 1`.
  */
-export interface MemoryStore {
+export interface MemoryStore extends Partial<DeprecatedStoreMethods> {
   /**
    * The position up to which operations are applied. After opening, this is the position in lmdb, and the log must be
    * replayed from `lsn + 1`.

@@ -1,5 +1,6 @@
 import { plusMs, type Instant } from '@engram/kernel';
 import { encodeMessage } from './codec.js';
+import { withEpoch } from './deprecated.js';
 import { noMetadata, type Address, type Metadata } from './member.js';
 import { ownMetadata } from './metadata.js';
 import type { FailedContact, IdConflict, RefusalCode, RequestId } from './messages.js';
@@ -165,7 +166,13 @@ export class IdConflictCheck {
   #end({ request, contacted, failed }: Attempt, namesake: IdConflict | undefined): void {
     this.#attempt = undefined;
     this.#streams.closeAll();
-    this.#context.emit({ kind: 'inquiry-finished', request, namesake, contacted, failed });
+    this.#context.emit({
+      kind: 'inquiry-finished',
+      request,
+      namesake: namesake && withEpoch(namesake),
+      contacted,
+      failed,
+    });
   }
 }
 

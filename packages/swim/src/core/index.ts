@@ -43,15 +43,12 @@ export {
 export type { SwimStats } from './stats.js';
 export { checkMetadata } from './metadata.js';
 
-export { compareClaims, type Order } from './digest.js';
+export type { Order } from './digest.js';
+export { compareClaims, decodePacket, encodeMessage, encodePacket, encodeSender } from './deprecated-codec.js';
 export {
   assemblePacket,
   clusterTag,
   clusterTagOf,
-  decodePacket,
-  encodeMessage,
-  encodePacket,
-  encodeSender,
   headerBytes,
   packetHeader,
   packetOverhead,
@@ -61,3 +58,5 @@ export {
   type DecodeOutcome,
 } from './codec.js';
 export type { BroadcastMessage, Channel, Claim, ClaimedMetadata, DigestEntry, Packet, WireMessage } from './wire.js';
+
+export { epochMax, type Namesake } from './deprecated.js';

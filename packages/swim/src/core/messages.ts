@@ -1,4 +1,5 @@
 import type { ErrorCode, NodeId } from '@engram/kernel';
+import type { HasEpoch } from './deprecated.js';
 import type { Address, Member, Metadata } from './member.js';
 
 /**
@@ -33,6 +34,8 @@ export type SwimEvent =
    * `join` ends the check.
    */
   | { readonly kind: 'check-id-conflict'; readonly request: RequestId }
+  /** @deprecated Use `check-id-conflict`. */
+  | { readonly kind: 'inquire'; readonly request: RequestId }
   /** Raise the generation above that of another process with this id, before joining. */
   | { readonly kind: 'supersede'; readonly request: RequestId; readonly generation: number }
   /** The current addresses of the configured seeds. Replaces the previous ones. */
@@ -102,7 +105,7 @@ export type SwimEffect =
    * A newer process with this node's id answers at `address`. The core stops taking part. Either an operator
    * restarted the node elsewhere, or two nodes have the same id.
    */
-  | { readonly kind: 'superseded'; readonly generation: number; readonly address: Address }
+  | ({ readonly kind: 'superseded'; readonly generation: number; readonly address: Address } & Partial<HasEpoch>)
   | { readonly kind: 'health-changed'; readonly score: number }
   | { readonly kind: 'broadcast-received'; readonly from: NodeId; readonly topic: string; readonly bytes: Uint8Array }
   | { readonly kind: 'message-received'; readonly from: NodeId; readonly bytes: Uint8Array; readonly reliable: boolean }
@@ -166,7 +169,7 @@ export interface FailedContact {
   readonly reason: string;
 }
 /** Another process that uses this node's id. */
-export interface IdConflict<M = Metadata> {
+export interface IdConflict<M = Metadata> extends Partial<HasEpoch> {
   /** Where it answered. */
   readonly address: Address;
   readonly generation: number;

@@ -1,8 +1,9 @@
 import { assert, EngramError, isNodeId, parseClusterId, type ClusterId, type NodeId } from '@engram/kernel';
+import type { HasEpoch } from './deprecated.js';
 import { generationMax, generationStepMax, isAddress, type Address } from './member.js';
 
 /** The identity and the addresses of this node. Fixed while the process runs. */
-export interface SwimSelf {
+export interface SwimSelf extends Partial<HasEpoch> {
   /** Packets of other clusters are rejected before they are parsed. */
   readonly cluster: ClusterId;
   /**

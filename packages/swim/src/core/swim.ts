@@ -12,6 +12,7 @@ import {
 import { isReachable } from './claims.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import { clusterTagOf, decodePacket, encodeMessage, type DecodeLimits } from './codec.js';
+import { withEpoch, withGeneration, withOldName, type ByEpoch } from './deprecated.js';
 import { ReconnectTargets } from './reconnect-targets.js';
 import { FullSync } from './full-sync.js';
 import { IdConflictCheck } from './id-conflict-check.js';
@@ -102,7 +103,8 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   #contactAt = instant(0);
   #lastHandled = instant(0);
 
-  constructor(self: SwimSelf, random: Random, options: SwimOptions = {}) {
+  constructor(given: SwimSelf | ByEpoch<SwimSelf>, random: Random, options: SwimOptions = {}) {
+    const self = withGeneration<SwimSelf>(given);
     const resolved = resolveSwimOptions(options);
     checkSelf(self);
     checkMetadata(self.metadata ?? new Uint8Array(0), resolved);
@@ -181,7 +183,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   /** A snapshot of the counters and the current values. */
   stats(): SwimStats {
     const { stats, health } = this.#context;
-    return {
+    const snapshot = {
       ...stats,
       rejected: { ...stats.rejected },
       healthScore: health.score,
@@ -189,6 +191,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       gossipQueued: this.#news.claimsQueued,
       broadcastsQueued: this.#news.broadcastsQueued,
     };
+    return withOldName(snapshot, 'newsQueued', snapshot.gossipQueued);
   }
 
   handle(event: SwimEvent | Wake, now: Instant): readonly SwimEffect[] {
@@ -233,6 +236,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'leave':
         return this.#leave(event.request, now);
       case 'check-id-conflict':
+      case 'inquire':
         return this.#inquire(event.request, now);
       case 'supersede':
         return this.#supersede(event.request, event.generation, now);
@@ -679,7 +683,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   }
 
   #superseded(generation: number, address: Address): void {
-    this.#context.emit({ kind: 'superseded', generation, address });
+    this.#context.emit(withEpoch({ kind: 'superseded' as const, generation, address }));
     this.#silence('superseded', `a newer process runs as ${this.#id}`);
   }
 

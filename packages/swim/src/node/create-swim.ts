@@ -6,9 +6,9 @@ import {
   parseClusterId,
   parseNodeId,
   describeValue,
-  type Clock,
   type ClusterId,
   type Random,
+  type TimerClock,
 } from '@engram/kernel';
 import { systemClock, systemRandom, wallClockMs } from '@engram/kernel/node';
 import {
@@ -23,6 +23,7 @@ import {
 import { bindTransports, type TransportOptions, type Transports } from './bind-transports.js';
 import { plainFrames, sealedFrames, type FrameGuards } from './frame-guard.js';
 import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './datagram-guard.js';
+import { withSoon, type DeprecatedNodeMethods } from './deprecated.js';
 import { addressOf, familyOf, isWildcard, parseEndpoint, type Endpoint } from './endpoint.js';
 import { GenerationFile } from './generation-file.js';
 import type { StallOptions } from './event-loop-stalls.js';
@@ -91,7 +92,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
   /** @default the machine's resolver */
   readonly lookup?: Lookup;
   /** @default the machine's clock */
-  readonly clock?: Clock;
+  readonly clock?: TimerClock;
   /**
    * Everything else that a node takes from its machine, for simulations: see `@engram/swim/testing`.
    * @default the real machine
@@ -119,7 +120,9 @@ export interface SwimMachine {
  * @throws EngramError `invalid_options` or `invalid_argument` naming the option, `payload_too_large` for metadata,
  * or `address_in_use` naming the address
  */
-export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>): Promise<SwimNode<M>> {
+export async function createSwim<M = Uint8Array>(
+  options: CreateSwimOptions<M>,
+): Promise<SwimNode<M> & DeprecatedNodeMethods> {
   checkOptions<CreateSwimOptions<M>>('createSwim', options, {
     cluster: true,
     name: true,
@@ -142,7 +145,8 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     clock: true,
     machine: true,
   });
-  const { signal, lookup = machineLookup, clock = systemClock, resolveTimeoutMs = 5_000, machine } = options;
+  const { signal, lookup = machineLookup, resolveTimeoutMs = 5_000, machine } = options;
+  const clock = withSoon(options.clock ?? systemClock);
   for (const option of ['cluster', 'name', 'bind'] as const) {
     if (options[option] === undefined)
       throw new OptionsError(

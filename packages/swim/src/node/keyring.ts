@@ -23,10 +23,7 @@ export function generateKey(): string {
   return randomBytes(keyBytes).toString('base64');
 }
 
-/**
- * The key for sending. A function outside of the class, so that the transport has access to the key material and
- * users of a keyring do not.
- */
+/** The key for sending. A function outside of the class, because only the transport needs the key material. */
 export let usedKey: (ring: Keyring) => RingKey;
 /** The key for received packets; undefined if it is not installed. */
 export let findKey: (ring: Keyring, id: KeyId) => RingKey | undefined;
@@ -94,6 +91,16 @@ export class Keyring {
   /** Ids of all keys, starting with the one in use. */
   get ids(): readonly KeyId[] {
     return [this.#used.id, ...[...this.#keys.keys()].filter((id) => id !== this.#used.id)];
+  }
+
+  /** @deprecated `ids[0]` is the id of the key in use. */
+  get used(): RingKey {
+    return this.#used;
+  }
+
+  /** @deprecated `ids` lists the installed keys. */
+  find(id: KeyId): RingKey | undefined {
+    return this.#keys.get(id);
   }
 
   /** Contains only the ids, so that logging a keyring reveals no key. */

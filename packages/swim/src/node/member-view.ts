@@ -1,4 +1,5 @@
 import { EngramError, describeValue, type NodeId } from '@engram/kernel';
+import { withEpoch, type HasEpoch } from '../core/deprecated.js';
 import type { Address, Member as CoreMember, MembershipView, MemberState, Metadata } from '../core/index.js';
 
 /** Converts metadata to and from bytes. The core carries only bytes. */
@@ -31,7 +32,7 @@ export function jsonMetadata<M>(check: (value: unknown) => M = (value) => value 
 }
 
 /** A member as this node sees it. Immutable: every change creates a new object. */
-export interface SwimMember<M = Uint8Array> {
+export interface SwimMember<M = Uint8Array> extends Partial<HasEpoch> {
   readonly name: NodeId;
   readonly address: Address;
   readonly state: MemberState;
@@ -108,15 +109,17 @@ export class MemberViews<M> {
   member(member: CoreMember): SwimMember<M> {
     return remember(this.#members, member, () => {
       const { id, address, state, generation, incarnation, metadata } = member;
-      return Object.freeze({
-        name: id,
-        address,
-        state,
-        generation,
-        incarnation,
-        ...this.read(metadata),
-        metadataVersion: metadata.version,
-      });
+      return Object.freeze(
+        withEpoch({
+          name: id,
+          address,
+          state,
+          generation,
+          incarnation,
+          ...this.read(metadata),
+          metadataVersion: metadata.version,
+        }),
+      );
     });
   }
 

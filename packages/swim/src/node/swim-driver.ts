@@ -13,11 +13,13 @@ import {
   type Random,
 } from '@engram/kernel';
 import { unlessAborted } from '@engram/kernel/node';
+import { withEpoch } from '../core/deprecated.js';
 import {
   SwimCore,
   type Address,
   type MemberChange as CoreMemberChange,
   type IdConflict,
+  type Namesake,
   type ProbeOutcome,
   type RequestId,
   type StreamId,
@@ -181,7 +183,12 @@ export class SwimDriver<M> implements SwimNode<M> {
       (request) => ({ kind: 'check-id-conflict', request }),
       signal,
     );
-    return found && { ...found, metadata: this.#views.read(found.metadata).metadata };
+    return found && withEpoch({ ...found, metadata: this.#views.read(found.metadata).metadata });
+  }
+
+  async findNamesake(options?: Waiting): Promise<Namesake | undefined> {
+    const found = await this.findIdConflict(options);
+    return found && { address: found.address, epoch: found.generation };
   }
 
   async supersede({ generation }: Pick<IdConflict, 'generation'>, { signal }: Waiting = {}): Promise<void> {
@@ -385,7 +392,7 @@ export class SwimDriver<M> implements SwimNode<M> {
       case 'refuted':
         return this.#outbox.put('refuted', { incarnation: effect.incarnation, by: effect.by });
       case 'superseded':
-        return this.#outbox.put('superseded', { generation: effect.generation, address: effect.address });
+        return this.#outbox.put('superseded', withEpoch({ generation: effect.generation, address: effect.address }));
       case 'health-changed':
         return this.#outbox.put('health', { score: effect.score });
       case 'broadcast-received':
@@ -477,9 +484,10 @@ export class SwimDriver<M> implements SwimNode<M> {
   }
 
   #persistGeneration(generation: number): void {
-    this.#parts.generationFile
-      ?.raise(generation)
-      .catch((error: unknown) => this.#outbox.put('generation-not-kept', { generation, error }));
+    this.#parts.generationFile?.raise(generation).catch((error: unknown) => {
+      this.#outbox.put('generation-not-kept', { generation, error });
+      this.#outbox.put('epoch-not-kept', { epoch: generation, error });
+    });
   }
 
   /** Resolves the seeds and passes their addresses to the core. Failed seeds are retried after a while. */

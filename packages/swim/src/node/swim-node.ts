@@ -1,5 +1,6 @@
 import type { ClusterId, NodeId } from '@engram/kernel';
 import type { Address, IdConflict } from '../core/index.js';
+import type { DeprecatedNodeMethods } from './deprecated.js';
 import type { SwimMember, SwimMembers } from './member-view.js';
 import type { FailedSeed } from './seeds.js';
 import type { Change, MessageEvent, SwimEvents, SwimEventType } from './swim-events.js';
@@ -28,7 +29,7 @@ export type Payload = Uint8Array | string;
  * Asynchronous methods reject with an EngramError, or with the reason of the given signal. After `close` the error
  * is `shutting_down`. No input from the network causes an exception.
  */
-export interface SwimNode<M = Uint8Array> extends AsyncDisposable {
+export interface SwimNode<M = Uint8Array> extends AsyncDisposable, Partial<DeprecatedNodeMethods> {
   readonly cluster: ClusterId;
   readonly name: NodeId;
   /** Where other nodes reach this one. */

@@ -49,6 +49,8 @@ export interface SimulateSwimOptions {
   readonly machineOf?: (name: string) => SimNodeOptions;
   /** A bug to plant into one process of a node. */
   readonly bugHooksOf?: (name: string, life: number) => BugHooks | undefined;
+  /** @deprecated Use `bugHooksOf`. */
+  readonly sabotageOf?: (name: string, life: number) => BugHooks | undefined;
   /** Further options of the simulated world: transcript, record, buggify. */
   readonly world?: Omit<SimWorldOptions, 'seed' | 'link'>;
 }
@@ -107,6 +109,7 @@ export class SimulatedSwim {
       metadataOf: true,
       machineOf: true,
       bugHooksOf: true,
+      sabotageOf: true,
       world: true,
     });
     const names = typeof options.nodes === 'number' ? numbered(options.nodes) : options.nodes;
@@ -271,7 +274,7 @@ export class SimulatedSwim {
           swim: { ...swimPresets[options.preset ?? 'fast'], ...options.swim },
           metadata: options.metadataOf?.(name),
           seeds: () => this.#seedsOf(name),
-          sabotage: options.bugHooksOf?.(name, env.bootNumber),
+          sabotage: options.bugHooksOf?.(name, env.bootNumber) ?? options.sabotageOf?.(name, env.bootNumber),
           onEffect: (effect, life) => this.#saw({ atMs: this.world.nowMs, node: name, life, effect }),
         }),
       // Start after the constructor has finished, so that all nodes exist when the first one looks for seeds.

@@ -1,0 +1,26 @@
+/** Names of release af5a3e8. */
+import type { SpaceId } from '@engram/kernel';
+import type { Operation } from './operation.js';
+import type { IdempotencyRecord } from './record-codec.js';
+import type { MemoryStore, SnapshotPart } from './store-contract.js';
+
+/** @deprecated Use `SnapshotPart`. */
+export type CopiedOut = SnapshotPart;
+
+/** The deprecated methods of a store. */
+export class DeprecatedStoreMethods {
+  /** @deprecated Use `checkCapacity`. */
+  admit(this: MemoryStore, operation: Operation): void {
+    this.checkCapacity(operation);
+  }
+
+  /** @deprecated Use `readSnapshot`. */
+  copyOut(this: MemoryStore, spaces: readonly SpaceId[], cursor: string, bytesMax: number): SnapshotPart {
+    return this.readSnapshot(spaces, cursor, bytesMax);
+  }
+
+  /** @deprecated Use `findIdempotencyRecord`. */
+  idempotent(this: MemoryStore, key: string, nowMs: number): IdempotencyRecord | undefined {
+    return this.findIdempotencyRecord(key, nowMs);
+  }
+}
