@@ -43,9 +43,14 @@ async function fromGit(): Promise<string> {
 }
 
 async function fromTarballs(): Promise<string> {
-  const { installArguments } = (await import(new URL('../workspace/tarballs.mjs', import.meta.url).href)) as {
+  const { installArguments, readTarballs } = (await import(
+    new URL('../workspace/tarballs.mjs', import.meta.url).href
+  )) as {
     installArguments(manager: 'npm', names: readonly string[]): string[];
+    readTarballs(): unknown;
   };
+  // Refuses tarballs that are missing or stale.
+  readTarballs();
   writeFileSync(join(project, 'package.json'), '{"private":true}');
   const system = values.wine === undefined ? [] : ['--os=win32', '--cpu=x64'];
   await npm(...installArguments('npm', ['server']), '--prefix', project, '--ignore-scripts', ...system);
@@ -67,7 +72,7 @@ async function underWine(node: string, paths: readonly string[]): Promise<void> 
     WINEPREFIX: join(scratch, 'wine'),
     WINEDEBUG: '-all',
   };
-  const NODE_OPTIONS = preloading(onDrive(await bundle('lmdb-under-wine', scratch)));
+  const NODE_OPTIONS = preloading(onDrive(await bundle('wine-preload', scratch)));
   try {
     await run(['wine', 'winecfg', '-v', 'win10'], { env });
     // Node for Windows cannot use a pipe or a terminal of Linux, but it can use a file.

@@ -1,7 +1,4 @@
-/**
- * A preload for Node under Wine. On Windows lmdb maps more than its file holds and commits pages as the file grows, and
- * Wine can do neither. So the file gets its full size at once, and lmdb maps it in chunks.
- */
+/** A preload that works around what Wine 8 lacks. */
 import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -13,6 +10,12 @@ interface Environment {
 const remapChunks = 0x400_0000;
 const fileBytes = 256 * 1_048_576;
 
+// Wine refuses the delay of TCP keep-alive, and libuv then fails the connection.
+const internals = process as unknown as { binding(name: string): { TCP: { prototype: object } } };
+Object.assign(internals.binding('tcp_wrap').TCP.prototype, { setKeepAlive: () => 0 });
+
+// On Windows lmdb maps more than its file holds and commits pages as the file grows, and Wine can do neither. So the
+// file gets its full size at once, and lmdb maps it in chunks.
 const dlopen = process.dlopen.bind(process);
 process.dlopen = (module, file) => {
   dlopen(module, file);
