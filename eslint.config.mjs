@@ -18,7 +18,7 @@ const layers = [
 ];
 
 export default tseslint.config(
-  { ignores: ['**/dist', '**/out-tsc', '**/node_modules', '**/coverage', '**/src/gen', '.nx', 'data'] },
+  { ignores: ['**/dist', '**/out-tsc', '**/node_modules', '**/coverage', '**/src/gen', '.cache', '.nx', 'data'] },
   ...tseslint.configs.recommended,
   {
     plugins: { '@nx': nx },

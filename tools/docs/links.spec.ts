@@ -3,7 +3,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 
 const root = resolve(import.meta.dirname, '../..');
-const skipped = new Set(['node_modules', '.git', '.nx', 'dist', 'out-tsc', 'data', 'coverage']);
+const skipped = new Set(['node_modules', '.git', '.cache', '.nx', 'dist', 'out-tsc', 'data', 'coverage']);
 
 function pages(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {

@@ -1,10 +1,11 @@
 /**
- * Upgrades a cluster node by node from another build to this one and back, while clients write to every node, and reads
- * every acknowledged memory in the end. Exits 1 if one is missing, or if writes were refused for too long.
+ * Upgrades a cluster node by node from the last release to this build and back, while clients write to every node.
+ * Exits 1 if a replica lacks an acknowledged memory or has another content, or if writes were refused for too long.
  *
- *     npm run build
+ *     npm run durability:upgrade                                # builds the release from git, once
  *     npm run durability:upgrade -- --from ../engram-before     # the root of a checkout that was built
  */
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -14,14 +15,18 @@ import { request } from 'undici';
 import { ClusterProcesses, joinedWith, whenAll, type ClusterNodeProcess } from '../harness/cluster-processes.js';
 import { freePorts } from '../harness/free-ports.js';
 import type { Program } from '../harness/server-process.js';
+import { buildRelease } from '../releases/build-release.js';
+
+const lastRelease = '38f1757c';
 
 const { values } = parseArgs({ options: { from: { type: 'string' } } });
-if (values.from === undefined) throw new Error('--from names the root of a built checkout of the release before');
-const before: Program = { checkout: resolve(values.from) };
+const before: Program = { checkout: values.from === undefined ? buildRelease(lastRelease) : resolve(values.from) };
 
 /** The longest time without any acknowledged write that a change of one node may cause: a hand-over on a busy machine. */
 const gapMsMax = 10_000;
 const limitMs = 180_000;
+/** How long a replica may take to catch up. */
+const lagMsMax = 60_000;
 const names = ['n1', 'n2', 'n3'] as const;
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-upgrade-'));
@@ -32,6 +37,7 @@ const start = (at: number, from: Program): Promise<ClusterNodeProcess> =>
     name: names[at]!,
     swimPort: swimPorts[at]!,
     from,
+    startLimitMs: limitMs,
     ports: { http: httpPorts[at]!, grpc: grpcPorts[at]! },
     environment: {
       ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '3',
@@ -43,6 +49,7 @@ const start = (at: number, from: Program): Promise<ClusterNodeProcess> =>
 interface Written {
   readonly space: string;
   readonly id: string;
+  readonly content: string;
 }
 const acknowledged: Written[] = [];
 let attempts = 0;
@@ -53,11 +60,12 @@ let isWriting = true;
 /** Each writer repeats a memory until a node has acknowledged it. */
 async function write(writer: number): Promise<void> {
   for (let at = 0; isWriting; at++) {
-    const memory = { space: `space-${(writer * 7 + at) % 97}`, id: `w${writer}-${at}` };
+    const id = `w${writer}-${at}`;
+    const memory = { space: `space-${(writer * 7 + at) % 97}`, id, content: `Zoë's memory ${id}: ${randomUUID()}` };
     for (let tries = 0; isWriting; tries++) {
       attempts += 1;
       const url = `http://127.0.0.1:${httpPorts[(writer + tries) % names.length]}/api/v1/memory`;
-      const body = JSON.stringify({ id: memory.id, content: `memory ${memory.id}`, memory_space: memory.space });
+      const body = JSON.stringify({ id, content: memory.content, memory_space: memory.space });
       const answer = await request(url, {
         method: 'POST',
         body,
@@ -92,6 +100,7 @@ async function change(nodes: ClusterNodeProcess[], at: number, to: Program, what
     if (performance.now() - since > limitMs) throw new Error(`${names[at]} is not ready:\n${nodes[at]!.output()}`);
   }
   await pause(2_000);
+  longestGapMs = Math.max(longestGapMs, performance.now() - lastMs);
   const isLate = longestGapMs > gapMsMax;
   if (isLate) process.exitCode = 1;
   console.log(
@@ -99,24 +108,56 @@ async function change(nodes: ClusterNodeProcess[], at: number, to: Program, what
   );
 }
 
+/** The contents by id in the node's own replica of a space. Undefined if the node cannot list it now. */
+async function replicaOf({ url }: ClusterNodeProcess, space: string): Promise<Map<string, string> | undefined> {
+  const contents = new Map<string, string>();
+  const headers = { 'x-engram-no-forward': '1', 'x-engram-consistency': 'any' };
+  for (let path: string | undefined = `/api/v1/memory?space=${space}&limit=1000`; path !== undefined; ) {
+    const response: Response = await fetch(url + path, { headers, signal: AbortSignal.timeout(limitMs) });
+    const listed = (await response.json()) as readonly Written[];
+    if (!response.ok) return undefined;
+    for (const { id, content } of listed) contents.set(id, content);
+    path = /<([^>]+)>; rel="next"/.exec(response.headers.get('link') ?? '')?.[1];
+  }
+  return contents;
+}
+
+/** With three nodes, each has a replica of every space. */
+async function checkReplicas(nodes: readonly ClusterNodeProcess[], when: string): Promise<void> {
+  const expected = [...acknowledged];
+  let open = nodes.flatMap((node) => expected.map((memory) => ({ node, ...memory })));
+  for (const since = performance.now(); ; await pause(500)) {
+    const wrong: typeof open = [];
+    for (const node of nodes) {
+      const ofNode = open.filter((each) => each.node === node);
+      for (const space of new Set(ofNode.map((each) => each.space))) {
+        const held = await replicaOf(node, space);
+        wrong.push(...ofNode.filter((each) => each.space === space && held?.get(each.id) !== each.content));
+      }
+    }
+    open = wrong;
+    if (open.length === 0 || performance.now() - since > lagMsMax) break;
+  }
+  console.log(`${when}: ${expected.length} memories on ${nodes.length} replicas, ${open.length} missing or different`);
+  for (const { node, space, id } of open.slice(0, 20)) console.log(`  ${node.name}: ${id} in ${space}`);
+  if (open.length > 0 || expected.length === 0) process.exitCode = 1;
+}
+
 try {
   const nodes = await Promise.all(names.map((_, at) => start(at, before)));
   await whenAll(nodes, joinedWith(3), limitMs);
+  lastMs = performance.now();
   const writers = [0, 1, 2, 3, 4, 5].map(write);
   await pause(5_000);
   for (const at of names.keys()) await change(nodes, at, 'build', 'upgraded');
+  await checkReplicas(nodes, 'after the upgrade');
   for (const at of names.keys()) await change(nodes, at, before, 'rolled back');
+  await checkReplicas(nodes, 'after the rollback');
   await change(nodes, 0, 'build', 'upgraded again');
   isWriting = false;
   await Promise.all(writers);
-  let missing = 0;
-  for (const { space, id } of acknowledged) {
-    const { statusCode, body } = await request(`${nodes[1]!.url}/api/v1/memory/${id}?space=${space}`);
-    await body.dump();
-    if (statusCode !== 200) missing += 1;
-  }
-  console.log(`${acknowledged.length} acknowledged of ${attempts} attempts; ${missing} missing`);
-  if (missing > 0) process.exitCode = 1;
+  await checkReplicas(nodes, 'in the mixed cluster');
+  console.log(`${acknowledged.length} acknowledged of ${attempts} attempts`);
 } finally {
   isWriting = false;
   await cluster.close();

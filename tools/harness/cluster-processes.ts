@@ -25,7 +25,7 @@ export interface ReplicationView {
 }
 
 export interface ClusterNodeOptions
-  extends Pick<ServerOptions, 'environment' | 'nodeArguments' | 'from' | 'ports' | 'logFile'> {
+  extends Pick<ServerOptions, 'environment' | 'nodeArguments' | 'from' | 'ports' | 'logFile' | 'startLimitMs'> {
   readonly name: string;
   readonly swimPort: number;
   /** @default next to the data of the other nodes, in a directory with the name of the node */

@@ -1,0 +1,35 @@
+/** Builds a release from the history of this repository, once. */
+import { execFileSync, execSync } from 'node:child_process';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from './releases.js';
+
+/** @returns the root of the built checkout */
+export function buildRelease(commit: string): string {
+  const checkout = join(root, '.cache/releases', commit);
+  const marker = `${checkout}.built`;
+  if (existsSync(marker) && existsSync(checkout)) return checkout;
+
+  const git = (cwd: string, ...args: string[]): void => void execFileSync('git', args, { cwd, stdio: 'inherit' });
+  try {
+    git(root, 'cat-file', '-e', `${commit}^{commit}`);
+  } catch (cause) {
+    throw new Error(
+      `This checkout does not have the commit ${commit}. Run \`git fetch --unshallow\`, or name a built checkout with --from.`,
+      { cause },
+    );
+  }
+  console.log(`Building ${commit} in ${checkout}. Later runs reuse it.`);
+  rmSync(marker, { force: true });
+  rmSync(checkout, { recursive: true, force: true });
+  mkdirSync(checkout, { recursive: true });
+  git(root, 'clone', '--quiet', '--no-checkout', '.', checkout);
+  git(checkout, 'checkout', '--quiet', '--detach', commit);
+  // These variables would point npm and Nx at this checkout.
+  const env = Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^(NX_|npm_config_local_prefix$)/i.test(name)),
+  );
+  execSync('npm run build', { cwd: checkout, env: { ...env, NX_DAEMON: 'false' }, stdio: 'inherit' });
+  writeFileSync(marker, '');
+  return checkout;
+}
