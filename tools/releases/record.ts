@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { declarationsOf } from './declarations.js';
+import { recordExamples } from './examples.js';
 import { recordOf } from './releases.js';
 import { writeStoredData } from './stored-data.js';
 import { surfaceOf } from './surface.js';
@@ -25,6 +26,7 @@ const declarations = recordOf(release, 'declarations.txt');
 mkdirSync(dirname(declarations), { recursive: true });
 writeFileSync(declarations, await declarationsOf(checkout));
 writeFileSync(recordOf(release, 'surface.txt'), `${(await surfaceOf(checkout)).join('\n')}\n`);
+writeFileSync(recordOf(release, 'examples.txt'), await recordExamples(checkout));
 
 if (values['without-data'] !== true) {
   const directory = mkdtempSync(join(tmpdir(), 'engram-record-'));

@@ -1,0 +1,55 @@
+/** The examples in the READMEs of a release, and the text in which they are recorded. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { runExample } from './run-example.js';
+
+export interface Example {
+  /** `packages/swim/README.md 2` for the second block of JavaScript or TypeScript in that file. */
+  readonly name: string;
+  readonly code: string;
+  /** What it prints. Undefined if that varies. */
+  readonly output?: string | undefined;
+}
+
+const heading = '=== ';
+const prints = '--- prints\n';
+
+/** Runs every example on the build of its own checkout. Returns the record of those that work, and prints the others. */
+export async function recordExamples(checkout: string): Promise<string> {
+  let record = '';
+  for (const { name, code } of examplesIn(checkout)) {
+    try {
+      if (!/^import /m.test(code)) throw new Error('it is a fragment');
+      const [first, second] = [await runExample(code, checkout), await runExample(code, checkout)];
+      record += `${heading}${name}\n${code}${first !== undefined && first === second ? prints + first : ''}`;
+    } catch (error) {
+      console.log(`Left out ${name}: ${(error as Error).message}`);
+    }
+  }
+  return record;
+}
+
+export function readExamples(file: string): Example[] {
+  return readFileSync(file, 'utf8')
+    .replaceAll('\r\n', '\n')
+    .split(new RegExp(`^${heading}`, 'm'))
+    .slice(1)
+    .map((text) => {
+      const name = text.slice(0, text.indexOf('\n'));
+      const [code = '', output] = text.slice(name.length + 1).split(prints);
+      return { name, code, output };
+    });
+}
+
+function examplesIn(checkout: string): Example[] {
+  const readmes = ['packages', 'apps'].flatMap((folder) =>
+    readdirSync(join(checkout, folder)).map((name) => `${folder}/${name}/README.md`),
+  );
+  return ['README.md', ...readmes]
+    .filter((file) => existsSync(join(checkout, file)))
+    .flatMap((file) =>
+      [
+        ...readFileSync(join(checkout, file), 'utf8').matchAll(/```(?:js|ts|javascript|typescript)\n([\s\S]*?)```/g),
+      ].map(([, code = ''], index) => ({ name: `${file} ${index + 1}`, code })),
+    );
+}
