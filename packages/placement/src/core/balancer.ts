@@ -6,6 +6,13 @@ import {
   type PlacementStrategy,
   type RosterNode,
 } from './cluster-map.js';
+import {
+  aliasedPlacement,
+  aliasedPreview,
+  followersOf,
+  legacyPlacement,
+  type LegacyTarget,
+} from './deprecated-fields.js';
 import { fairShares } from './fair-shares.js';
 
 /** How a plan spreads replicas, and how even the result must be. */
@@ -33,6 +40,8 @@ export interface BalanceOptions {
 export interface TargetPlacement {
   readonly primary: NodeId;
   readonly followers: readonly NodeId[];
+  /** @deprecated Use `followers`. */
+  readonly replicas?: readonly NodeId[];
 }
 
 /** A planned table and its balance. */
@@ -58,6 +67,16 @@ interface Resolved {
   readonly tolerance: number;
 }
 
+/** @deprecated Write `followersWanted` in place of `factor`. The plan then has `followers` in place of `replicas`. */
+export function planPlacement(
+  current: {
+    readonly roster: readonly RosterNode[];
+    readonly policies: { readonly factor: number };
+    readonly table: readonly (TargetPlacement | LegacyTarget | undefined)[];
+  },
+  loads?: readonly number[],
+  options?: BalanceOptions,
+): Omit<PlacementPlan, 'table'> & { readonly table: readonly (TargetPlacement & LegacyTarget)[] };
 /**
  * Plans a table for the nodes of a roster and moves as few replicas as possible. Replicas on removed or
  * decommissioning nodes move elsewhere, and missing replicas are added where the load is lowest. Other replicas move
@@ -77,18 +96,23 @@ export function planPlacement(
     readonly table: readonly (TargetPlacement | undefined)[];
   },
   loads?: readonly number[],
+  options?: BalanceOptions,
+): PlacementPlan;
+export function planPlacement(
+  current: {
+    readonly roster: readonly RosterNode[];
+    readonly policies: Partial<ClusterPolicies>;
+    readonly table: readonly (TargetPlacement | LegacyTarget | undefined)[];
+  },
+  loads?: readonly number[],
   options: BalanceOptions = {},
 ): PlacementPlan {
-  checkRoster(current?.roster, current?.policies);
+  const followersWanted = (current?.policies?.factor ?? current?.policies?.followersWanted) as number;
+  checkRoster(current?.roster, { followersWanted });
   checkTable(current.table);
-  const planner = new Planner(
-    current.roster,
-    current.policies.followersWanted + 1,
-    current.table,
-    loads,
-    resolve(options),
-  );
-  return planner.plan();
+  const plan = new Planner(current.roster, followersWanted + 1, current.table, loads, resolve(options)).plan();
+  const isLegacy = current.policies.factor !== undefined && !Object.keys(current.policies).includes('followersWanted');
+  return { ...plan, table: plan.table.map(isLegacy ? legacyPlacement : aliasedPlacement) };
 }
 
 /**
@@ -116,7 +140,7 @@ export function initialTable(
     undefined,
     resolve(options),
   ).plan();
-  return table.map((target) => ({ epoch: 1, ...target }));
+  return table.map((target) => aliasedPlacement({ epoch: 1, ...target }));
 }
 
 /** The moves that lead from one table to another. */
@@ -132,14 +156,16 @@ export interface MovePreview {
   readonly primaries: readonly { readonly partition: number; readonly from: NodeId; readonly to: NodeId }[];
   /** Load of all copied replicas, in the unit of `loads`. */
   readonly load: number;
+  /** @deprecated Use `replicas`. */
+  readonly copies?: MovePreview['replicas'];
 }
 
 /** Returns the moves from `current` to `target`, ordered by partition. */
 export function previewMoves(
-  current: readonly TargetPlacement[],
-  target: readonly TargetPlacement[],
+  current: readonly (TargetPlacement | LegacyTarget)[],
+  target: readonly (TargetPlacement | LegacyTarget)[],
   loads?: readonly number[],
-): MovePreview {
+): MovePreview & Required<Pick<MovePreview, 'copies'>> {
   [current, target].forEach(checkTable);
   const copies: MovePreview['replicas'][number][] = [];
   const primaries: MovePreview['primaries'][number][] = [];
@@ -151,17 +177,17 @@ export function previewMoves(
     for (const [i, node] of added.entries()) copies.push({ partition, from: removed[i], to: node, load });
     if (from.primary !== to.primary) primaries.push({ partition, from: from.primary, to: to.primary });
   }
-  return { replicas: copies, primaries, load: copies.reduce((sum, move) => sum + move.load, 0) };
+  return aliasedPreview({ replicas: copies, primaries, load: copies.reduce((sum, move) => sum + move.load, 0) });
 }
 
 /** Returns the nodes that hold a replica in only one of two placements. */
 export function difference(
-  from: TargetPlacement,
-  to: TargetPlacement,
+  from: TargetPlacement | LegacyTarget,
+  to: TargetPlacement | LegacyTarget,
 ): { readonly added: readonly NodeId[]; readonly removed: readonly NodeId[] } {
   const [was, is] = [
-    [from.primary, ...from.followers],
-    [to.primary, ...to.followers],
+    [from.primary, ...followersOf(from)],
+    [to.primary, ...followersOf(to)],
   ];
   return { added: is.filter((id) => !was.includes(id)), removed: was.filter((id) => !is.includes(id)) };
 }
@@ -241,7 +267,7 @@ class Planner {
   constructor(
     roster: readonly RosterNode[],
     wanted: number,
-    table: readonly (TargetPlacement | undefined)[],
+    table: readonly (TargetPlacement | LegacyTarget | undefined)[],
     loads: readonly number[] | undefined,
     options: Resolved,
   ) {
@@ -255,7 +281,7 @@ class Planner {
     const index = new Map(roster.map(({ id }, at) => [id, at]));
     const known = (ids: readonly NodeId[]): number[] => ids.map((id) => index.get(id)).filter((at) => at !== undefined);
     this.#before = table.map((placement) =>
-      placement === undefined ? [] : known([placement.primary, ...placement.followers]),
+      placement === undefined ? [] : known([placement.primary, ...followersOf(placement)]),
     );
     this.#copies = this.#before.map((copies) => copies.filter((at) => roster[at]?.state !== 'decommissioning'));
     this.#primary = table.map((placement) => (placement === undefined ? -1 : (index.get(placement.primary) ?? -1)));

@@ -7,6 +7,7 @@ import {
   type ClusterId,
   type NodeId,
 } from '@engram/kernel';
+import { aliasedMap, currentPlacement, currentPolicies, followersOf } from './deprecated-fields.js';
 import { sameVoters, type Voter } from './quorum.js';
 import type { RegisterState } from './register-messages.js';
 
@@ -60,6 +61,10 @@ export interface ClusterPolicies {
    * strategy. If it is absent, each planner uses its own setting.
    */
   readonly strategy?: PlacementStrategy;
+  /** @deprecated Use `followersWanted`. */
+  readonly factor?: number;
+  /** @deprecated Use `partitionPolicy`. */
+  readonly partition?: 'majority' | 'available';
 }
 
 /** The replicas of one partition. */
@@ -87,6 +92,10 @@ export interface PartitionPlacement {
    * its replica.
    */
   readonly moving?: { readonly from: NodeId | undefined; readonly to: NodeId };
+  /** @deprecated Use `followers`. */
+  readonly replicas?: readonly NodeId[];
+  /** @deprecated Use `previousPrimaries`. */
+  readonly deposed?: { readonly nodes: readonly NodeId[]; readonly since: number };
 }
 
 /** A node that was removed from the roster permanently. A new node may reuse the id with another disk. */
@@ -130,6 +139,8 @@ export interface ClusterMap extends MapContent {
   readonly version: number;
   readonly partitions: number;
   readonly voters: readonly Voter[];
+  /** @deprecated Use `version`. */
+  readonly epoch?: number;
 }
 
 /** Maximum number of nodes in a roster. */
@@ -160,7 +171,8 @@ export const partitionsMax = 65_536;
 
 /** Returns the cluster map that a state of the register contains. */
 export function clusterMapOf(state: RegisterState<MapContent>): ClusterMap {
-  return { ...state.value, version: state.version, partitions: state.value.table.length, voters: state.voters };
+  const { value, version, voters } = state;
+  return aliasedMap({ ...value, version, partitions: value.table.length, voters });
 }
 
 /** Returns the part of a map that is stored as the value of the register. */
@@ -187,8 +199,8 @@ export function contentOf({
 }
 
 /** Returns the nodes that hold a partition, the primary first. */
-export function replicasOf({ primary, followers: replicas }: PartitionPlacement): readonly NodeId[] {
-  return [primary, ...replicas];
+export function replicasOf(placement: PartitionPlacement): readonly NodeId[] {
+  return [placement.primary, ...followersOf(placement)];
 }
 
 /**
@@ -200,7 +212,7 @@ export function followersBehind(
   primary: NodeId,
   placement: Pick<PartitionPlacement, 'primary' | 'followers'>,
 ): readonly NodeId[] {
-  return [...placement.followers.filter((id) => id !== primary), placement.primary];
+  return [...followersOf(placement).filter((id) => id !== primary), placement.primary];
 }
 
 /**
@@ -225,14 +237,9 @@ export function mapProblem({ policies, roster, removed = [], values = {}, table 
   if (ids.size !== roster.length)
     return `node ${describeValue(roster.find(({ id }, at) => roster.findIndex((node) => node.id === id) !== at)?.id)} is listed twice`;
   if (removed.length > removedMax) return `${removedMax} removed nodes are remembered at most, not ${removed.length}`;
-  if (
-    !(
-      Number.isInteger(policies.followersWanted) &&
-      policies.followersWanted >= 0 &&
-      policies.followersWanted <= followersMax
-    )
-  )
-    return `factor is 0 to ${followersMax} replicas besides the primary, not ${policies.followersWanted}`;
+  const { followersWanted } = currentPolicies(policies);
+  if (!(Number.isInteger(followersWanted) && followersWanted >= 0 && followersWanted <= followersMax))
+    return `factor is 0 to ${followersMax} replicas besides the primary, not ${followersWanted}`;
   if (table.length === 0 || table.length > partitionsMax)
     return `a cluster has 1 to ${partitionsMax} partitions, not ${table.length}`;
   for (const node of roster) {
@@ -257,7 +264,7 @@ export function mapProblem({ policies, roster, removed = [], values = {}, table 
   if (long !== undefined)
     return `the value ${describeValue(long)} is too long: ${labelLengthMax} characters for a name and ${valueLengthMax} for a value are the most`;
   for (const [partition, placement] of table.entries()) {
-    const problem = placementProblem(placement, ids);
+    const problem = placementProblem(currentPlacement(placement), ids);
     if (problem !== undefined) return `partition ${partition} ${problem}`;
   }
   return undefined;
@@ -338,14 +345,14 @@ export function mapChanges(before: ClusterMap, after: ClusterMap): readonly MapC
   for (const node of before.roster) if (!now.has(node.id)) changes.push({ kind: 'node-removed', node });
   if (!sameVoters(before.voters, after.voters))
     changes.push({ kind: 'voters-changed', before: before.voters, voters: after.voters });
-  const [was, is] = [before.policies, after.policies];
+  const [was, is] = [currentPolicies(before.policies), currentPolicies(after.policies)];
   if (
     was.followersWanted !== is.followersWanted ||
     was.ack !== is.ack ||
     was.partitionPolicy !== is.partitionPolicy ||
     was.strategy !== is.strategy
   )
-    changes.push({ kind: 'policies-changed', before: was, policies: is });
+    changes.push({ kind: 'policies-changed', before: before.policies, policies: after.policies });
   if (before.movesPaused !== after.movesPaused)
     changes.push({ kind: after.movesPaused ? 'moves-paused' : 'moves-resumed' });
   if (after.format && before.format?.number !== after.format.number)

@@ -131,3 +131,6 @@ export {
   type FailoverOptions,
   type FailoverPhase,
 } from './node-failover.js';
+
+// Names of earlier releases.
+export * from './deprecated.js';

@@ -32,7 +32,9 @@ export type LeaseHolderEvent =
   | { readonly kind: 'declined' }
   | { readonly kind: 'accepted' }
   /** The node gives up its lease. It stops renewing it and acknowledges nothing from now on. */
-  | { readonly kind: 'released' };
+  | { readonly kind: 'released' }
+  /** @deprecated Use `released`. */
+  | { readonly kind: 'resigned' };
 
 /** Effects of a lease holder. */
 export type LeaseHolderEffect =
@@ -129,6 +131,7 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
         this.#declines = false;
         return this.#renew(now);
       case 'released':
+      case 'resigned':
         return this.#resign();
       case 'wake':
         return this.#wake(now);
@@ -149,6 +152,11 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
     return this.#expiresAt;
   }
 
+  /** @deprecated Use `expiresAt`. */
+  get runsOutAt(): Instant | undefined {
+    return this.expiresAt;
+  }
+
   /** Returns true if the node holds a valid lease from a majority of voters. Call it immediately before each use. */
   holdsLease(now: Instant): boolean {
     return !this.#released && this.#expiresAt !== undefined && now < this.#expiresAt;
@@ -167,7 +175,10 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
    * Returns true if this node may acknowledge writes of a partition with this placement. Call it immediately before
    * each acknowledgement.
    */
-  mayAcknowledge({ primary, previousPrimaries: deposed }: PartitionPlacement, now: Instant): boolean {
+  mayAcknowledge(
+    { primary, previousPrimaries, deposed = previousPrimaries }: PartitionPlacement,
+    now: Instant,
+  ): boolean {
     if (primary !== this.#self || !this.holdsLease(now)) return false;
     return (
       deposed === undefined ||
@@ -190,6 +201,11 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
         agreeing.add(key);
     }
     return isQuorum(electorate, agreeing);
+  }
+
+  /** @deprecated Use `haveExpired`. */
+  hasRunOut(node: NodeId, since: number, now: Instant): boolean {
+    return this.haveExpired(node, since, now);
   }
 
   /** Returns when the duration of a grant starts: at the time of the request. */

@@ -11,7 +11,7 @@ export interface LeaseOptions {
   /**
    * Minimum duration of a lease. A holder asks for a duration between this and `durationMs`, depending on how quickly
    * recent renewals were granted.
-   * @default 700, or `durationMs` if that is less
+   * @default 700 or twice `renewMs`, whichever is more, but at most `durationMs`
    */
   readonly leastMs?: number;
   /** Interval between renewals. At least two must fit into `leastMs`. @default 300 */
@@ -40,11 +40,16 @@ export type ResolvedLeaseOptions = Required<LeaseOptions> & {
 export function resolveLeaseOptions(options: LeaseOptions = {}): ResolvedLeaseOptions {
   const defaults = {
     durationMs: 2_000,
-    leastMs: Math.min(700, options.durationMs ?? 2_000),
+    leastMs: Math.min(Math.max(700, 2 * (options.renewMs ?? beatMs)), options.durationMs ?? 2_000),
     renewMs: beatMs,
     driftPpm: 1_000,
   };
-  checkOptions('a lease', options, defaults);
+  // Options that were resolved before may be passed again.
+  checkOptions(
+    'a lease',
+    options,
+    'stretch' in Object(options) ? ({ ...defaults, stretch: true } as typeof defaults) : defaults,
+  );
   const resolved = { ...defaults, ...options };
   const { durationMs, leastMs, renewMs, driftPpm } = resolved;
   if (!(renewMs >= 1)) throw new OptionsError('renewMs', `must be at least 1, got ${renewMs}`);

@@ -20,6 +20,7 @@ import {
   type RemovedNode,
   type RosterNode,
 } from './cluster-map.js';
+import { aliasedPlacement, aliasedPolicies, currentPlacement, currentPolicies } from './deprecated-fields.js';
 import { isCount, isText, packPlain, unpackPlain, type PlainItem } from './plain-msgpack.js';
 import type { ValueCodec } from './register-codec.js';
 
@@ -63,11 +64,12 @@ function encodeMap({
     return roster.length + strangers.length - 1;
   };
   const bytes: number[] = [];
-  for (const placement of table) writePlacement(bytes, placement, indexOf);
+  for (const placement of table) writePlacement(bytes, currentPlacement(placement), indexOf);
+  const { followersWanted, partitionPolicy } = currentPolicies(policies);
   const policyItems = [
-    policies.followersWanted,
+    followersWanted,
     acks.indexOf(policies.ack),
-    partitionPolicies.indexOf(policies.partitionPolicy),
+    partitionPolicies.indexOf(partitionPolicy),
     movesPaused ? 1 : 0,
     policies.strategy === undefined ? 0 : 1 + strategies.indexOf(policies.strategy),
   ];
@@ -220,7 +222,7 @@ function policiesOf(item: unknown): ClusterPolicies | undefined {
   const strategy = strategies[strategyIndex - 1];
   return ack === undefined || partition === undefined
     ? undefined
-    : { followersWanted: factor, ack, partitionPolicy: partition, ...(strategy && { strategy }) };
+    : aliasedPolicies({ followersWanted: factor, ack, partitionPolicy: partition, ...(strategy && { strategy }) });
 }
 
 function writePlacement(bytes: number[], placement: PartitionPlacement, indexOf: (id: NodeId) => number): void {
@@ -269,14 +271,15 @@ function readTable(bytes: Uint8Array, partitions: number, ids: readonly NodeId[]
       (head & flags.movingFrom && from === undefined)
     )
       return undefined;
-    table.push({
+    const placement: PartitionPlacement = {
       epoch,
       primary,
       followers: replicas,
       ...(deposed && { previousPrimaries: deposed as { nodes: NodeId[]; since: number } }),
       ...(head & flags.provisional && { provisional: true as const }),
       ...(to && { moving: { from, to } }),
-    });
+    };
+    table.push(aliasedPlacement(placement));
   }
   return reader.at === bytes.length ? table : undefined;
 }

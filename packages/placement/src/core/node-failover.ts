@@ -17,6 +17,7 @@ import {
   type MapContent,
   type PartitionPlacement,
 } from './cluster-map.js';
+import { currentPlacement, spelledLike } from './deprecated-fields.js';
 import type { LeaseReply, LeaseRequest } from './lease-messages.js';
 import { isMajority, voterKey, type Voter } from './quorum.js';
 
@@ -125,7 +126,7 @@ export function choosePrimary(
   const isClean = answered.length >= need;
   if (furthest === undefined || (!isClean && policy === 'majority'))
     return { kind: 'wait', have: answered.length, need };
-  const { previousPrimaries: earlier, provisional: _, ...rest } = placement;
+  const { previousPrimaries: earlier, provisional: _, ...rest } = currentPlacement(placement);
   const nodes = [
     ...new Set([...(earlier === undefined || isSettled(earlier) ? [] : earlier.nodes), placement.primary]),
   ];
@@ -137,7 +138,7 @@ export function choosePrimary(
     previousPrimaries: { nodes, since: mapEpoch },
     ...(isClean ? {} : { provisional: true as const }),
   };
-  return { kind: 'promote', placement: promoted };
+  return { kind: 'promote', placement: spelledLike(placement, promoted) };
 }
 
 function isAhead(

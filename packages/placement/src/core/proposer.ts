@@ -9,6 +9,7 @@ import {
   type Wake,
 } from '@engram/kernel';
 import { compareBallots, type Ballot } from './ballot.js';
+import { aliasedState } from './deprecated-fields.js';
 import { resolveProposerOptions, type ProposerOptions, type ResolvedProposerOptions } from './proposer-options.js';
 import {
   allVoters,
@@ -56,6 +57,8 @@ export type ProposerEvent<V> =
    * The current voters from a trusted source. A proposer whose known voters are all dead finds the new ones this way.
    */
   | { readonly kind: 'voters-learned'; readonly voters: readonly Voter[]; readonly votersVersion: number }
+  /** @deprecated Use `voters-learned`. */
+  | { readonly kind: 'voters-heard'; readonly voters: readonly Voter[]; readonly votersVersion: number }
   /** Possible voters from an untrusted source. They are asked in addition to the known voters. */
   | { readonly kind: 'voters-rumoured'; readonly voters: readonly Voter[] };
 
@@ -204,6 +207,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
       case 'reply-received':
         return this.#hear(event.from, event.reply, now);
       case 'voters-learned':
+      case 'voters-heard':
         return this.#hearVoters(event.voters, event.votersVersion);
       case 'voters-rumoured':
         return this.#hearRumour(event.voters);
@@ -502,7 +506,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   /** Returns the state to propose after `found`, and the outcome of the operation if that state is accepted. */
   #proposalOf(operation: Operation<V>, found: RegisterState<V>): NonNullable<Round<V>['proposal']> {
     if (!this.#mayBuildOn(found)) return { state: found, outcome: undefined };
-    const current: RegisterState<V> = { ...found, previousVoters: undefined };
+    const current = aliasedState<V>({ ...found, previousVoters: undefined });
     const { change } = operation;
     // A state must be chosen before it is reported. Otherwise another client could still read an earlier one.
     const tell = (outcome: Outcome<V>) => ({ state: current, outcome });
@@ -520,9 +524,10 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     const version = current.version + 1;
     const next = { version, value: change.value, changeId: change.name };
     operation.proposed = true;
-    if (voters === undefined) return { state: { ...current, ...next }, outcome: { kind: 'completed' } };
+    if (voters === undefined) return { state: aliasedState({ ...current, ...next }), outcome: { kind: 'completed' } };
     // Another round settles the change of voters before it counts as complete. The old voters are needed until then.
-    return { state: { ...next, voters, previousVoters: current.voters, votersVersion: version }, outcome: undefined };
+    const state = aliasedState({ ...next, voters, previousVoters: current.voters, votersVersion: version });
+    return { state, outcome: undefined };
   }
 
   #propose(proposal: NonNullable<Round<V>['proposal']>, now: Instant): readonly ProposerEffect<V>[] {

@@ -1,5 +1,6 @@
 import { growingMax, isNodeId, unreachable } from '@engram/kernel';
 import { roundMax, type Ballot } from './ballot.js';
+import { aliasedState } from './deprecated-fields.js';
 import { isCount, isText, packPlain, unpackPlain, type PlainItem } from './plain-msgpack.js';
 import { votersMax, type Voter } from './quorum.js';
 import type {
@@ -197,7 +198,7 @@ function stateItems<V>(state: RegisterState<V>, codec: ValueCodec<V>): PlainItem
   return [
     state.version,
     codec.encode(state.value),
-    state.changeId,
+    state.change ?? state.changeId,
     votersItems(state.voters),
     previousVoters === undefined ? null : votersItems(previousVoters),
     state.votersVersion,
@@ -219,7 +220,8 @@ function stateOf<V>(item: unknown, codec: ValueCodec<V>): RegisterState<V> | und
   if (voters === undefined || (previousPart !== null && previousVoters === undefined)) return undefined;
   // Copy the bytes: the decoder returns a Buffer that is a view of its input.
   const value = codec.decode(Uint8Array.from(valuePart));
-  return value === undefined ? undefined : { version, value, changeId: change, voters, previousVoters, votersVersion };
+  if (value === undefined) return undefined;
+  return aliasedState({ version, value, changeId: change, voters, previousVoters, votersVersion });
 }
 
 function votersItems(voters: readonly Voter[]): PlainItem {
