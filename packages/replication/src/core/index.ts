@@ -132,3 +132,6 @@ export {
   type WireEntry,
   type WireMessage,
 } from './shipping/wire.js';
+
+// Names of earlier releases.
+export * from './deprecated.js';

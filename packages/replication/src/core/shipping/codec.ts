@@ -3,6 +3,7 @@ import type { Packr as TypedPackr } from 'msgpackr';
 // This entry point loads no native addon, which would gain almost nothing for messages this short. The types come
 // from the main entry point, because those of this one do not resolve.
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
+import { addAliases, currentMessage, type LegacyWireMessage } from './deprecated-messages.js';
 import { epochHistoryProblem, epochStartsMax, type EpochStart } from './epoch-history.js';
 import { reappendedRangesMax, type ReappendedRange } from './diverged-entries.js';
 import {
@@ -70,8 +71,8 @@ const goodbyeReasons: readonly GoodbyeReason[] = [
 const snapshotOutcomes = ['ok', 'corrupt', 'unexpected'] as const;
 
 /** Encodes a message, version first. */
-export function encodeMessage(message: WireMessage): Uint8Array {
-  const packed = packr.pack(fieldsOf(message), RESERVE_START_SPACE + headerBytes);
+export function encodeMessage(message: WireMessage | LegacyWireMessage): Uint8Array {
+  const packed = packr.pack(fieldsOf(currentMessage(message)), RESERVE_START_SPACE + headerBytes);
   const bytes = new Uint8Array(packed.buffer, packed.byteOffset, packed.length);
   [bytes[0], bytes[1], bytes[2]] = [magic[0], magic[1], protocolVersion];
   return bytes;
@@ -79,6 +80,13 @@ export function encodeMessage(message: WireMessage): Uint8Array {
 
 /** Decodes a message. Never throws. The result shares no memory with `bytes`. */
 export function decodeMessage(bytes: Uint8Array): DecodeOutcome {
+  const outcome = readMessage(bytes);
+  if (outcome.kind === 'message') addAliases(outcome.message);
+  return outcome;
+}
+
+/** `decodeMessage` without deprecated fields, for the core. */
+export function readMessage(bytes: Uint8Array): DecodeOutcome {
   if (bytes.length < headerBytes || bytes[0] !== magic[0] || bytes[1] !== magic[1])
     return malformed('not a message of replication');
   if (bytes[2] !== protocolVersion) return { kind: 'other-version', theirs: bytes[2] as number };
@@ -126,7 +134,7 @@ function fieldsOf(message: WireMessage): readonly unknown[] {
           g.partition,
           g.epoch,
           g.firstSeq,
-          g.previousEpoch,
+          g.prevEpoch ?? g.previousEpoch,
           g.committed,
           g.entries.map(entryFields),
         ]),

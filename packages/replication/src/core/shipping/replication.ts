@@ -13,8 +13,9 @@ import {
 import type { Checksum } from '../checksum.js';
 import type { LogEntry } from '../entry.js';
 import { lsn, plus, type Lsn } from '../lsn.js';
-import { decodeMessage } from './codec.js';
+import { readMessage } from './codec.js';
 import { Counters, type CountersSnapshot } from './counters.js';
+import { DriverDialect, isLegacyEvent } from './deprecated-messages.js';
 import { EntryChecksum } from './entry-checksum.js';
 import { Follower } from './follower.js';
 import { lagOf, watchLag, type PeerLag } from './lag.js';
@@ -41,6 +42,9 @@ import { PositionWaiters } from './position-waiters.js';
 import { protocolVersion, type AppendedItem, type WireMessage } from './wire.js';
 
 type EventOf<K extends ReplicationEvent['kind']> = Extract<ReplicationEvent, { kind: K }>;
+
+/** A hundred years. It can still be added to an `Instant` exactly. */
+const neverMs = 100 * 365 * 24 * 3_600_000;
 
 /** The persisted state that a node finds when it starts. */
 export interface ReplicationStart {
@@ -116,6 +120,11 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   #heartbeatAt: Instant | undefined;
   /** True if the last heartbeat had nothing to tell, and nothing has happened since. The next one visits no replica then. */
   #isAtRest = false;
+  readonly #dialect = new DriverDialect(
+    (event, now) => this.#handle(event, now),
+    // A driver with the deprecated kinds cannot remove a replica from its store, so every replica is kept.
+    () => (this.#shared.options = { ...this.#shared.options, removeCopyMs: neverMs }),
+  );
 
   /** @param checksum CRC-32; `crc32` of `node:zlib` */
   constructor(
@@ -155,6 +164,10 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   }
 
   handle(event: ReplicationEvent | Wake, now: Instant): readonly ReplicationEffect[] {
+    return this.#dialect.isCurrent ? this.#handle(event, now) : this.#dialect.handle(event, now);
+  }
+
+  #handle(event: ReplicationEvent | Wake, now: Instant): readonly ReplicationEffect[] {
     this.#shared.effects = [];
     // A received message ends the rest when it is known to be more than a sign of life.
     if (event.kind !== 'wake' && event.kind !== 'lease' && event.kind !== 'stream-received') this.#isAtRest = false;
@@ -243,7 +256,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         this.#leader.reviewed(event.id, event.entries);
         break;
       default:
-        unreachable(event);
+        return isLegacyEvent(event) ? this.#dialect.handle(event, now) : unreachable(event);
     }
     this.#due(now);
     this.#flush(now);
@@ -504,7 +517,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   }
 
   #received(stream: number, bytes: Uint8Array, now: Instant): void {
-    const outcome = decodeMessage(bytes);
+    const outcome = readMessage(bytes);
     const peer = this.#peers.byStream(stream);
     if (peer === undefined && !this.#peers.isStranger(stream)) return;
     if (outcome.kind === 'other-version')

@@ -118,6 +118,8 @@ export interface EntryGroup {
   readonly previousEpoch: number;
   readonly committed: number;
   readonly entries: readonly WireEntry[];
+  /** @deprecated Use `previousEpoch`. */
+  readonly prevEpoch?: number;
 }
 
 /** An entry in a message. */
