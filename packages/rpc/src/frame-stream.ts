@@ -33,16 +33,20 @@ export interface FrameStreamOptions {
   readonly closeGraceMs?: number;
   /** The clock of all timeouts. @default the machine's */
   readonly clock?: Clock;
+  /** @deprecated Use `idleTimeoutMs`. */
+  readonly silenceMs?: number;
 }
 
+type ResolvedOptions = Required<Omit<FrameStreamOptions, 'silenceMs'>>;
+
 /** Fills in the defaults. @throws OptionsError naming what is out of range */
-export function resolveFrameStreamOptions(options: FrameStreamOptions = {}): Required<FrameStreamOptions> {
+export function resolveFrameStreamOptions(options: FrameStreamOptions = {}): ResolvedOptions {
   const resolved = {
     frameBytesMax: defaultMessageBytesMax,
     outboxBytesMax: 16 * 1024 * 1024,
     overflow: 'close' as const,
     handshakeMs: 2_000,
-    idleTimeoutMs: ticksOfSilence * beatMs,
+    idleTimeoutMs: options.silenceMs ?? ticksOfSilence * beatMs,
     closeGraceMs: 1_000,
     clock: backgroundClock,
     ...options,
@@ -117,7 +121,7 @@ const signOfLife = toFrame(new Uint8Array(0));
 /** One end of a connection that carries frames. A peer that does not read costs at most `outboxBytesMax`. */
 export class FrameStream {
   readonly #socket: FrameSocket;
-  readonly #options: Required<FrameStreamOptions>;
+  readonly #options: ResolvedOptions;
   readonly #outbox = new SendQueue();
   #listener: FrameListener;
   readonly #greeted: ((signal: Signal) => void) | undefined;

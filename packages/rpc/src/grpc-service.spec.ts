@@ -294,9 +294,7 @@ test('a missing handler is reported when the service is created, not when it is 
     },
   } as const;
 
-  expect(() => toGrpcService(service, {} as never)).toThrow(
-    'option handlers must have a function watch: every method of x.Y is answered',
-  );
+  expect(() => toGrpcService(service, {} as never)).toThrow('streams in one direction only');
 });
 
 function withResolvers<T>(): { promise: Promise<T>; resolve: (value: T) => void } {

@@ -41,7 +41,19 @@ type HandlerOf<Method> = Method extends { readonly requestStream: true; readonly
   ? StreamHandler<RequestOf<Method>, ResponseOf<Method>>
   : UnaryHandler<RequestOf<Method>, ResponseOf<Method>>;
 
-/** A handler for every method of a contract. */
+/**
+ * What a server implements of a contract. A method without a handler answers `UNIMPLEMENTED`, and a field that a
+ * response leaves out has its default. A server of this type therefore keeps compiling when the contract grows.
+ */
+export type PartialHandlers<Service extends ServiceContract> = {
+  readonly [Name in keyof Service['methods']]?: PartialHandlerOf<Service['methods'][Name]>;
+};
+
+type PartialHandlerOf<Method> = Method extends { readonly requestStream: true; readonly responseStream: true }
+  ? StreamHandler<RequestOf<Method>, Partial<ResponseOf<Method>>>
+  : UnaryHandler<RequestOf<Method>, Partial<ResponseOf<Method>>>;
+
+/** A handler for every method of a contract, with complete responses. See also {@link PartialHandlers}. */
 export type Handlers<Service extends ServiceContract> = {
   readonly [Name in keyof Service['methods']]: HandlerOf<Service['methods'][Name]>;
 };
@@ -104,13 +116,15 @@ export type CallHandler = (method: string, request: Buffer, call: ServedCall) =>
  */
 export function toCallHandler<Service extends ServiceContract>(
   service: Service,
-  handlers: UnaryHandlers<Service>,
+  handlers: UnaryHandlers<Service> | PartialHandlers<Service>,
   options: GrpcServiceOptions = {},
 ): CallHandler {
-  const byName = handlers as Readonly<Record<string, UnaryHandler<unknown, unknown>>>;
+  const byName = handlers as Readonly<Record<string, UnaryHandler<unknown, unknown> | undefined>>;
   const unary = new Map(
     Object.entries(service.methods).flatMap(([name, method]) =>
-      method.requestStream ? [] : [[method.name, { method, handler: byName[name]! }] as const],
+      method.requestStream
+        ? []
+        : [[method.name, { method, handler: byName[name] ?? unimplemented(service, method) }] as const],
     ),
   );
   return (name, request, call) => {
@@ -134,13 +148,14 @@ export function toCallHandler<Service extends ServiceContract>(
  * Creates a grpc-js service from a generated contract and its handlers.
  *
  * Messages pass through grpc-js as bytes and are decoded here. grpc-js would answer a message that it cannot decode
- * with INTERNAL, although a malformed request is the fault of the caller.
+ * with INTERNAL, although a malformed request is the fault of the caller. A method without a handler answers
+ * UNIMPLEMENTED.
  *
  * @throws OptionsError if a method streams in one direction only: such contracts have no handler type here.
  */
 export function toGrpcService<Service extends ServiceContract>(
   service: Service,
-  handlers: Handlers<Service>,
+  handlers: Handlers<Service> | PartialHandlers<Service>,
   options: GrpcServiceOptions = {},
 ): GrpcService {
   checkOptions<GrpcServiceOptions>('toGrpcService', options, {
@@ -151,13 +166,12 @@ export function toGrpcService<Service extends ServiceContract>(
     time: true,
     turns: true,
   });
-  const missing = Object.keys(service?.methods ?? {}).find((name) => typeof handlers?.[name] !== 'function');
   if (service?.methods === undefined)
     throw new OptionsError('service', `must be a contract, such as MemoryDefinition; got ${describeValue(service)}`);
-  if (missing !== undefined)
+  if (typeof handlers !== 'object' || handlers === null)
     throw new OptionsError(
       'handlers',
-      `must have a function ${missing}: every method of ${service.fullName} is answered`,
+      `must be an object with a function for each method, not ${describeValue(handlers)}`,
     );
   const definition: Record<string, GrpcMethodDefinition<Buffer, Buffer>> = {};
   const implementation: UntypedServiceImplementation = {};
@@ -174,12 +188,20 @@ export function toGrpcService<Service extends ServiceContract>(
       responseSerialize: sameBytes,
       responseDeserialize: sameBytes,
     };
-    const handler = handlers[name];
+    const handler: unknown = handlers[name] ?? unimplemented(service, method);
+    if (typeof handler !== 'function')
+      throw new OptionsError('handlers', `must have a function ${name}, not ${describeValue(handler)}`);
     implementation[name] = method.requestStream
       ? serveStream(method, handler as StreamHandler<unknown, unknown>, options)
       : serveUnary(method, handler as UnaryHandler<unknown, unknown>, options);
   }
   return { definition, implementation };
+}
+
+function unimplemented(service: ServiceContract, method: { readonly name: string }): () => never {
+  return () => {
+    throw new EngramError('route_not_found', `This server does not implement ${methodPath(service, method)}.`);
+  };
 }
 
 const sameBytes = (bytes: Buffer): Buffer => bytes;

@@ -106,6 +106,7 @@ export {
   type GrpcService,
   type GrpcServiceOptions,
   type Handlers,
+  type PartialHandlers,
   type StreamHandler,
   type UnaryHandler,
   type UnaryHandlers,
@@ -151,6 +152,9 @@ export {
   statusToError,
   type FailureContext,
 } from './error-detail.js';
+
+// Names of earlier releases.
+export * from './deprecated.js';
 
 // Exported again, so that users of this package need not install the kernel.
 export { EngramError } from '@engram/kernel';

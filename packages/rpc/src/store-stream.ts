@@ -28,6 +28,8 @@ export interface StoreStreamOptions {
   readonly deadlineMs?: number;
   /** Sent as `x-request-id`. */
   readonly requestId?: string;
+  /** @deprecated Use `maxInFlight`. */
+  readonly unansweredMax?: number;
 }
 
 /**
@@ -46,10 +48,14 @@ export async function* storeStream(
     maxInFlight: true,
     deadlineMs: true,
     requestId: true,
+    unansweredMax: true,
   });
-  const { maxInFlight = 4 } = options;
+  const { unansweredMax = 4, maxInFlight = unansweredMax } = options;
   if (!Number.isInteger(maxInFlight) || maxInFlight < 1)
-    throw new OptionsError('maxInFlight', 'must be a positive whole number');
+    throw new OptionsError(
+      options.maxInFlight === undefined ? 'unansweredMax' : 'maxInFlight',
+      'must be a positive whole number',
+    );
   const call = open();
   // The loop below reports a failure of the call. A failure after the loop does not matter.
   call.on('error', () => undefined);

@@ -524,7 +524,7 @@ export const StoreRequest: MessageFns<StoreRequest> = {
     if (message.idempotencyKey !== undefined) {
       writer.uint32(18).string(message.idempotencyKey);
     }
-    if (message.ack !== 0) {
+    if ((message.ack ?? 0) !== 0) {
       writer.uint32(24).int32(message.ack);
     }
     return writer;
@@ -599,7 +599,7 @@ function createBaseStoreResponse(): StoreResponse {
 
 export const StoreResponse: MessageFns<StoreResponse> = {
   encode(message: StoreResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.outcome !== 0) {
+    if ((message.outcome ?? 0) !== 0) {
       writer.uint32(8).int32(message.outcome);
     }
     if (message.memory !== undefined) {
@@ -682,16 +682,16 @@ function createBaseStoreStreamRequest(): StoreStreamRequest {
 
 export const StoreStreamRequest: MessageFns<StoreStreamRequest> = {
   encode(message: StoreStreamRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sequence !== 0n) {
+    if ((message.sequence ?? 0n) !== 0n) {
       if (BigInt.asUintN(64, message.sequence) !== message.sequence) {
         throw new globalThis.Error("value provided for field message.sequence of type uint64 too large");
       }
       writer.uint32(8).uint64(message.sequence);
     }
-    for (const v of message.drafts) {
+    for (const v of message.drafts ?? []) {
       MemoryDraft.encode(v!, writer.uint32(18).fork()).join();
     }
-    if (message.ack !== 0) {
+    if ((message.ack ?? 0) !== 0) {
       writer.uint32(24).int32(message.ack);
     }
     if (message.idempotencyKey !== undefined) {
@@ -776,13 +776,13 @@ function createBaseStoreStreamResponse(): StoreStreamResponse {
 
 export const StoreStreamResponse: MessageFns<StoreStreamResponse> = {
   encode(message: StoreStreamResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sequence !== 0n) {
+    if ((message.sequence ?? 0n) !== 0n) {
       if (BigInt.asUintN(64, message.sequence) !== message.sequence) {
         throw new globalThis.Error("value provided for field message.sequence of type uint64 too large");
       }
       writer.uint32(8).uint64(message.sequence);
     }
-    for (const v of message.results) {
+    for (const v of message.results ?? []) {
       StoreResult.encode(v!, writer.uint32(18).fork()).join();
     }
     if (message.session !== undefined) {
@@ -939,16 +939,16 @@ function createBaseStoredItem(): StoredItem {
 
 export const StoredItem: MessageFns<StoredItem> = {
   encode(message: StoredItem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.outcome !== 0) {
+    if ((message.outcome ?? 0) !== 0) {
       writer.uint32(16).int32(message.outcome);
     }
     if (message.durability !== undefined) {
       Durability.encode(message.durability, writer.uint32(26).fork()).join();
     }
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(34).string(message.memorySpace);
     }
     if (message.storedAt !== undefined) {
@@ -1059,7 +1059,7 @@ export const RecallRequest: MessageFns<RecallRequest> = {
     if (message.cue !== undefined) {
       Cue.encode(message.cue, writer.uint32(10).fork()).join();
     }
-    for (const v of message.spaces) {
+    for (const v of message.spaces ?? []) {
       writer.uint32(18).string(v!);
     }
     if (message.limit !== undefined) {
@@ -1071,18 +1071,18 @@ export const RecallRequest: MessageFns<RecallRequest> = {
     if (message.timeoutMs !== undefined) {
       writer.uint32(40).uint32(message.timeoutMs);
     }
-    if (message.explain !== false) {
+    if ((message.explain ?? false) !== false) {
       writer.uint32(48).bool(message.explain);
     }
-    if (message.includeEmbeddings !== false) {
+    if ((message.includeEmbeddings ?? false) !== false) {
       writer.uint32(56).bool(message.includeEmbeddings);
     }
-    if (message.expandPatterns !== false) {
+    if ((message.expandPatterns ?? false) !== false) {
       writer.uint32(64).bool(message.expandPatterns);
     }
-    if (message.partitions.length !== 0) {
+    if ((message.partitions?.length ?? 0) !== 0) {
       writer.uint32(74).fork();
-      for (const v of message.partitions) {
+      for (const v of message.partitions ?? []) {
         writer.uint32(v);
       }
       writer.join();
@@ -1233,34 +1233,34 @@ function createBaseRecallResponse(): RecallResponse {
 
 export const RecallResponse: MessageFns<RecallResponse> = {
   encode(message: RecallResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.memories) {
+    for (const v of message.memories ?? []) {
       RecalledMemory.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.confidence !== 0) {
+    if ((message.confidence ?? 0) !== 0) {
       writer.uint32(17).double(message.confidence);
     }
-    if (message.partial !== false) {
+    if ((message.partial ?? false) !== false) {
       writer.uint32(24).bool(message.partial);
     }
-    for (const v of message.missing) {
+    for (const v of message.missing ?? []) {
       MissingPartition.encode(v!, writer.uint32(34).fork()).join();
     }
-    if (message.penalty !== 0) {
+    if ((message.penalty ?? 0) !== 0) {
       writer.uint32(41).double(message.penalty);
     }
-    if (message.tookMs !== 0) {
+    if ((message.tookMs ?? 0) !== 0) {
       writer.uint32(49).double(message.tookMs);
     }
     if (message.patterns !== undefined) {
       RecalledPatterns.encode(message.patterns, writer.uint32(58).fork()).join();
     }
-    if (message.vectorFits !== false) {
+    if ((message.vectorFits ?? false) !== false) {
       writer.uint32(64).bool(message.vectorFits);
     }
-    for (const v of message.sizes) {
+    for (const v of message.sizes ?? []) {
       PartitionSize.encode(v!, writer.uint32(74).fork()).join();
     }
-    for (const v of message.asked) {
+    for (const v of message.asked ?? []) {
       AskedNode.encode(v!, writer.uint32(82).fork()).join();
     }
     if (message.rerankSkipped !== undefined) {
@@ -1410,10 +1410,10 @@ function createBasePartitionSize(): PartitionSize {
 
 export const PartitionSize: MessageFns<PartitionSize> = {
   encode(message: PartitionSize, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.partition !== 0) {
+    if ((message.partition ?? 0) !== 0) {
       writer.uint32(8).uint32(message.partition);
     }
-    if (message.memories !== 0n) {
+    if ((message.memories ?? 0n) !== 0n) {
       if (BigInt.asUintN(64, message.memories) !== message.memories) {
         throw new globalThis.Error("value provided for field message.memories of type uint64 too large");
       }
@@ -1480,13 +1480,13 @@ function createBaseAskedNode(): AskedNode {
 
 export const AskedNode: MessageFns<AskedNode> = {
   encode(message: AskedNode, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.node !== "") {
+    if ((message.node ?? "") !== "") {
       writer.uint32(10).string(message.node);
     }
-    if (message.partitions !== 0) {
+    if ((message.partitions ?? 0) !== 0) {
       writer.uint32(16).uint32(message.partitions);
     }
-    if (message.afterMs !== 0) {
+    if ((message.afterMs ?? 0) !== 0) {
       writer.uint32(25).double(message.afterMs);
     }
     if (message.tookMs !== undefined) {
@@ -1571,7 +1571,7 @@ function createBaseRecalledPatterns(): RecalledPatterns {
 
 export const RecalledPatterns: MessageFns<RecalledPatterns> = {
   encode(message: RecalledPatterns, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.patterns) {
+    for (const v of message.patterns ?? []) {
       RecalledPattern.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1626,25 +1626,25 @@ function createBaseRecalledPattern(): RecalledPattern {
 
 export const RecalledPattern: MessageFns<RecalledPattern> = {
   encode(message: RecalledPattern, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(18).string(message.memorySpace);
     }
-    if (message.label !== "") {
+    if ((message.label ?? "") !== "") {
       writer.uint32(26).string(message.label);
     }
-    for (const v of message.sources) {
+    for (const v of message.sources ?? []) {
       writer.uint32(34).string(v!);
     }
-    if (message.strength !== 0) {
+    if ((message.strength ?? 0) !== 0) {
       writer.uint32(41).double(message.strength);
     }
-    if (message.confidence !== 0) {
+    if ((message.confidence ?? 0) !== 0) {
       writer.uint32(49).double(message.confidence);
     }
-    for (const v of message.memories) {
+    for (const v of message.memories ?? []) {
       StoredMemory.encode(v!, writer.uint32(58).fork()).join();
     }
     return writer;
@@ -1753,10 +1753,10 @@ function createBaseGetRequest(): GetRequest {
 
 export const GetRequest: MessageFns<GetRequest> = {
   encode(message: GetRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(18).string(message.id);
     }
     return writer;
@@ -1877,13 +1877,13 @@ function createBaseForgetRequest(): ForgetRequest {
 
 export const ForgetRequest: MessageFns<ForgetRequest> = {
   encode(message: ForgetRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(18).string(message.id);
     }
-    if (message.ack !== 0) {
+    if ((message.ack ?? 0) !== 0) {
       writer.uint32(24).int32(message.ack);
     }
     return writer;
@@ -2022,7 +2022,7 @@ function createBaseListRequest(): ListRequest {
 
 export const ListRequest: MessageFns<ListRequest> = {
   encode(message: ListRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
     if (message.tag !== undefined) {
@@ -2034,7 +2034,7 @@ export const ListRequest: MessageFns<ListRequest> = {
     if (message.after !== undefined) {
       writer.uint32(34).string(message.after);
     }
-    if (message.includeEmbeddings !== false) {
+    if ((message.includeEmbeddings ?? false) !== false) {
       writer.uint32(40).bool(message.includeEmbeddings);
     }
     if (message.whenAfter !== undefined) {
@@ -2043,7 +2043,7 @@ export const ListRequest: MessageFns<ListRequest> = {
     if (message.whenBefore !== undefined) {
       Timestamp.encode(message.whenBefore, writer.uint32(58).fork()).join();
     }
-    message.metadata.forEach((value, key) => {
+    message.metadata?.forEach((value, key) => {
       ListRequest_MetadataEntry.encode({ key: key as any, value }, writer.uint32(66).fork()).join();
     });
     return writer;
@@ -2176,10 +2176,10 @@ function createBaseListRequest_MetadataEntry(): ListRequest_MetadataEntry {
 
 export const ListRequest_MetadataEntry: MessageFns<ListRequest_MetadataEntry> = {
   encode(message: ListRequest_MetadataEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if ((message.key ?? "") !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if ((message.value ?? "") !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2243,13 +2243,13 @@ function createBaseListResponse(): ListResponse {
 
 export const ListResponse: MessageFns<ListResponse> = {
   encode(message: ListResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.memories) {
+    for (const v of message.memories ?? []) {
       StoredMemory.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.next !== undefined) {
       writer.uint32(18).string(message.next);
     }
-    for (const v of message.superseded) {
+    for (const v of message.superseded ?? []) {
       writer.uint32(26).string(v!);
     }
     return writer;
@@ -2389,10 +2389,10 @@ function createBaseListSpacesResponse(): ListSpacesResponse {
 
 export const ListSpacesResponse: MessageFns<ListSpacesResponse> = {
   encode(message: ListSpacesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.spaces) {
+    for (const v of message.spaces ?? []) {
       Space.encode(v!, writer.uint32(10).fork()).join();
     }
-    for (const v of message.missing) {
+    for (const v of message.missing ?? []) {
       MissingSpaces.encode(v!, writer.uint32(18).fork()).join();
     }
     if (message.next !== undefined) {
@@ -2468,9 +2468,9 @@ function createBaseMissingSpaces(): MissingSpaces {
 
 export const MissingSpaces: MessageFns<MissingSpaces> = {
   encode(message: MissingSpaces, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.partitions.length !== 0) {
+    if ((message.partitions?.length ?? 0) !== 0) {
       writer.uint32(10).fork();
-      for (const v of message.partitions) {
+      for (const v of message.partitions ?? []) {
         writer.uint32(v);
       }
       writer.join();
@@ -2478,7 +2478,7 @@ export const MissingSpaces: MessageFns<MissingSpaces> = {
     if (message.node !== undefined) {
       writer.uint32(18).string(message.node);
     }
-    if (message.reason !== "") {
+    if ((message.reason ?? "") !== "") {
       writer.uint32(26).string(message.reason);
     }
     return writer;
@@ -2561,7 +2561,7 @@ function createBaseGetSpaceRequest(): GetSpaceRequest {
 
 export const GetSpaceRequest: MessageFns<GetSpaceRequest> = {
   encode(message: GetSpaceRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
     return writer;
@@ -2674,7 +2674,7 @@ export const ListConflictsRequest: MessageFns<ListConflictsRequest> = {
     if (message.limit !== undefined) {
       writer.uint32(8).uint32(message.limit);
     }
-    if (message.includeDecided !== false) {
+    if ((message.includeDecided ?? false) !== false) {
       writer.uint32(16).bool(message.includeDecided);
     }
     return writer;
@@ -2738,10 +2738,10 @@ function createBaseListConflictsResponse(): ListConflictsResponse {
 
 export const ListConflictsResponse: MessageFns<ListConflictsResponse> = {
   encode(message: ListConflictsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.conflicts) {
+    for (const v of message.conflicts ?? []) {
       Conflict.encode(v!, writer.uint32(10).fork()).join();
     }
-    for (const v of message.missingNodes) {
+    for (const v of message.missingNodes ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -2805,16 +2805,16 @@ function createBaseConflict(): Conflict {
 
 export const Conflict: MessageFns<Conflict> = {
   encode(message: Conflict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.kept !== undefined) {
       StoredMemory.encode(message.kept, writer.uint32(26).fork()).join();
     }
-    for (const v of message.others) {
+    for (const v of message.others ?? []) {
       StoredMemory.encode(v!, writer.uint32(34).fork()).join();
     }
     if (message.decision !== undefined) {
@@ -2912,19 +2912,19 @@ function createBaseConflictDecision(): ConflictDecision {
 
 export const ConflictDecision: MessageFns<ConflictDecision> = {
   encode(message: ConflictDecision, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.number !== 0) {
+    if ((message.number ?? 0) !== 0) {
       writer.uint32(8).uint32(message.number);
     }
-    if (message.strategy !== 0) {
+    if ((message.strategy ?? 0) !== 0) {
       writer.uint32(16).int32(message.strategy);
     }
-    if (message.others !== 0) {
+    if ((message.others ?? 0) !== 0) {
       writer.uint32(24).uint32(message.others);
     }
     if (message.preferred !== undefined) {
       writer.uint32(34).string(message.preferred);
     }
-    for (const v of message.made) {
+    for (const v of message.made ?? []) {
       writer.uint32(42).string(v!);
     }
     if (message.decidedAt !== undefined) {
@@ -3029,13 +3029,13 @@ function createBaseDecideConflictRequest(): DecideConflictRequest {
 
 export const DecideConflictRequest: MessageFns<DecideConflictRequest> = {
   encode(message: DecideConflictRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(18).string(message.id);
     }
-    if (message.strategy !== 0) {
+    if ((message.strategy ?? 0) !== 0) {
       writer.uint32(24).int32(message.strategy);
     }
     if (message.choice !== undefined) {
@@ -3177,7 +3177,7 @@ function createBaseListPatternsRequest(): ListPatternsRequest {
 
 export const ListPatternsRequest: MessageFns<ListPatternsRequest> = {
   encode(message: ListPatternsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
     if (message.limit !== undefined) {
@@ -3244,7 +3244,7 @@ function createBaseListPatternsResponse(): ListPatternsResponse {
 
 export const ListPatternsResponse: MessageFns<ListPatternsResponse> = {
   encode(message: ListPatternsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.patterns) {
+    for (const v of message.patterns ?? []) {
       Pattern.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -3308,19 +3308,19 @@ function createBasePattern(): Pattern {
 
 export const Pattern: MessageFns<Pattern> = {
   encode(message: Pattern, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.label !== "") {
+    if ((message.label ?? "") !== "") {
       writer.uint32(18).string(message.label);
     }
-    for (const v of message.sources) {
+    for (const v of message.sources ?? []) {
       writer.uint32(26).string(v!);
     }
-    if (message.strength !== 0) {
+    if ((message.strength ?? 0) !== 0) {
       writer.uint32(33).double(message.strength);
     }
-    if (message.confidence !== 0) {
+    if ((message.confidence ?? 0) !== 0) {
       writer.uint32(41).double(message.confidence);
     }
     if (message.first !== undefined) {
@@ -3451,20 +3451,20 @@ function createBasePatternReason(): PatternReason {
 
 export const PatternReason: MessageFns<PatternReason> = {
   encode(message: PatternReason, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.words) {
+    for (const v of message.words ?? []) {
       writer.uint32(10).string(v!);
     }
-    if (message.together !== 0) {
+    if ((message.together ?? 0) !== 0) {
       writer.uint32(16).uint32(message.together);
     }
-    if (message.each.length !== 0) {
+    if ((message.each?.length ?? 0) !== 0) {
       writer.uint32(26).fork();
-      for (const v of message.each) {
+      for (const v of message.each ?? []) {
         writer.uint32(v);
       }
       writer.join();
     }
-    if (message.days !== 0) {
+    if ((message.days ?? 0) !== 0) {
       writer.uint32(32).uint32(message.days);
     }
     return writer;
@@ -3556,7 +3556,7 @@ function createBaseSetSpacePolicyRequest(): SetSpacePolicyRequest {
 
 export const SetSpacePolicyRequest: MessageFns<SetSpacePolicyRequest> = {
   encode(message: SetSpacePolicyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
     if (message.policy !== undefined) {

@@ -240,13 +240,13 @@ function createBaseDurability(): Durability {
 
 export const Durability: MessageFns<Durability> = {
   encode(message: Durability, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.requested !== 0) {
+    if ((message.requested ?? 0) !== 0) {
       writer.uint32(8).int32(message.requested);
     }
-    if (message.reached !== 0) {
+    if ((message.reached ?? 0) !== 0) {
       writer.uint32(16).int32(message.reached);
     }
-    if (message.copies !== 0) {
+    if ((message.copies ?? 0) !== 0) {
       writer.uint32(24).uint32(message.copies);
     }
     return writer;
@@ -328,21 +328,21 @@ function createBaseMemoryDraft(): MemoryDraft {
 
 export const MemoryDraft: MessageFns<MemoryDraft> = {
   encode(message: MemoryDraft, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.content !== "") {
+    if ((message.content ?? "") !== "") {
       writer.uint32(10).string(message.content);
     }
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(18).string(message.memorySpace);
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(26).string(v!);
     }
     if (message.confidence !== undefined) {
       writer.uint32(33).double(message.confidence);
     }
-    if (message.embedding.length !== 0) {
+    if ((message.embedding?.length ?? 0) !== 0) {
       writer.uint32(42).fork();
-      for (const v of message.embedding) {
+      for (const v of message.embedding ?? []) {
         writer.float(v);
       }
       writer.join();
@@ -491,19 +491,19 @@ function createBaseStoredMemory(): StoredMemory {
 
 export const StoredMemory: MessageFns<StoredMemory> = {
   encode(message: StoredMemory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== "") {
+    if ((message.id ?? "") !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(18).string(message.memorySpace);
     }
-    if (message.content !== "") {
+    if ((message.content ?? "") !== "") {
       writer.uint32(26).string(message.content);
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(34).string(v!);
     }
-    if (message.confidence !== 0) {
+    if ((message.confidence ?? 0) !== 0) {
       writer.uint32(41).double(message.confidence);
     }
     if (message.when !== undefined) {
@@ -515,9 +515,9 @@ export const StoredMemory: MessageFns<StoredMemory> = {
     if (message.metadata !== undefined) {
       Struct.encode(Struct.wrap(message.metadata), writer.uint32(66).fork()).join();
     }
-    if (message.embedding.length !== 0) {
+    if ((message.embedding?.length ?? 0) !== 0) {
       writer.uint32(74).fork();
-      for (const v of message.embedding) {
+      for (const v of message.embedding ?? []) {
         writer.float(v);
       }
       writer.join();
@@ -669,14 +669,14 @@ export const Cue: MessageFns<Cue> = {
     if (message.text !== undefined) {
       writer.uint32(10).string(message.text);
     }
-    if (message.embedding.length !== 0) {
+    if ((message.embedding?.length ?? 0) !== 0) {
       writer.uint32(18).fork();
-      for (const v of message.embedding) {
+      for (const v of message.embedding ?? []) {
         writer.float(v);
       }
       writer.join();
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(26).string(v!);
     }
     if (message.after !== undefined) {
@@ -685,10 +685,10 @@ export const Cue: MessageFns<Cue> = {
     if (message.before !== undefined) {
       Timestamp.encode(message.before, writer.uint32(42).fork()).join();
     }
-    message.metadata.forEach((value, key) => {
+    message.metadata?.forEach((value, key) => {
       Cue_MetadataEntry.encode({ key: key as any, value }, writer.uint32(50).fork()).join();
     });
-    if (message.superseded !== false) {
+    if ((message.superseded ?? false) !== false) {
       writer.uint32(56).bool(message.superseded);
     }
     return writer;
@@ -822,10 +822,10 @@ function createBaseCue_MetadataEntry(): Cue_MetadataEntry {
 
 export const Cue_MetadataEntry: MessageFns<Cue_MetadataEntry> = {
   encode(message: Cue_MetadataEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
+    if ((message.key ?? "") !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== "") {
+    if ((message.value ?? "") !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -889,22 +889,22 @@ function createBaseScoreParts(): ScoreParts {
 
 export const ScoreParts: MessageFns<ScoreParts> = {
   encode(message: ScoreParts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.lexical !== 0) {
+    if ((message.lexical ?? 0) !== 0) {
       writer.uint32(9).double(message.lexical);
     }
-    if (message.vector !== 0) {
+    if ((message.vector ?? 0) !== 0) {
       writer.uint32(17).double(message.vector);
     }
-    if (message.neighbours !== 0) {
+    if ((message.neighbours ?? 0) !== 0) {
       writer.uint32(25).double(message.neighbours);
     }
-    if (message.associations !== 0) {
+    if ((message.associations ?? 0) !== 0) {
       writer.uint32(33).double(message.associations);
     }
-    if (message.time !== 0) {
+    if ((message.time ?? 0) !== 0) {
       writer.uint32(41).double(message.time);
     }
-    if (message.recency !== 0) {
+    if ((message.recency ?? 0) !== 0) {
       writer.uint32(49).double(message.recency);
     }
     if (message.reranker !== undefined) {
@@ -1019,10 +1019,10 @@ export const RecalledMemory: MessageFns<RecalledMemory> = {
     if (message.memory !== undefined) {
       StoredMemory.encode(message.memory, writer.uint32(10).fork()).join();
     }
-    if (message.score !== 0) {
+    if ((message.score ?? 0) !== 0) {
       writer.uint32(17).double(message.score);
     }
-    if (message.confidence !== 0) {
+    if ((message.confidence ?? 0) !== 0) {
       writer.uint32(25).double(message.confidence);
     }
     if (message.parts !== undefined) {
@@ -1111,7 +1111,7 @@ function createBaseMissingPartition(): MissingPartition {
 
 export const MissingPartition: MessageFns<MissingPartition> = {
   encode(message: MissingPartition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.partition !== 0) {
+    if ((message.partition ?? 0) !== 0) {
       writer.uint32(8).uint32(message.partition);
     }
     if (message.space !== undefined) {
@@ -1120,7 +1120,7 @@ export const MissingPartition: MessageFns<MissingPartition> = {
     if (message.node !== undefined) {
       writer.uint32(26).string(message.node);
     }
-    if (message.reason !== "") {
+    if ((message.reason ?? "") !== "") {
       writer.uint32(34).string(message.reason);
     }
     return writer;
@@ -1202,10 +1202,10 @@ function createBaseSpacePolicy(): SpacePolicy {
 
 export const SpacePolicy: MessageFns<SpacePolicy> = {
   encode(message: SpacePolicy, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ack !== 0) {
+    if ((message.ack ?? 0) !== 0) {
       writer.uint32(8).int32(message.ack);
     }
-    if (message.partitionPolicy !== 0) {
+    if ((message.partitionPolicy ?? 0) !== 0) {
       writer.uint32(16).int32(message.partitionPolicy);
     }
     if (message.ttlMs !== undefined) {
@@ -1284,22 +1284,22 @@ function createBaseSpace(): Space {
 
 export const Space: MessageFns<Space> = {
   encode(message: Space, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memorySpace !== "") {
+    if ((message.memorySpace ?? "") !== "") {
       writer.uint32(10).string(message.memorySpace);
     }
-    if (message.memories !== 0n) {
+    if ((message.memories ?? 0n) !== 0n) {
       if (BigInt.asUintN(64, message.memories) !== message.memories) {
         throw new globalThis.Error("value provided for field message.memories of type uint64 too large");
       }
       writer.uint32(16).uint64(message.memories);
     }
-    if (message.forgotten !== 0n) {
+    if ((message.forgotten ?? 0n) !== 0n) {
       if (BigInt.asUintN(64, message.forgotten) !== message.forgotten) {
         throw new globalThis.Error("value provided for field message.forgotten of type uint64 too large");
       }
       writer.uint32(24).uint64(message.forgotten);
     }
-    if (message.bytes !== 0n) {
+    if ((message.bytes ?? 0n) !== 0n) {
       if (BigInt.asUintN(64, message.bytes) !== message.bytes) {
         throw new globalThis.Error("value provided for field message.bytes of type uint64 too large");
       }
