@@ -33,7 +33,8 @@ const unnamed = {
   '@engram/discovery': ['Failure'],
   '@engram/kernel': ['Id'],
   '@engram/memory': ['Database'],
-  '@engram/rpc': ['HandlerOf', 'MessageFns', 'Builtin'],
+  '@engram/replication': ['EffectKinds', 'LegacyEvent', 'LegacyWireMessage', 'Renamed'],
+  '@engram/rpc': ['HandlerOf', 'PartialHandlerOf', 'MessageFns', 'Builtin'],
   '@engram/swim': ['WithoutMember'],
 };
 

@@ -46,11 +46,6 @@ test('a method without a handler answers UNIMPLEMENTED', async () => {
   await expect(client.storeStream([[{ content: 'tea' }]]).next()).rejects.toMatchObject(unimplemented);
 });
 
-test('a handler that is no function is refused at once', () => {
-  expect(() => toGrpcService(MemoryDefinition, { store: 3 } as never)).toThrow('must have a function store, not 3');
-  expect(() => toGrpcService(MemoryDefinition, undefined as never)).toThrow('option handlers must be an object');
-});
-
 test('a response without the fields of later releases has their defaults', async () => {
   const client = await clientOf({
     recall: () => ({ memories: [], confidence: 0.5, partial: false, missing: [], penalty: 0, tookMs: 0 }),

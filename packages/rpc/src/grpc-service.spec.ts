@@ -280,7 +280,7 @@ test('a contract that streams one way only is refused when the service is create
   );
 });
 
-test('a missing handler is reported when the service is created, not when it is called', () => {
+test('a handler that is no function is reported when the service is created, not when it is called', () => {
   const service = {
     fullName: 'x.Y',
     methods: {
@@ -294,7 +294,8 @@ test('a missing handler is reported when the service is created, not when it is 
     },
   } as const;
 
-  expect(() => toGrpcService(service, {} as never)).toThrow('streams in one direction only');
+  expect(() => toGrpcService(service, { watch: 3 } as never)).toThrow('must have a function watch, not 3');
+  expect(() => toGrpcService(service, undefined as never)).toThrow('option handlers must be an object');
 });
 
 function withResolvers<T>(): { promise: Promise<T>; resolve: (value: T) => void } {

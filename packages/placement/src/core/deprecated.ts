@@ -24,6 +24,7 @@ import {
 import { allVoters, type Voter, type VoterConfig } from './quorum.js';
 import { initialState } from './register-messages.js';
 
+export type { LegacyTarget } from './deprecated-fields.js';
 export {
   Rebalancer,
   type RebalanceProgress,

@@ -33,7 +33,7 @@ export type LeaseHolderEvent =
   | { readonly kind: 'accepted' }
   /** The node gives up its lease. It stops renewing it and acknowledges nothing from now on. */
   | { readonly kind: 'released' }
-  /** @deprecated Use `released`. */
+  /** Deprecated: use `released`. */
   | { readonly kind: 'resigned' };
 
 /** Effects of a lease holder. */

@@ -57,7 +57,7 @@ export type ProposerEvent<V> =
    * The current voters from a trusted source. A proposer whose known voters are all dead finds the new ones this way.
    */
   | { readonly kind: 'voters-learned'; readonly voters: readonly Voter[]; readonly votersVersion: number }
-  /** @deprecated Use `voters-learned`. */
+  /** Deprecated: use `voters-learned`. */
   | { readonly kind: 'voters-heard'; readonly voters: readonly Voter[]; readonly votersVersion: number }
   /** Possible voters from an untrusted source. They are asked in addition to the known voters. */
   | { readonly kind: 'voters-rumoured'; readonly voters: readonly Voter[] };

@@ -67,6 +67,7 @@ export type {
   LoggedEntry,
   NewEntry,
   ReachedDurability,
+  CurrentEvent,
   ReplicationEffect,
   ReplicationEvent,
   ReplicationInput,

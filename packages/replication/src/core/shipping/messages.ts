@@ -52,6 +52,7 @@ export interface AppendEvent {
  */
 export type ReplicationEvent = CurrentEvent | LegacyEvent;
 
+/** A `ReplicationEvent` whose kind is not deprecated. */
 export type CurrentEvent =
   /**
    * The assignments that changed, or all of them. An assignment with an epoch that is not higher than the known one
