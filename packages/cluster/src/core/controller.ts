@@ -18,6 +18,7 @@ import {
 import type { NodeInfo } from './cluster-messages.js';
 import { isRemoved } from './admin-commands.js';
 import { caretakersOf, isKeptOutside } from './coordinator.js';
+import { addOldFields, withCurrentFields } from './deprecated-fields.js';
 
 /**
  * Tasks that one node, the controller, does for the whole cluster. It is not a leader: every change goes through the
@@ -151,8 +152,12 @@ export function nextMoves(
   strategy: PlacementStrategy,
   limits: MoveLimits | number = {},
 ): { readonly content: MapContent | undefined; readonly handOvers: readonly PlannedHandover[] } {
-  const given: MoveLimits = typeof limits === 'number' ? { copies: limits, handOvers: limits } : limits;
-  const { copies = 256, handOvers: handOversMax = 16, missingOnly = false, isLost = () => false } = given;
+  if (typeof limits === 'number') {
+    const moves = nextMoves(withCurrentFields(map), isAlive, strategy, { copies: limits, handOvers: limits });
+    if (moves.content) addOldFields(moves.content);
+    return moves;
+  }
+  const { copies = 256, handOvers: handOversMax = 16, missingOnly = false, isLost = () => false } = limits;
   if (map.movesPaused) return { content: undefined, handOvers: [] };
   const plan = planPlacement(withoutLost(map, isLost), undefined, { strategy });
   const preview = previewMoves(map.table, plan.table);

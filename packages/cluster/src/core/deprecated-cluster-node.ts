@@ -4,6 +4,7 @@ import type { ClusterMap, MapContent, RegisterState } from '@engram/placement/co
 import type { Checksum, ReplicationEffect, ReplicationInput, SessionToken } from '@engram/replication/core';
 import { ClusterCore, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-core.js';
 import type { ClusterEffect, ClusterEvent } from './cluster-messages.js';
+import { addOldFields } from './deprecated-fields.js';
 
 /** @deprecated Use `ClusterCoreStart`. */
 export interface ClusterNodeStart extends ClusterCoreStart {
@@ -120,6 +121,7 @@ export class ClusterNode implements Core<ClusterEvent, OldEffect> {
     const effects: OldEffect[] = [];
     // The loop also visits the effects that it appends.
     for (const effect of pending) {
+      if (effect.kind === 'map-changed') addOldFields(effect.map);
       const answer = effect.kind === 'replication' ? defaultAnswer(effect.effect) : undefined;
       if (answer) pending.push(...this.#core.handle({ kind: 'replication', event: answer }, now));
       else if (effect.kind === 'replication')

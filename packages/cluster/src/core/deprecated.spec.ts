@@ -75,7 +75,8 @@ describe('ClusterNode', () => {
     driver.dispatch({ kind: 'card-changed', card: { ...cardOf('a'), addresses: { swim: 'b:1' } } });
     clock.advance(2_000);
     expect(effects).toContainEqual({ kind: 'verb-answered', request: 7, answer: { kind: 'done', changed: true } });
-    expect(core.map?.policies).toMatchObject({ followersWanted: 1, partitionPolicy: 'available' });
+    expect(core.map?.policies).toMatchObject({ followersWanted: 1, factor: 1, partition: 'available' });
+    expect(core.map?.table[0]).toHaveProperty('replicas', []);
     expect(core.map?.roster[0]?.addresses).toEqual({ swim: 'b:1' });
 
     driver.dispatch({ kind: 'leaving' });
@@ -104,6 +105,20 @@ test('a number limits the moves', () => {
   );
   const { content } = nextMoves(map, () => true, 'random', 2);
   expect(content?.table.filter(({ moving }) => moving)).toHaveLength(2);
+});
+
+test('moves are planned for a map with the old field names, and have them too', () => {
+  const policies = { factor: 2, ack: 'quorum', partition: 'majority' };
+  const map = {
+    ...mapOf(['a', 'b', 'c'], []),
+    partitions: 1,
+    policies,
+    table: [{ epoch: 1, primary: 'a', replicas: ['b'] }],
+  };
+  expect(nextMoves(map as never, () => true, 'random', 2).content).toMatchObject({
+    policies,
+    table: [{ replicas: ['b'], moving: { to: 'c' } }],
+  });
 });
 
 test('the renamed functions and constants keep their values', () => {
