@@ -30,12 +30,23 @@ function entriesOf(directory) {
 
 /** Helpers of exported types. Readers do not need their names. */
 const unnamed = {
+  '@engram/cluster': ['DeprecatedClusterEvent', 'DeprecatedReplicationInput', 'Holders', 'OldEffect'],
   '@engram/discovery': ['Failure'],
   '@engram/kernel': ['Id'],
-  '@engram/memory': ['Database'],
+  '@engram/memory': ['Database', 'DeprecatedStoreMethods'],
   '@engram/replication': ['EffectKinds', 'LegacyEvent', 'LegacyWireMessage', 'Renamed'],
   '@engram/rpc': ['HandlerOf', 'PartialHandlerOf', 'MessageFns', 'Builtin'],
-  '@engram/swim': ['WithoutMember'],
+  '@engram/swim': [
+    'WithoutMember',
+    'ByEpoch',
+    'DecodedPacket',
+    'DeprecatedNodeMethods',
+    'GivenMessage',
+    'GivenPacket',
+    'HasEpoch',
+    'Ranked',
+    'RingKey',
+  ],
 };
 
 const directories = readdirSync(join(root, 'packages'))

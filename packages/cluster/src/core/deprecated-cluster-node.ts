@@ -83,6 +83,7 @@ export class ClusterNode implements Core<ClusterEvent, OldEffect> {
   get isRemoved(): boolean {
     return this.#core.isRemoved;
   }
+  /** As in `ClusterCore`. */
   holdsLease(now: Instant): boolean {
     return this.#core.holdsLease(now);
   }
@@ -90,21 +91,27 @@ export class ClusterNode implements Core<ClusterEvent, OldEffect> {
   leads(partition: number, now: Instant): boolean {
     return this.#core.acceptsWrites(partition, now);
   }
+  /** As in `ClusterCore`. */
   partition(partition: number): ReturnType<ClusterCore['partition']> {
     return this.#core.partition(partition);
   }
+  /** As in `ClusterCore`. */
   hasApplied(token: SessionToken): boolean {
     return this.#core.hasApplied(token);
   }
+  /** As in `ClusterCore`. */
   replicationStatus(now: Instant): ReturnType<ClusterCore['replicationStatus']> {
     return this.#core.replicationStatus(now);
   }
+  /** As in `ClusterCore`. */
   replicationCounters(): ReturnType<ClusterCore['replicationCounters']> {
     return this.#core.replicationCounters();
   }
+  /** As in `ClusterCore`. */
   replicationRecords(): ReturnType<ClusterCore['replicationRecords']> {
     return this.#core.replicationRecords();
   }
+  /** As in `ClusterCore`. */
   retainFrom(): ReturnType<ClusterCore['retainFrom']> {
     return this.#core.retainFrom();
   }

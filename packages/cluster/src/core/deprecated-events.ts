@@ -17,19 +17,19 @@ export type Verb =
     };
 
 export type DeprecatedClusterEvent =
-  /** @deprecated Use `cluster-joined`. */
+  /** Deprecated: use `cluster-joined`. */
   | { readonly kind: 'joined'; readonly clusterId: ClusterId; readonly founded: boolean }
-  /** @deprecated Use `members-changed`. */
+  /** Deprecated: use `members-changed`. */
   | { readonly kind: 'members'; readonly nodes: readonly SeenNode[] }
-  /** @deprecated Use `addresses-changed`. */
+  /** Deprecated: use `addresses-changed`. */
   | { readonly kind: 'card-changed'; readonly card: NodeInfo }
-  /** @deprecated Use `vote-persisted`. */
+  /** Deprecated: use `vote-persisted`. */
   | { readonly kind: 'acceptor-persisted' }
-  /** @deprecated Use `vote-persist-failed`. */
+  /** Deprecated: use `vote-persist-failed`. */
   | { readonly kind: 'acceptor-persist-failed'; readonly reason: string }
-  /** @deprecated Use `admin-command`. */
+  /** Deprecated: use `admin-command`. */
   | { readonly kind: 'verb-asked'; readonly request: number; readonly verb: Verb }
-  /** @deprecated Use `leave`. */
+  /** Deprecated: use `leave`. */
   | { readonly kind: 'leaving' };
 
 export function currentEvent(event: DeprecatedClusterEvent): ClusterEvent {

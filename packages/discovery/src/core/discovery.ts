@@ -65,9 +65,9 @@ export type DiscoveryInput =
   | { readonly kind: 'registered'; readonly source: string; readonly attempt: number }
   | ({ readonly kind: 'register-failed'; readonly source: string; readonly attempt: number } & Failure)
   | { readonly kind: 'deregister' }
-  /** @deprecated Use `refresh`. */
+  /** Deprecated: use `refresh`. */
   | { readonly kind: 'ask' }
-  /** @deprecated Use `own-addresses-changed`. */
+  /** Deprecated: use `own-addresses-changed`. */
   | { readonly kind: 'own'; readonly own: readonly string[] };
 
 /** Actions and events for the driver. Look-ups, watches and registrations of a source are numbered by `attempt`. */

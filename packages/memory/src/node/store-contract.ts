@@ -111,7 +111,7 @@ export const defaultSpace: SpaceId = parseSpaceId('default');
  * The log makes a write durable. In a crash the store can lose everything after `durableApplied`. When it is opened
  * again, the caller must apply the log again from `applied.lsn + 1`.
  */
-export interface MemoryStore extends Partial<DeprecatedStoreMethods> {
+export interface MemoryStore extends DeprecatedStoreMethods {
   /**
    * The position up to which operations are applied. After opening, this is the position in lmdb, and the log must be
    * replayed from `lsn + 1`.

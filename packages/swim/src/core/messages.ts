@@ -34,7 +34,7 @@ export type SwimEvent =
    * `join` ends the check.
    */
   | { readonly kind: 'check-id-conflict'; readonly request: RequestId }
-  /** @deprecated Use `check-id-conflict`. */
+  /** Deprecated: use `check-id-conflict`. */
   | { readonly kind: 'inquire'; readonly request: RequestId }
   /** Raise the generation above that of another process with this id, before joining. */
   | { readonly kind: 'supersede'; readonly request: RequestId; readonly generation: number }

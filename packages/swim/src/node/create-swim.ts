@@ -122,7 +122,7 @@ export interface SwimMachine {
  */
 export async function createSwim<M = Uint8Array>(
   options: CreateSwimOptions<M>,
-): Promise<SwimNode<M> & DeprecatedNodeMethods> {
+): Promise<SwimNode<M> & Required<DeprecatedNodeMethods>> {
   checkOptions<CreateSwimOptions<M>>('createSwim', options, {
     cluster: true,
     name: true,

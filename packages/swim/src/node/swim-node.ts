@@ -29,7 +29,7 @@ export type Payload = Uint8Array | string;
  * Asynchronous methods reject with an EngramError, or with the reason of the given signal. After `close` the error
  * is `shutting_down`. No input from the network causes an exception.
  */
-export interface SwimNode<M = Uint8Array> extends AsyncDisposable, Partial<DeprecatedNodeMethods> {
+export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNodeMethods {
   readonly cluster: ClusterId;
   readonly name: NodeId;
   /** Where other nodes reach this one. */
