@@ -8,7 +8,20 @@ import { expect, test } from 'vitest';
 const main = join(import.meta.dirname, '../main.ts');
 
 /** Packages that only a node needs, or a single command. Most take longer to load than everything that the commands need. */
-const heavy = ['@grpc/grpc-js', 'fastify', 'jsonc-parser', 'lmdb', 'pino', 'prom-client', 'smol-toml', 'undici', 'zod'];
+const heavy = [
+  '@grpc/grpc-js',
+  'csv-parse',
+  'fastify',
+  'jsonc-parser',
+  'lmdb',
+  'markdown-it',
+  'pino',
+  'prom-client',
+  'smol-toml',
+  'undici',
+  'yaml',
+  'zod',
+];
 
 test.each([['--version'], ['store', 'A grey cat'], ['spaces'], ['conflicts']])(
   '`engram %s` loads no package that only a node needs',
