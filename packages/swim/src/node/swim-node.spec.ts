@@ -174,7 +174,9 @@ describe('a cluster on real sockets', () => {
     // to a family.
     const indirect = (node: SwimNode) =>
       node.metrics().probes['acked-by-relay'] + node.metrics().probes['acked-by-stream'];
-    await until(() => indirect(v4) > 0 && indirect(v6) > 0);
+    // A busy machine can miss the probe timeouts, so that a member is dead until it has refuted that.
+    const seesAll = (node: SwimNode) => node.members.all.every(({ state }) => state === 'alive');
+    await until(() => indirect(v4) > 0 && indirect(v6) > 0 && [both, v4, v6].every(seesAll));
     expect([stateOf(v4, 'n3'), stateOf(v6, 'n2')]).toEqual(['alive', 'alive']);
     await both.send('n2', 'over IPv4');
     await both.send('n3', 'over IPv6');
