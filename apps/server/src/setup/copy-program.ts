@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
-import { basename, dirname, join, relative, sep } from 'node:path';
+import { basename, dirname, join, relative, sep, toNamespacedPath } from 'node:path';
 import { EngramError } from '@engram/kernel';
 
 interface Manifest {
@@ -79,11 +79,13 @@ export async function copyPackages(packages: readonly ProgramPackage[], destinat
     await cp(source, join(destination, ...place.flatMap((name) => ['node_modules', name])), {
       recursive: true,
       dereference: true,
-      filter: (file) => file === source || isNeeded(manifest, relative(source, file)),
+      // On Windows some versions of Node.js pass the path with the prefix `\\?\`.
+      filter: (file) => isNeeded(manifest, relative(toNamespacedPath(source), toNamespacedPath(file))),
     });
 }
 
 function isNeeded({ name, files }: Manifest, path: string): boolean {
+  if (path === '') return true;
   const [first = '', second] = path.split(sep);
   if (first === 'node_modules' || unread.test(basename(path))) return false;
   if (name === 'onnxruntime-web' && first === 'dist' && second !== undefined) return runtimeForNode.test(second);

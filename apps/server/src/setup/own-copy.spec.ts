@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import path, { dirname, join } from 'node:path';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ownCopy } from './own-copy.js';
 
 let scratch: string;
@@ -53,6 +54,26 @@ test('the copy runs without its original, and each package gets the version that
   );
   expect(existsSync(join(copy.directory, 'node_modules/unrelated'))).toBe(false);
   expect(ownCopy(user, dirname(dirname(copy.script)))).toMatchObject({ directory: copy.directory, isInstalled: true });
+});
+
+test('the copy has what our packages publish, also where Node.js gives paths a prefix', async () => {
+  add('node_modules/@engram/server', '@engram/server', '1', ['a'], { files: ['bin', 'dist'] });
+  write('node_modules/@engram/server/notes.txt', '');
+  const copy = ownCopy(user, server);
+  if (process.platform === 'linux') {
+    // Stands for the `\\?\` of Windows: another absolute path to the same file.
+    const prefix = '/proc/self/root';
+    const spy = vi.spyOn(path, 'toNamespacedPath');
+    spy.mockImplementation((file) => (String(file).startsWith(scratch) ? prefix + file : file));
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      spy.mockRestore();
+      syncBuiltinESMExports();
+    });
+  }
+  await copy.install();
+  expect(readdirSync(dirname(dirname(copy.script))).sort()).toEqual(['bin', 'dist', 'package.json']);
+  expect(readdirSync(join(copy.directory, 'node_modules/a')).sort()).toEqual(['dist', 'package.json']);
 });
 
 test('another build of the same version gets its own copy, and so does one with the embedder', async () => {

@@ -3,8 +3,9 @@
  * file of a node that runs.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { removePath, replaceFile } from '@engram/kernel/node';
 import { programFile } from '../program-file.js';
 import { version } from '../version.js';
 import { copyPackages, programDigest, programPackages } from './copy-program.js';
@@ -34,10 +35,10 @@ export function ownCopy(userDirectory: string, program = dirname(dirname(program
         await copyPackages(packages, partial);
         // Another setup may have finished first.
         if (existsSync(script)) return;
-        await rm(directory, { recursive: true, force: true });
-        await rename(partial, directory);
+        await removePath(directory, { recursive: true, force: true });
+        await replaceFile(partial, directory);
       } finally {
-        await rm(partial, { recursive: true, force: true });
+        await removePath(partial, { recursive: true, force: true });
       }
     },
   };
