@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { retryWhileBusy } from '@engram/kernel/node';
+import { fileIdentity, retryWhileBusy } from '@engram/kernel/node';
 
 /** Where a command on the machine of a node finds the node, and the key of that machine. */
 export interface LocalAccess {
@@ -26,10 +26,7 @@ export function localAccessFile(dataDirectory: string): string {
 
 /** The same for every path that leads to a directory, and another for a copy of it. Undefined if there is none. */
 export function identityOf(directory: string): Promise<string | undefined> {
-  return stat(directory, { bigint: true }).then(
-    ({ dev, ino }) => `${dev}:${ino}`,
-    () => undefined,
-  );
+  return stat(directory, { bigint: true }).then(fileIdentity, () => undefined);
 }
 
 export async function isSameDirectory(one: string, other: string): Promise<boolean> {

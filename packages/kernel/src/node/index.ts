@@ -14,6 +14,7 @@ export { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { atFixedRate } from './fixed-rate.js';
 export { isBrokenPipe, isDiskFull } from './system/error-codes.js';
 export {
+  fileIdentity,
   isOpenToOthers,
   removePath,
   replaceFile,

@@ -1,4 +1,4 @@
-import { renameSync, type RmOptions, type Stats } from 'node:fs';
+import { renameSync, type BigIntStats, type RmOptions, type Stats } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 
@@ -67,6 +67,14 @@ export async function syncDirectory(path: string): Promise<void> {
     const unsupported = windows ? ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'EBUSY'] : ['EINVAL', 'ENOTSUP'];
     if (!unsupported.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }
+}
+
+/**
+ * Identifies a file or directory, whatever path leads to it and whichever process asks. On Windows that is its number
+ * alone: libuv 1.49 and 1.50 (Node.js 22.12 to 22.16, 24.0 and 24.1) report another device than other versions do.
+ */
+export function fileIdentity({ dev, ino }: Pick<BigIntStats, 'dev' | 'ino'>): string {
+  return process.platform === 'win32' ? String(ino) : `${dev}:${ino}`;
 }
 
 /** Whether the mode of a file gives other users access. Never on Windows, where access lists decide and the mode is made up. */

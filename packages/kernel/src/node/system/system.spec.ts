@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { isDiskFull } from './error-codes.js';
-import { isOpenToOthers, retryWhileBusy } from './files.js';
+import { fileIdentity, isOpenToOthers, retryWhileBusy } from './files.js';
 import { ipv6Zone } from './network.js';
 import { isProcessRunning, stopSignals } from './processes.js';
 
@@ -42,6 +42,18 @@ test('Windows has no modes, more signals that stop a server, and numbers for its
   expect(stopSignals()).toEqual(expect.arrayContaining(['SIGINT', 'SIGBREAK', 'SIGHUP']));
   on('linux');
   expect([isOpenToOthers({ mode: 0o640 }), ipv6Zone('eth0', addresses)]).toEqual([true, 'eth0']);
+});
+
+test('on Windows a directory keeps its identity between versions of Node.js that disagree about its device', () => {
+  const seen = [
+    { dev: 0n, ino: 7n },
+    { dev: 3_163_614_271n, ino: 7n },
+    { dev: 0n, ino: 8n },
+  ];
+  on('win32');
+  expect(seen.map(fileIdentity)).toEqual(['7', '7', '8']);
+  on('linux');
+  expect(new Set(seen.map(fileIdentity)).size).toBe(3);
 });
 
 test('a number that names no single process is not running', () => {
