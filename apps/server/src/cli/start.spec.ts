@@ -93,6 +93,7 @@ test('the commands of the banner are quoted for the shell of the system', () => 
   const server = { ...new FakeServer(), close: async () => {}, dataDirectory: '/Application Support' };
   expect(renderBanner({ ...server, wantsKeys: true }, 'sh')).toContain("status --data-dir '/Application Support'");
   expect(renderBanner(server, 'cmd')).toMatch(/ store "The first thing I remember"\n.* recall "first thing"\n/);
+  expect(renderBanner(server, 'cmd')).toContain('status  npm.cmd run --silent engram -- status');
 });
 
 describe('a signal', () => {

@@ -161,6 +161,7 @@ export function renderBanner(
   shell: Shell = localShell(),
 ): string {
   const url = `${isHttps ? 'https' : 'http'}://${reachable(httpAddress)}`;
+  const engram = ownCommand(shell);
   const words = (...all: string[]): string => quoteCommand(all, shell);
   // On this machine, the data directory stands for the address and the key.
   const elsewhere = wantsKeys
@@ -203,11 +204,11 @@ export function renderBanner(
  * The command that started this program. A clone that was not built has only the npm script. Under npx the file is named,
  * because npx would fetch and run a stranger's package named `engram` wherever this one is not installed.
  */
-const engram = import.meta.url.endsWith('.ts')
-  ? 'npm run --silent engram --'
-  : process.env['npm_command'] === 'exec'
-    ? `node "${programFile}"`
-    : 'engram';
+function ownCommand(shell: Shell): string {
+  // For `npm`, PowerShell runs npm.ps1 and drops the `--`, so npm would take the options for its own.
+  if (import.meta.url.endsWith('.ts')) return `${shell === 'sh' ? 'npm' : 'npm.cmd'} run --silent engram --`;
+  return process.env['npm_command'] === 'exec' ? `node "${programFile}"` : 'engram';
+}
 
 /** Replaces a wildcard address, which cannot be called, with loopback. */
 function reachable(address: string): string {
