@@ -21,10 +21,10 @@ export function ensureInstalled() {
   const installed = modifiedAt(join(root, 'node_modules', '.package-lock.json'));
   if (installed !== undefined && installed >= (modifiedAt(join(root, 'package-lock.json')) ?? 0)) return;
   console.log('Installing dependencies (npm ci) …');
-  const { status } = spawnSync('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error'], {
+  const { status } = spawnSync('npm ci --no-audit --no-fund --loglevel=error', {
     cwd: root,
     stdio: 'inherit',
-    shell: process.platform === 'win32',
+    shell: true,
   });
   if (status !== 0) {
     console.error('npm ci failed; its message is above. Nothing was started.');

@@ -5,10 +5,10 @@
  * Libraries are packed unchanged. An application also lists every package that it was tested with, in its exact
  * version, because npm 12, pnpm and yarn read no lock file from a package.
  */
-import { execFileSync } from 'node:child_process';
+import { execSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve, toNamespacedPath } from 'node:path';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
 
@@ -43,24 +43,18 @@ export function pack(destination, adapt = (manifest) => manifest) {
     const directories = published.map(({ directory }, index) => {
       requireBuild(directory);
       const copy = join(scratch, basename(directory));
-      const filter = (path) => !/^(node_modules|out-tsc|test)$/.test(relative(directory, path));
+      // On Windows some versions of Node.js pass the path with the prefix `\\?\`.
+      const filter = (path) =>
+        !/^(node_modules|out-tsc|test)$/.test(relative(toNamespacedPath(directory), toNamespacedPath(path)));
       cpSync(directory, copy, { recursive: true, filter });
       writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifests[index], null, 2)}\n`);
-      return copy;
+      return `./${basename(copy)}`;
     });
     // The builds were checked above. The copies could not check them, because they have no `tools` folder next to them.
-    const args = [
-      'pack',
-      ...directories,
-      '--json',
-      '--ignore-scripts',
-      '--loglevel=error',
-      '--pack-destination',
-      destination,
-    ];
-    const packed = JSON.parse(
-      execFileSync('npm', args, { cwd: scratch, encoding: 'utf8', shell: process.platform === 'win32' }),
-    );
+    // On Windows only a shell can start npm, so the line has no path of the user, which may contain spaces.
+    const line = `npm pack ${directories.join(' ')} --json --ignore-scripts --loglevel=error`;
+    const env = { ...process.env, npm_config_pack_destination: destination };
+    const packed = JSON.parse(execSync(line, { cwd: scratch, encoding: 'utf8', env }));
     return manifests.map((manifest) => {
       const { filename, files } = Object.values(packed).find(({ name }) => name === manifest.name);
       return {

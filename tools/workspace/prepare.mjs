@@ -3,7 +3,7 @@
  * and copies it to `dist/` with all its dependencies. So the installed package has the versions of the lock file and the add-ons
  * of this machine, runs no install script, and asks no registry for an `@engram` name. After `npm ci` it does nothing.
  */
-import { execFileSync } from 'node:child_process';
+import { execSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, unlinkSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -14,8 +14,8 @@ const root = resolve(import.meta.dirname, '../..');
 if (isAbsolute(process.env.npm_package_resolved ?? '')) {
   undoGlobalLink();
   if (!existsSync(join(root, 'node_modules/.package-lock.json')))
-    npm('ci', '--include=dev', '--include=optional', '--ignore-scripts', '--no-audit', '--no-fund');
-  npm('run', 'build');
+    npm('ci --include=dev --include=optional --ignore-scripts --no-audit --no-fund');
+  npm('run build');
 
   const { tsImport } = await import('tsx/esm/api');
   const copier = pathToFileURL(join(root, 'apps/server/src/setup/copy-program.ts'));
@@ -27,6 +27,9 @@ if (isAbsolute(process.env.npm_package_resolved ?? '')) {
 /**
  * Before it packs a temporary clone, npm runs `npm install` there. That inherits `--global`, so it installs no dependencies, and
  * replaces the directory that npm is about to fill with a link to the clone, which npm then deletes.
+ *
+ * It also collides with the backup that npm keeps of an older installation, before any script of ours runs: npm 10 fails, npm 11.19
+ * deletes the backup. So the README upgrades through `npm pack`.
  */
 function undoGlobalLink() {
   if (process.env.npm_config_global !== 'true' && process.env.npm_config_location !== 'global') return;
@@ -40,15 +43,14 @@ function undoGlobalLink() {
 }
 
 /** Runs npm for this project, without the options that say what the outer npm installs, and where. */
-function npm(...args) {
+function npm(args) {
   const outer =
     /^npm_(config_(global|location|prefix|local_prefix|omit|package|call|workspaces?|dry_run)|package_.*)$/i;
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !outer.test(name)));
-  execFileSync('npm', args, {
+  execSync(`npm ${args}`, {
     cwd: root,
     env: { ...env, NX_DAEMON: 'false', NX_TUI: 'false' },
     // The output of `npm pack --json` is on stdout.
     stdio: ['ignore', 2, 2],
-    shell: process.platform === 'win32',
   });
 }
