@@ -1,4 +1,4 @@
-/** The commands of "Three nodes" in the README, as printed, but with other ports and their own directory. */
+/** The commands of "Three nodes" in the server's README, as printed, but with other ports and their own directory. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePorts } from '../harness/free-ports.js';
 
 const root = resolve(import.meta.dirname, '../..');
-const [, section = ''] = /^## Three nodes$([^]*?)^## /m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
+const readme = readFileSync(join(root, 'apps/server/README.md'), 'utf8');
+const [, section = ''] = /^## Three nodes$([^]*?)^## /m.exec(readme) ?? [];
 const lines = (/```sh\n([^]*?)```/.exec(section)?.[1] ?? '').trim().split('\n');
 
 /** The ports that the README uses: HTTP, gRPC and SWIM of each of the three nodes. */

@@ -31,6 +31,7 @@ const repeatMs = values.update ? 15_000 : 90_000;
 const runbooks = join(root, 'docs/operations');
 const pages = [
   join(root, 'README.md'),
+  join(root, 'apps/server/README.md'),
   join(root, 'docs/agents.md'),
   join(root, 'docs/memories.md'),
   ...readdirSync(runbooks)

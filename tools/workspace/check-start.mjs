@@ -69,12 +69,14 @@ function checkReadme() {
   );
 }
 
-/** The lines of the README's second shell block, with the port of this run. */
+/** The lines of the README's shell block that begins with curl, with the port of this run. */
 function readmeLines() {
   const blocks = [...readFileSync(join(root, 'README.md'), 'utf8').matchAll(/```sh\n([\s\S]*?)```/g)].map(([, text]) =>
     text.trim().split('\n'),
   );
-  return blocks[1].map((line) => line.replaceAll('127.0.0.1:7432', `127.0.0.1:${httpPort}`));
+  return blocks
+    .find(([first]) => first.startsWith('curl '))
+    .map((line) => line.replaceAll('127.0.0.1:7432', `127.0.0.1:${httpPort}`));
 }
 
 function run(line) {

@@ -14,7 +14,13 @@ const scratch = join(root, 'out-tsc', 'readme-spec');
 beforeAll(() => void mkdirSync(scratch, { recursive: true }));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-const blocks = [...readme.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code = '']) => code);
+/** The examples in the README, then those that it links to. */
+const blocks = [
+  ...[...readme.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code = '']) => code),
+  ...[...readme.matchAll(/\]\((\S*docs\/examples\/\S+\.ts)\)/g)].map(([, link = '']) =>
+    readFileSync(join(root, link), 'utf8'),
+  ),
+];
 
 function blockWith(text: string): string {
   const found = blocks.filter((code) => code.includes(text)).at(-1);

@@ -1,3 +1,20 @@
+/**
+ * Maelstrom's workload `lin-kv`, served by the register that holds a cluster's map, so that Jepsen can check it for
+ * linearizability. After `npm run build`, in the directory of Maelstrom (https://github.com/jepsen-io/maelstrom):
+ *
+ * ```sh
+ * ./maelstrom test -w lin-kv --bin CLONE/apps/netsim/bin/netsim.js --node-count 5 --concurrency 4n --rate 100 \
+ *   --time-limit 60 --nemesis partition -- maelstrom-node
+ * ```
+ *
+ * All keys, at most 4096, share the one value of the register, so writes compete. The first seven nodes vote and keep
+ * their votes only in memory, so no node may be restarted. A request without a majority after 900 ms gets error 0: it
+ * may have happened. Maelstrom's clients wait a second, or ten times `--latency` if that is longer; set `--timeout` a
+ * little lower, such as 1500 for `--latency 200`.
+ *
+ * Maelstrom 0.2.5-SNAPSHOT (cb7f072) found all of 15 runs linearizable, with 3, 5 and 9 nodes, partitions and latencies
+ * up to 200 ms, and found each of three planted bugs. The project's own tests use their own router instead.
+ */
 import { canonicalJson, unreachable } from '@engram/kernel';
 import { errorBody, type Body } from './protocol.js';
 import { keyLengthMax, keysMax, valueLengthMax } from './table.js';

@@ -6,7 +6,11 @@ import { fakeCli, FakeHost } from './fake-cli.js';
 import { buildProgram } from './program.js';
 
 const root = resolve(import.meta.dirname, '../../../..');
-const pages = ['README.md', ...readdirSync(join(root, 'docs/operations')).map((name) => `docs/operations/${name}`)];
+const pages = [
+  'README.md',
+  'apps/server/README.md',
+  ...readdirSync(join(root, 'docs/operations')).map((name) => `docs/operations/${name}`),
+];
 const program = buildProgram(fakeCli(), new FakeHost(), () => undefined);
 
 test.each(pages)('%s', (page) => {

@@ -95,7 +95,10 @@ import { Unheard, unheardMs } from './unheard.js';
 export interface ClusterCoreStart {
   readonly now: Instant;
   readonly card: NodeInfo;
-  /** The vote read from disk. Synced after the read, because the previous process may have crashed before the sync. */
+  /**
+   * The vote read from disk. Synced after the read, because the previous process may have crashed before the sync. A
+   * vote that cannot be read must never be passed as missing.
+   */
   readonly acceptor: AcceptorState<MapContent> | undefined;
   /** True only if the disk is new. Otherwise the node may have granted leases before, and waits until they expire. */
   readonly fresh: boolean;

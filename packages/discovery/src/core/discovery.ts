@@ -150,6 +150,11 @@ interface SourceState {
  *
  * Each source has its own interval, timeout and backoff, and never waits for another one. Its last answer remains
  * valid until it returns a new one, even if the source fails permanently.
+ *
+ * The interval is `refreshMs`, randomly shortened by up to a tenth. A shorter TTL shortens it, but not below
+ * `refreshMinMs`, and a working watch makes it ten times as long. While no peer is known, it doubles from 1 s to a
+ * sixth of `refreshMs`. After a failure, the delay is a random part of a window that doubles from 250 ms to
+ * `refreshMs`, or to a sixth of it while no peer is known.
  */
 export class DiscoveryCore implements Core<DiscoveryInput, DiscoveryEffect> {
   readonly #random: Random;

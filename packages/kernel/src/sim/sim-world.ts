@@ -68,6 +68,15 @@ const eventsPerInstantMax = 1_000_000;
  * A simulated world of nodes, their network and their clocks. It runs in virtual time and replays from a seed. Events
  * run one at a time: an event is handled, the checks run, then the next event follows. Nothing runs in parallel.
  *
+ * - The seed determines the order of events at the same instant.
+ * - A draw from one random stream never changes another, and an extra event on one node reorders none elsewhere.
+ * - After a pause, late timers run first and then sockets are read, as in an event loop. A paused process accepts and
+ *   reads its streams only when it runs again.
+ * - A timer for an instant in the past runs 100 µs later, after the events that have already arrived.
+ * - No code of a killed node runs. Using its environment throws `assertion_failed`.
+ *
+ * `test/sim-speed.ts` measures the events per second.
+ *
  * After a `SimFailure` the world may still be inspected, but it must not run again.
  */
 export class SimWorld {

@@ -71,6 +71,16 @@ export interface KnownLogEnd {
  * Every other fault is damage. Proof is a later frame of a later group, a sync marker, a later segment, the marker of
  * a clean shutdown, or `knownDurableLsn`. Valid frames after a fault prove nothing if they belong to the same group
  * as the missing frame, because a disk may write the sectors of one group in any order.
+ *
+ * Limits of detection:
+ *
+ * - After a crash, nothing may prove yet that the last group was durable. If it is also damaged before the next start,
+ *   it is cut off as a torn tail. The sync marker limits this to the last 200 ms.
+ * - The same happens if the newest segment loses its end together with the proofs. If it is truncated between two
+ *   frames, or its end is zeroed, the log seems to end there. `knownDurableLsn` excludes both cases for applied entries.
+ * - Missing segments at the beginning are not detected, because retention removes the oldest ones.
+ * - CRC-32 detects any burst of up to 32 bits and accepts random bytes once in 2^32 frames. It does not protect against
+ *   an attacker who can write the files.
  */
 export class LogRecovery {
   readonly #checksum: Checksum;
