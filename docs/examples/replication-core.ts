@@ -59,15 +59,13 @@ const replicas = [anna, ben].map((node) => ({ node, storageId: `disk-of-${node}`
 for (const node of network.values())
   node.dispatch({ kind: 'assignments-changed', entries: [{ partition: 7, epoch: 1, primary: anna, replicas }] });
 network.get(anna).dispatch({ kind: 'lease', validUntil: instant(2_000_000) });
-network
-  .get(anna)
-  .dispatch({
-    kind: 'append',
-    request: 1,
-    partition: 7,
-    level: 'quorum',
-    entries: [{ hlc: hlcOf(1, 0), payload: new TextEncoder().encode('the kettle is on') }],
-  });
+network.get(anna).dispatch({
+  kind: 'append',
+  request: 1,
+  partition: 7,
+  level: 'quorum',
+  entries: [{ hlc: hlcOf(1, 0), payload: new TextEncoder().encode('the kettle is on') }],
+});
 
 /* It prints:
 ben applies 2: the kettle is on
