@@ -57,12 +57,10 @@ describe('the alerts', () => {
   });
 
   const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
-  if (!hasPromtool)
-    console.log('skipped: promtool (Debian package prometheus) is not here, so the alerts are not tried out');
   test.runIf(hasPromtool).each([
     ['are valid for Prometheus', ['check', 'config', join(prometheus, 'prometheus.yml')]],
     ['fire, and clear when the cause is gone', ['test', 'rules', ...tests]],
-  ])('%s', (_what, command) => {
+  ])('%s', { meta: { skipReason: 'promtool is not installed' } }, (_what, command) => {
     const { status, stdout, stderr } = spawnSync('promtool', command, { encoding: 'utf8' });
     expect({ status, output: stdout + stderr }).toMatchObject({ status: 0 });
   });

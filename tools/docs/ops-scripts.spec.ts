@@ -53,14 +53,17 @@ test('each script is in the runbooks', () => {
 });
 
 const hasShellcheck = spawnSync('shellcheck', ['--version']).status === 0;
-if (!hasShellcheck) console.log('skipped: shellcheck is not here, so the scripts are not checked');
-test.runIf(hasShellcheck)('shellcheck has nothing to say', () => {
-  const machines = join(root, 'tools/runbooks/machines');
-  const files = [
-    ...scripts.map((name) => join(directory, name)),
-    ...readdirSync(machines).map((name) => join(machines, name)),
-    join(root, 'tools/runbooks/world.sh'),
-  ];
-  const { stdout } = spawnSync('shellcheck', ['-x', ...files], { encoding: 'utf8' });
-  expect(stdout).toBe('');
-});
+test.runIf(hasShellcheck)(
+  'shellcheck has nothing to say',
+  { meta: { skipReason: 'shellcheck is not installed' } },
+  () => {
+    const machines = join(root, 'tools/runbooks/machines');
+    const files = [
+      ...scripts.map((name) => join(directory, name)),
+      ...readdirSync(machines).map((name) => join(machines, name)),
+      join(root, 'tools/runbooks/world.sh'),
+    ];
+    const { stdout } = spawnSync('shellcheck', ['-x', ...files], { encoding: 'utf8' });
+    expect(stdout).toBe('');
+  },
+);

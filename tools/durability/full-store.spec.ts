@@ -33,15 +33,18 @@ const program = `
   await database.close();
 `;
 
-if (missingSmallDisk !== undefined) console.log(`skipped: a large store on a full disk: ${missingSmallDisk}`);
 
-test.runIf(missingSmallDisk === undefined)('a store above 100 MB reports a full disk, and resumes with space', () => {
-  const disk = new SmallDisk(128);
-  onTestFinished(() => disk.remove());
-  const { signal, stdout, stderr } = spawnSync(
-    process.execPath,
-    ['--conditions=@engram/source', '--import=tsx', '--input-type=module', '--eval', program, disk.directory],
-    { cwd: import.meta.dirname, encoding: 'utf8', timeout: 120_000 },
-  );
-  expect({ signal, stdout }, stderr).toEqual({ signal: null, stdout: 'disk_full stored\n' });
-});
+test.runIf(missingSmallDisk === undefined)(
+  'a store above 100 MB reports a full disk, and resumes with space',
+  { meta: { skipReason: missingSmallDisk } },
+  () => {
+    const disk = new SmallDisk(128);
+    onTestFinished(() => disk.remove());
+    const { signal, stdout, stderr } = spawnSync(
+      process.execPath,
+      ['--conditions=@engram/source', '--import=tsx', '--input-type=module', '--eval', program, disk.directory],
+      { cwd: import.meta.dirname, encoding: 'utf8', timeout: 120_000 },
+    );
+    expect({ signal, stdout }, stderr).toEqual({ signal: null, stdout: 'disk_full stored\n' });
+  },
+);

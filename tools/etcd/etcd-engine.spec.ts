@@ -5,9 +5,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { missing, startEtcd, type LocalServer } from '../harness/local-servers.js';
 
 const etcdMissing = missing('etcd');
-if (etcdMissing !== undefined) console.warn(`skipped: tests of the coordinator against a real etcd; ${etcdMissing}`);
 
-describe.skipIf(etcdMissing !== undefined)('a real etcd', () => {
+describe.skipIf(etcdMissing !== undefined)('a real etcd', { meta: { skipReason: etcdMissing } }, () => {
   let etcd: LocalServer;
   beforeAll(async () => (etcd = await startEtcd()));
   afterAll(() => etcd?.stop());

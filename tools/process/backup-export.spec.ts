@@ -33,9 +33,8 @@ async function startFilled(name: string, environment: Readonly<Record<string, st
   return node;
 }
 
-if (missingS3 !== undefined) console.log(`skipped: exports to an S3-compatible store: ${missingS3}`);
 
-describe.runIf(missingS3 === undefined)('an S3-compatible store', () => {
+describe.runIf(missingS3 === undefined)('an S3-compatible store', { meta: { skipReason: missingS3 } }, () => {
   let store: S3Server;
   beforeAll(async () => {
     store = await startS3();
@@ -123,10 +122,10 @@ function clientOptions({ environment }: S3Server) {
   };
 }
 
-if (missingSmallDisk !== undefined) console.log(`skipped: the test of a full disk of backups: ${missingSmallDisk}`);
 
 test.runIf(missingSmallDisk === undefined)(
   'a full disk of backups is reported, and the node is not affected',
+  { meta: { skipReason: missingSmallDisk } },
   async () => {
     const disk = new SmallDisk(4);
     const node = await startFilled('beside', { ENGRAM_BACKUP_DIRECTORY: join(disk.directory, 'backups') });

@@ -13,7 +13,6 @@ const netsim = resolve(import.meta.dirname, '../../apps/netsim/bin/netsim.js');
 const servers = [1, 2, 3] as const;
 const clients = 4;
 const limitMs = 120_000;
-if (missingHosts !== undefined) console.warn(`skipped: ${missingHosts}`);
 
 let hosts: SeparateHosts;
 let directory: string;
@@ -41,18 +40,22 @@ afterAll(() => {
   if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
 });
 
-test.skipIf(missingHosts !== undefined)('no answer breaks a promise while one server is cut off', async () => {
-  const file = join(directory, 'history.jsonl');
-  const recording = onClientHost(
-    ...[process.execPath, netsim, 'record', ...servers.map(urlOf)],
-    ...['--for', '9s', '--rate', '150', '--out', file],
-  );
-  await pause(2_500);
-  hosts.partition([1], [2, 3]);
-  await pause(4_000);
-  hosts.connect();
-  const said = await recording;
-  expect(said).toContain('PASSED');
-  expect(said).toMatch(/ok {4}nothing-lost .* \(\d{2,}\)/);
-  expect(await onClientHost(process.execPath, netsim, 'check', file)).toContain('PASSED');
-});
+test.skipIf(missingHosts !== undefined)(
+  'no answer breaks a promise while one server is cut off',
+  { meta: { skipReason: missingHosts } },
+  async () => {
+    const file = join(directory, 'history.jsonl');
+    const recording = onClientHost(
+      ...[process.execPath, netsim, 'record', ...servers.map(urlOf)],
+      ...['--for', '9s', '--rate', '150', '--out', file],
+    );
+    await pause(2_500);
+    hosts.partition([1], [2, 3]);
+    await pause(4_000);
+    hosts.connect();
+    const said = await recording;
+    expect(said).toContain('PASSED');
+    expect(said).toMatch(/ok {4}nothing-lost .* \(\d{2,}\)/);
+    expect(await onClientHost(process.execPath, netsim, 'check', file)).toContain('PASSED');
+  },
+);

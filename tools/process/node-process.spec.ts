@@ -115,9 +115,8 @@ describe('stopping', () => {
   });
 });
 
-if (missingSmallDisk !== undefined) console.log(`skipped: the full-disk test: ${missingSmallDisk}`);
 
-describe.runIf(missingSmallDisk === undefined)('a full disk', () => {
+describe.runIf(missingSmallDisk === undefined)('a full disk', { meta: { skipReason: missingSmallDisk } }, () => {
   let disk: SmallDisk;
 
   beforeEach(() => {
@@ -166,9 +165,8 @@ describe.runIf(missingSmallDisk === undefined)('a full disk', () => {
 });
 
 const missingTracer = await missingStrace();
-if (missingTracer !== undefined) console.log(`skipped: the failing-fsync test: ${missingTracer}`);
 
-describe.runIf(missingTracer === undefined)('an fdatasync that fails', () => {
+describe.runIf(missingTracer === undefined)('an fdatasync that fails', { meta: { skipReason: missingTracer } }, () => {
   test('stops acknowledgements until a restart, which finds every acknowledged memory', async () => {
     const data = join(directory, 'data');
     const server = await start(data);

@@ -8,8 +8,6 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { missingBrowser, startBrowser } from '../harness/browser.js';
 import { engramCommand, nodeOfAgents, startServerProcess, type ServerProcess } from '../harness/server-process.js';
-
-if (missingBrowser !== undefined) console.warn(`skipped: ${missingBrowser}`);
 const inBrowser = test.skipIf(missingBrowser !== undefined);
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-page-'));
@@ -58,81 +56,97 @@ async function store({ url }: Pick<ServerProcess, 'url'>, memory: object, key?: 
   expect(status).toBe(201);
 }
 
-inBrowser('the keyboard alone adds a memory, finds it, shows why, and forgets it', async () => {
-  const page = await visit(open);
-  const { keyboard } = page;
-  const reach = async (name: string): Promise<void> => {
-    const isThere = () =>
-      page.evaluate<string | null>(
-        `document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent`,
-      );
-    for (let steps = 0; (await isThere()) !== name; steps++) {
-      if (steps > 40) throw new Error(`the tab key does not lead to ${name}`);
-      await keyboard.press('Tab');
-    }
-  };
-  await page.getByRole('searchbox').waitFor();
-  await reach('Add');
-  await keyboard.press('Enter');
-  await page.getByLabel('What happened?').waitFor();
-  await keyboard.type('Caroline adopted a grey cat called Ash');
-  await keyboard.press('Control+Enter');
-  await page.getByText('Stored in default.').waitFor();
+inBrowser(
+  'the keyboard alone adds a memory, finds it, shows why, and forgets it',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const page = await visit(open);
+    const { keyboard } = page;
+    const reach = async (name: string): Promise<void> => {
+      const isThere = () =>
+        page.evaluate<string | null>(
+          `document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent`,
+        );
+      for (let steps = 0; (await isThere()) !== name; steps++) {
+        if (steps > 40) throw new Error(`the tab key does not lead to ${name}`);
+        await keyboard.press('Tab');
+      }
+    };
+    await page.getByRole('searchbox').waitFor();
+    await reach('Add');
+    await keyboard.press('Enter');
+    await page.getByLabel('What happened?').waitFor();
+    await keyboard.type('Caroline adopted a grey cat called Ash');
+    await keyboard.press('Control+Enter');
+    await page.getByText('Stored in default.').waitFor();
 
-  await page.evaluate('document.activeElement.blur()');
-  await keyboard.press('/');
-  await keyboard.type('which cats do we know');
-  await page.getByText('words in common').waitFor();
-  expect(await page.locator('mark').allTextContents()).toEqual(['cat']);
+    await page.evaluate('document.activeElement.blur()');
+    await keyboard.press('/');
+    await keyboard.type('which cats do we know');
+    await page.getByText('words in common').waitFor();
+    expect(await page.locator('mark').allTextContents()).toEqual(['cat']);
 
-  await reach('Forget');
-  await keyboard.press('Enter');
-  await page.getByText('Forever?').waitFor();
-  await keyboard.press('Enter');
-  await page.getByText('Forgotten.').waitFor();
-  await page.getByText('No memory answers this.').waitFor();
-  expect(await page.evaluate('document.activeElement.role')).toBe('status');
-  await page.context().close();
-});
+    await reach('Forget');
+    await keyboard.press('Enter');
+    await page.getByText('Forever?').waitFor();
+    await keyboard.press('Enter');
+    await page.getByText('Forgotten.').waitFor();
+    await page.getByText('No memory answers this.').waitFor();
+    expect(await page.evaluate('document.activeElement.role')).toBe('status');
+    await page.context().close();
+  },
+);
 
-inBrowser('a memory that looks like markup is shown as text, and runs nothing', async () => {
-  const content = '<img src=x onerror="alert(1)"> </script><script>alert(2)</script> <b>bold</b>';
-  await store(open, { content, tags: ['<i>tag</i>'], memory_space: 'markup' });
-  const page = await visit(open);
-  await page.getByText(content).waitFor();
-  await page.getByRole('searchbox').fill('script bold');
-  await page.getByText('words in common').waitFor();
-  expect(await page.locator('.content').textContent()).toBe(content);
-  expect(await page.locator('main img, main script, main b:not(.reason b), main i:not(.bar i)').count()).toBe(0);
-  await page.context().close();
-});
+inBrowser(
+  'a memory that looks like markup is shown as text, and runs nothing',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const content = '<img src=x onerror="alert(1)"> </script><script>alert(2)</script> <b>bold</b>';
+    await store(open, { content, tags: ['<i>tag</i>'], memory_space: 'markup' });
+    const page = await visit(open);
+    await page.getByText(content).waitFor();
+    await page.getByRole('searchbox').fill('script bold');
+    await page.getByText('words in common').waitFor();
+    expect(await page.locator('.content').textContent()).toBe(content);
+    expect(await page.locator('main img, main script, main b:not(.reason b), main i:not(.bar i)').count()).toBe(0);
+    await page.context().close();
+  },
+);
 
-inBrowser('a correction shows its author, and on request what it has replaced', async () => {
-  const id = 'monday';
-  await store(open, { id, content: 'The meeting is on Monday', metadata: { written_by: 'ada' } });
-  await store(open, {
-    content: 'The meeting is on Friday',
-    metadata: { written_by: 'bob', source: 'javascript:alert(1)', 'engram.supersedes': id },
-  });
-  const page = await visit(open);
-  await page.getByText('by bob').waitFor();
-  expect(await page.getByText('from javascript:alert(1)').evaluate((element) => element.tagName)).toBe('SPAN');
-  expect(await page.getByText('on Monday').count()).toBe(0);
-  await page.getByText('Earlier versions').click();
-  await page.getByText('on Monday').waitFor();
-  await page.getByText('by ada').waitFor();
-  await page.context().close();
-});
+inBrowser(
+  'a correction shows its author, and on request what it has replaced',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const id = 'monday';
+    await store(open, { id, content: 'The meeting is on Monday', metadata: { written_by: 'ada' } });
+    await store(open, {
+      content: 'The meeting is on Friday',
+      metadata: { written_by: 'bob', source: 'javascript:alert(1)', 'engram.supersedes': id },
+    });
+    const page = await visit(open);
+    await page.getByText('by bob').waitFor();
+    expect(await page.getByText('from javascript:alert(1)').evaluate((element) => element.tagName)).toBe('SPAN');
+    expect(await page.getByText('on Monday').count()).toBe(0);
+    await page.getByText('Earlier versions').click();
+    await page.getByText('on Monday').waitFor();
+    await page.getByText('by ada').waitFor();
+    await page.context().close();
+  },
+);
 
-inBrowser('a browser that is told to make markup of a text refuses', async () => {
-  const page = await visit(open);
-  await expect(page.evaluate(`document.body.insertAdjacentHTML('beforeend', '<b>markup</b>')`)).rejects.toThrow(
-    'TrustedHTML',
-  );
-  // The browser tells the console about it.
-  expect(complaints.splice(0).join()).toContain('TrustedHTML');
-  await page.context().close();
-});
+inBrowser(
+  'a browser that is told to make markup of a text refuses',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const page = await visit(open);
+    await expect(page.evaluate(`document.body.insertAdjacentHTML('beforeend', '<b>markup</b>')`)).rejects.toThrow(
+      'TrustedHTML',
+    );
+    // The browser tells the console about it.
+    expect(complaints.splice(0).join()).toContain('TrustedHTML');
+    await page.context().close();
+  },
+);
 
 inBrowser.each(['light', 'dark'] as const)(
   'the page fits a telephone, and its text can be read, when it is %s',
@@ -154,6 +168,7 @@ inBrowser.each(['light', 'dark'] as const)(
 
 inBrowser(
   'where keys are wanted, the page asks for one, shows what it may see, and forgets it with the tab',
+  { meta: { skipReason: missingBrowser } },
   async () => {
     const access = JSON.parse(readFileSync(join(directory, 'keyed/local-access.json'), 'utf8')) as {
       readonly key: string;
@@ -181,25 +196,29 @@ inBrowser(
   },
 );
 
-inBrowser('engram page shows the memories of agents to whoever has its address, and to nobody else', async () => {
-  const data = join(directory, 'agents');
-  mkdirSync(data, { mode: 0o700 });
-  const command = spawn(process.execPath, [...engramCommand('build'), 'page', '--data-dir', data]);
-  onTestFinished(() => {
-    command.kill('SIGKILL');
-    process.kill(nodeOfAgents(data), 'SIGKILL');
-  });
-  const { origin: url, hash } = new URL(String(await once(command.stdout, 'data')));
-  await store({ url }, { content: 'The lamp is tested on Mondays' }, hash.slice('#key='.length));
-  expect((await fetch(`${url}/api/v1/spaces`)).status).toBe(401);
+inBrowser(
+  'engram page shows the memories of agents to whoever has its address, and to nobody else',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const data = join(directory, 'agents');
+    mkdirSync(data, { mode: 0o700 });
+    const command = spawn(process.execPath, [...engramCommand('build'), 'page', '--data-dir', data]);
+    onTestFinished(() => {
+      command.kill('SIGKILL');
+      process.kill(nodeOfAgents(data), 'SIGKILL');
+    });
+    const { origin: url, hash } = new URL(String(await once(command.stdout, 'data')));
+    await store({ url }, { content: 'The lamp is tested on Mondays' }, hash.slice('#key='.length));
+    expect((await fetch(`${url}/api/v1/spaces`)).status).toBe(401);
 
-  const page = await visit({ url }, {}, `/${hash}`);
-  await page.getByText('The lamp is tested on Mondays').waitFor();
-  expect(page.url()).toBe(`${url}/#`);
-  await page.getByRole('button', { name: 'Forget', exact: true }).click();
-  await page.keyboard.press('Enter');
-  await page.getByText('Forgotten.').waitFor();
-  await page.context().close();
-  command.kill('SIGINT');
-  expect(await once(command, 'exit')).toEqual(process.platform === 'win32' ? [null, 'SIGINT'] : [0, null]);
-});
+    const page = await visit({ url }, {}, `/${hash}`);
+    await page.getByText('The lamp is tested on Mondays').waitFor();
+    expect(page.url()).toBe(`${url}/#`);
+    await page.getByRole('button', { name: 'Forget', exact: true }).click();
+    await page.keyboard.press('Enter');
+    await page.getByText('Forgotten.').waitFor();
+    await page.context().close();
+    command.kill('SIGINT');
+    expect(await once(command, 'exit')).toEqual(process.platform === 'win32' ? [null, 'SIGINT'] : [0, null]);
+  },
+);

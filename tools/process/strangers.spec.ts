@@ -146,6 +146,7 @@ test('a body of nothing but brackets delays no request', async () => {
 
 test.skipIf(process.platform !== 'linux')(
   'unfinished requests use a bounded share of the memory, and other requests are served',
+  { meta: { skipReason: 'it needs Linux' } },
   async () => {
     const [one] = copies.nodes as [ReplicaNode];
     const before = residentBytes(one);

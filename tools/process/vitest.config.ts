@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { SkippedReporter } from '../workspace/skipped-reporter.js';
 
 /**
  * Run by `npm test -- process` after the build. Three files of process tests run at a time, because they wait for much
@@ -7,6 +8,7 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   test: {
     name: 'process',
+    reporters: ['default', new SkippedReporter()],
     include: ['*.spec.ts'],
     maxWorkers: 3,
     // Each file has three nodes, and a starting node uses a processor for some seconds.

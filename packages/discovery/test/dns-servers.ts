@@ -12,7 +12,6 @@ import { Resolver } from 'node:dns/promises';
  */
 export function has(program: string, ...args: string[]): boolean {
   const found = spawnSync(program, args, { env: withSbin }).error === undefined;
-  if (!found) console.log(`skipped: ${program} is not installed here`);
   return found;
 }
 

@@ -52,16 +52,23 @@ test('the example for static seeds finds this machine', async () => {
   expect(await outputOf('static', blockWith('localhost:7946'))).toContain("'127.0.0.1:7946'");
 });
 
-test.skipIf(!has('dnsmasq', '--version'))('the example for DNS finds the records of a server', async () => {
-  const server = await startDnsmasq(['srv-host=_engram._tcp.test,node1.test,7947', 'host-record=node1.test,10.0.0.1']);
-  try {
-    expect(await outputOf('dns', blockWith('dnsSource').replace('127.0.0.1:5300', server.address))).toContain(
-      "endpoints: [ '10.0.0.1:7947' ]",
-    );
-  } finally {
-    await server.stop();
-  }
-});
+test.skipIf(!has('dnsmasq', '--version'))(
+  'the example for DNS finds the records of a server',
+  { meta: { skipReason: 'dnsmasq is not installed' } },
+  async () => {
+    const server = await startDnsmasq([
+      'srv-host=_engram._tcp.test,node1.test,7947',
+      'host-record=node1.test,10.0.0.1',
+    ]);
+    try {
+      expect(await outputOf('dns', blockWith('dnsSource').replace('127.0.0.1:5300', server.address))).toContain(
+        "endpoints: [ '10.0.0.1:7947' ]",
+      );
+    } finally {
+      await server.stop();
+    }
+  },
+);
 
 test('the example for multicast registers the node', async () => {
   expect(await outputOf('multicast', blockWith('multicastSource'))).toContain(

@@ -18,71 +18,76 @@ try {
   embedder = await openEmbedder({ cacheDirectory });
 } catch (error) {
   missing = (error as Error).message;
-  console.log(`skipped: vectors of the real model: ${missing}`);
+  console.warn(`cannot open the real model: ${missing}`);
 }
 
-describe.runIf(embedder !== undefined)('the model minilm', () => {
-  afterAll(() => embedder!.close());
-  const cosine = (a: Float32Array, b: Float32Array): number => a.reduce((sum, x, i) => sum + x * b[i]!, 0);
+describe.runIf(embedder !== undefined)(
+  'the model minilm',
+  { meta: { skipReason: 'the model minilm cannot be fetched' } },
+  () => {
+    afterAll(() => embedder!.close());
+    const cosine = (a: Float32Array, b: Float32Array): number => a.reduce((sum, x, i) => sum + x * b[i]!, 0);
 
-  test('gives texts that mean the same similar vectors, although they share no word', async () => {
-    const [ferry, boat, cat] = await embedder!.embed([
-      'The ferry to Bergen leaves at nine',
-      'When does the boat go?',
-      'Caroline adopted a grey cat',
-    ]);
-    expect(embedder!.dimension).toBe(384);
-    expect(cosine(ferry!, ferry!)).toBeCloseTo(1, 5);
-    expect(cosine(ferry!, boat!)).toBeGreaterThan(0.3);
-    expect(cosine(cat!, boat!)).toBeLessThan(0.2);
-  });
-
-  test('gives a text the same bits alone and among others, and reads texts of any length', async () => {
-    const text = 'Standup moved to half past nine';
-    const [alone] = await embedder!.embed([text]);
-    const many = await embedder!.embed(['', 'x'.repeat(100_000), 'word '.repeat(5_000), '漢字 🐈', text]);
-    expect(many.at(-1)).toEqual(alone);
-    for (const vector of many) expect(vector.every(Number.isFinite)).toBe(true);
-  });
-
-  test('answers one text before a hundred that came earlier', async () => {
-    let areDone = false;
-    const many = embedder!.embed(new Array<string>(100).fill('a long list of texts')).then(() => (areDone = true));
-    await embedder!.embed(['a question']);
-    expect(areDone).toBe(false);
-    await many;
-  });
-
-  test('refuses more texts than it can hold, and goes on', async () => {
-    const first = embedder!.embed(['x']);
-    await expect(embedder!.embed(new Array<string>(4_096).fill('x'))).rejects.toMatchObject({ code: 'overloaded' });
-    await first;
-    expect(await embedder!.embed(['x'])).toHaveLength(1);
-  });
-
-  test.each<[unknown, unknown, string]>([
-    ['hello', undefined, 'texts must be an array'],
-    [['a', { text: 'b' }], undefined, 'texts[1] must be a string'],
-    [[null], undefined, 'texts[0] must be a string; got null'],
-    [['a'], 'query', 'role must be "text" or "question"'],
-    [new Array(4_097).fill('x'), undefined, 'at most 4096 texts'],
-  ])('refuses wrong arguments, and goes on (%#)', async (texts, role, why) => {
-    await expect(embedder!.embed(texts as never, role as never)).rejects.toMatchObject({
-      code: 'invalid_argument',
-      message: expect.stringContaining(why),
+    test('gives texts that mean the same similar vectors, although they share no word', async () => {
+      const [ferry, boat, cat] = await embedder!.embed([
+        'The ferry to Bergen leaves at nine',
+        'When does the boat go?',
+        'Caroline adopted a grey cat',
+      ]);
+      expect(embedder!.dimension).toBe(384);
+      expect(cosine(ferry!, ferry!)).toBeCloseTo(1, 5);
+      expect(cosine(ferry!, boat!)).toBeGreaterThan(0.3);
+      expect(cosine(cat!, boat!)).toBeLessThan(0.2);
     });
-    expect(await embedder!.embed(['x'])).toHaveLength(1);
-  });
-});
+
+    test('gives a text the same bits alone and among others, and reads texts of any length', async () => {
+      const text = 'Standup moved to half past nine';
+      const [alone] = await embedder!.embed([text]);
+      const many = await embedder!.embed(['', 'x'.repeat(100_000), 'word '.repeat(5_000), '漢字 🐈', text]);
+      expect(many.at(-1)).toEqual(alone);
+      for (const vector of many) expect(vector.every(Number.isFinite)).toBe(true);
+    });
+
+    test('answers one text before a hundred that came earlier', async () => {
+      let areDone = false;
+      const many = embedder!.embed(new Array<string>(100).fill('a long list of texts')).then(() => (areDone = true));
+      await embedder!.embed(['a question']);
+      expect(areDone).toBe(false);
+      await many;
+    });
+
+    test('refuses more texts than it can hold, and goes on', async () => {
+      const first = embedder!.embed(['x']);
+      await expect(embedder!.embed(new Array<string>(4_096).fill('x'))).rejects.toMatchObject({ code: 'overloaded' });
+      await first;
+      expect(await embedder!.embed(['x'])).toHaveLength(1);
+    });
+
+    test.each<[unknown, unknown, string]>([
+      ['hello', undefined, 'texts must be an array'],
+      [['a', { text: 'b' }], undefined, 'texts[1] must be a string'],
+      [[null], undefined, 'texts[0] must be a string; got null'],
+      [['a'], 'query', 'role must be "text" or "question"'],
+      [new Array(4_097).fill('x'), undefined, 'at most 4096 texts'],
+    ])('refuses wrong arguments, and goes on (%#)', async (texts, role, why) => {
+      await expect(embedder!.embed(texts as never, role as never)).rejects.toMatchObject({
+        code: 'invalid_argument',
+        message: expect.stringContaining(why),
+      });
+      expect(await embedder!.embed(['x'])).toHaveLength(1);
+    });
+  },
+);
 
 const e5 = await openEmbedder({ model: 'e5', cacheDirectory }).catch((error: Error) => {
-  console.log(`skipped: vectors of the model e5: ${error.message}`);
+  console.warn(`cannot open the model e5: ${error.message}`);
   return undefined;
 });
 afterAll(() => e5?.close());
 
 test.runIf(e5 !== undefined)(
   'e5 finds the answer to a question, with vectors that fit no space of minilm',
+  { meta: { skipReason: 'the model e5 cannot be fetched' } },
   async () => {
     const question = 'When does the boat go?';
     const [asked] = await e5!.embed([question], 'question');

@@ -25,7 +25,6 @@ test('on a disk that is really full, appends are refused and reads work; once it
   mkdirSync(disk);
   const reason = mountSmallDisk(disk);
   if (reason !== undefined) {
-    console.log(`skipped: ${reason}`);
     return context.skip(reason);
   }
   onTestFinished(() => void execFileSync('umount', ['-l', disk]));

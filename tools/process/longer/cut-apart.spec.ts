@@ -10,7 +10,6 @@ import { engram, startOnHosts } from '../../harness/servers-on-hosts.js';
 
 const numbers = [1, 2, 3] as const;
 const limitMs = 60_000;
-if (missingHosts !== undefined) console.warn(`skipped: ${missingHosts}`);
 
 let hosts: SeparateHosts;
 let directory: string;
@@ -50,6 +49,7 @@ afterAll(() => {
 
 test.skipIf(missingHosts !== undefined)(
   'each takes writes while it is alone, all have all of them a minute after the network is back, and a conflict is resolved and reopened',
+  { meta: { skipReason: missingHosts } },
   async () => {
     await run(1, 'spaces', 'set', 'notes', '--partition-policy', 'available');
     await run(1, 'store', '--space', 'notes', 'before');

@@ -11,7 +11,6 @@ import { missing } from '../../harness/local-servers.js';
 import { ReplicatedSpace, type ReplicaNode } from '../../harness/replicated-space.js';
 
 const etcdMissing = missing('etcd');
-if (etcdMissing !== undefined) console.warn(`skipped: a cluster that is coordinated by etcd; ${etcdMissing}`);
 
 const limitMs = 60_000;
 const program = resolve(import.meta.dirname, '../../../apps/server/bin/engram.js');
@@ -114,158 +113,166 @@ class Load {
   }
 }
 
-describe.skipIf(etcdMissing !== undefined)('a cluster that is coordinated by etcd', () => {
-  let etcd: EtcdMembers;
-  let cluster: ReplicatedSpace;
-  /** The way of each node to etcd. */
-  const gates = new Map<string, Gate>();
-  beforeAll(async () => {
-    etcd = await EtcdMembers.start();
-    for (const name of ['engram-1', 'engram-2', 'engram-3']) gates.set(name, await Gate.to(etcd.endpoints));
-    cluster = await ReplicatedSpace.start(spaces[0]!, {
-      environment: { ENGRAM_CLUSTER_COORDINATOR: 'etcd', ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16' },
-      environmentOf: (name) => ({ ENGRAM_CLUSTER_COORDINATION_ENDPOINTS: gates.get(name)!.addresses.join(',') }),
+describe.skipIf(etcdMissing !== undefined)(
+  'a cluster that is coordinated by etcd',
+  { meta: { skipReason: etcdMissing } },
+  () => {
+    let etcd: EtcdMembers;
+    let cluster: ReplicatedSpace;
+    /** The way of each node to etcd. */
+    const gates = new Map<string, Gate>();
+    beforeAll(async () => {
+      etcd = await EtcdMembers.start();
+      for (const name of ['engram-1', 'engram-2', 'engram-3']) gates.set(name, await Gate.to(etcd.endpoints));
+      cluster = await ReplicatedSpace.start(spaces[0]!, {
+        environment: { ENGRAM_CLUSTER_COORDINATOR: 'etcd', ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16' },
+        environmentOf: (name) => ({ ENGRAM_CLUSTER_COORDINATION_ENDPOINTS: gates.get(name)!.addresses.join(',') }),
+      });
+      await cluster.settle();
     });
-    await cluster.settle();
-  });
-  afterAll(async () => {
-    await cluster?.close();
-    for (const gate of gates.values()) gate.close();
-    await etcd?.close();
-  });
+    afterAll(async () => {
+      await cluster?.close();
+      for (const gate of gates.values()) gate.close();
+      await etcd?.close();
+    });
 
-  const primary = (): Promise<ReplicaNode> => cluster.primary();
+    const primary = (): Promise<ReplicaNode> => cluster.primary();
 
-  test('loses no acknowledged write, and never has two primaries that acknowledge, whoever is killed or paused', async () => {
-    const load = new Load(cluster.nodes);
-    const took: Record<string, number> = {};
-    const step = async (name: string, fault: () => Promise<unknown>, repair: () => Promise<unknown>): Promise<void> => {
+    test('loses no acknowledged write, and never has two primaries that acknowledge, whoever is killed or paused', async () => {
+      const load = new Load(cluster.nodes);
+      const took: Record<string, number> = {};
+      const step = async (
+        name: string,
+        fault: () => Promise<unknown>,
+        repair: () => Promise<unknown>,
+      ): Promise<void> => {
+        await load.takesWrites();
+        await fault();
+        took[name] = Math.round(await load.takesWrites());
+        await repair();
+      };
+
+      let victim = await primary();
+      await step(
+        'a killed primary',
+        () => victim.process.kill('SIGKILL'),
+        () => cluster.start(victim),
+      );
+      await cluster.settle();
+
+      victim = await primary();
+      process.kill(victim.process.pid, 'SIGSTOP');
+      took['a paused primary'] = Math.round(await load.takesWrites());
+      process.kill(victim.process.pid, 'SIGCONT');
+      await cluster.settle();
+
+      let leader = await etcd.leader();
+      await step(
+        'a killed leader of etcd',
+        () => etcd.kill(leader),
+        () => etcd.restart(leader),
+      );
+
+      leader = await etcd.leader();
+      etcd.signal(leader, 'SIGSTOP');
+      took['a paused leader of etcd'] = Math.round(await load.takesWrites());
+      etcd.signal(leader, 'SIGCONT');
       await load.takesWrites();
-      await fault();
-      took[name] = Math.round(await load.takesWrites());
-      await repair();
-    };
 
-    let victim = await primary();
-    await step(
-      'a killed primary',
-      () => victim.process.kill('SIGKILL'),
-      () => cluster.start(victim),
-    );
-    await cluster.settle();
+      // Both at once: the old leader of etcd and the old primary return to a world that went on.
+      [leader, victim] = [await etcd.leader(), await primary()];
+      etcd.signal(leader, 'SIGSTOP');
+      process.kill(victim.process.pid, 'SIGSTOP');
+      took['both paused'] = Math.round(await load.takesWrites());
+      etcd.signal(leader, 'SIGCONT');
+      process.kill(victim.process.pid, 'SIGCONT');
+      await load.takesWrites();
+      await cluster.settle();
 
-    victim = await primary();
-    process.kill(victim.process.pid, 'SIGSTOP');
-    took['a paused primary'] = Math.round(await load.takesWrites());
-    process.kill(victim.process.pid, 'SIGCONT');
-    await cluster.settle();
+      // The node still runs, hears the others and is sent writes, but cannot know what the map says.
+      victim = await primary();
+      gates.get(victim.name)!.cut();
+      took['a primary without etcd'] = Math.round(await load.takesWrites(victim));
+      // Meanwhile it is sent writes as before.
+      await pause(2_000);
+      gates.get(victim.name)!.open();
+      await load.takesWrites();
+      await cluster.settle();
 
-    let leader = await etcd.leader();
-    await step(
-      'a killed leader of etcd',
-      () => etcd.kill(leader),
-      () => etcd.restart(leader),
-    );
-
-    leader = await etcd.leader();
-    etcd.signal(leader, 'SIGSTOP');
-    took['a paused leader of etcd'] = Math.round(await load.takesWrites());
-    etcd.signal(leader, 'SIGCONT');
-    await load.takesWrites();
-
-    // Both at once: the old leader of etcd and the old primary return to a world that went on.
-    [leader, victim] = [await etcd.leader(), await primary()];
-    etcd.signal(leader, 'SIGSTOP');
-    process.kill(victim.process.pid, 'SIGSTOP');
-    took['both paused'] = Math.round(await load.takesWrites());
-    etcd.signal(leader, 'SIGCONT');
-    process.kill(victim.process.pid, 'SIGCONT');
-    await load.takesWrites();
-    await cluster.settle();
-
-    // The node still runs, hears the others and is sent writes, but cannot know what the map says.
-    victim = await primary();
-    gates.get(victim.name)!.cut();
-    took['a primary without etcd'] = Math.round(await load.takesWrites(victim));
-    // Meanwhile it is sent writes as before.
-    await pause(2_000);
-    gates.get(victim.name)!.open();
-    await load.takesWrites();
-    await cluster.settle();
-
-    await load.stop();
-    console.info('milliseconds until every space took writes again:', took);
-    expect(load.violations()).toEqual([]);
-    // Otherwise there was nothing to compare.
-    const reigns = new Set(load.acknowledged.map(({ space, epoch, node }) => `${space} ${epoch} ${node}`));
-    expect(reigns.size).toBeGreaterThan(2 * spaces.length);
-    for (const { id, space, level } of load.acknowledged)
-      if (level === 'quorum')
-        expect((await cluster.ask(cluster.nodes[0]!, 'GET', `/api/v1/memory/${id}?space=${space}`)).status, id).toBe(
-          200,
-        );
-  });
-
-  test('takes no writes without a majority of etcd, still answers reads, and says what it waits for', async () => {
-    const load = new Load(cluster.nodes);
-    await load.takesWrites();
-    await etcd.kill(0, 1);
-    const lostAt = performance.now();
-    const node = await primary();
-    const problem = /etcd does not answer/;
-    await expect
-      .poll(() => cluster.get<{ reasons: string[] }>(node, '/readyz'), { timeout: limitMs })
-      .toMatchObject({ ready: false, reasons: [expect.stringMatching(problem)] });
-    expect(engram('cluster', 'health', '--url', node.process.url)).toMatchObject({
-      code: 4,
-      out: expect.stringMatching(/coordinator: etcd does not answer/),
+      await load.stop();
+      console.info('milliseconds until every space took writes again:', took);
+      expect(load.violations()).toEqual([]);
+      // Otherwise there was nothing to compare.
+      const reigns = new Set(load.acknowledged.map(({ space, epoch, node }) => `${space} ${epoch} ${node}`));
+      expect(reigns.size).toBeGreaterThan(2 * spaces.length);
+      for (const { id, space, level } of load.acknowledged)
+        if (level === 'quorum')
+          expect((await cluster.ask(cluster.nodes[0]!, 'GET', `/api/v1/memory/${id}?space=${space}`)).status, id).toBe(
+            200,
+          );
     });
-    expect(engram('cluster', 'partition', '--url', node.process.url)).toMatchObject({
-      code: 4,
-      out: expect.stringMatching(/coordinator: etcd does not answer/),
-    });
-    // The last lease was granted before the majority was gone, and lasts for two seconds.
-    const late = load.acknowledged.filter(({ beganAt }) => beganAt > lostAt + 2_000);
-    expect(late).toEqual([]);
-    const { id, space } = load.acknowledged.find(({ level }) => level === 'quorum')!;
-    for (const each of cluster.nodes)
-      expect((await cluster.ask(each, 'GET', `/api/v1/memory/${id}?space=${space}`)).status, each.name).toBe(200);
-    await etcd.restart(0, 1);
-    await load.takesWrites();
-    await load.stop();
-    expect(load.violations()).toEqual([]);
-    await cluster.settle();
-    await expect
-      .poll(() => engram('cluster', 'health', '--url', node.process.url).out, { timeout: limitMs })
-      .toContain('coordinator: etcd, which answers');
-  });
 
-  test('refuses a node that expects the map elsewhere, and another cluster in the same place', async () => {
-    const [node] = cluster.nodes as [ReplicaNode];
-    await node.process.kill('SIGKILL');
-    const { environment } = cluster;
-    Object.assign(environment, { ENGRAM_CLUSTER_COORDINATOR: 'builtin' });
-    await cluster.start(node);
-    await expect.poll(() => node.process.output(), { timeout: limitMs }).toMatch(/keeps the map of this cluster/);
-    expect((await cluster.ask(node, 'GET', '/readyz')).status).toBe(503);
-    await node.process.kill('SIGKILL');
-    Object.assign(environment, { ENGRAM_CLUSTER_COORDINATOR: 'etcd' });
-
-    const stranger = await ReplicatedSpace.start('other', {
-      nodes: 1,
-      environment: {
-        ...environment,
-        ENGRAM_CLUSTER_COORDINATION_ENDPOINTS: etcd.endpoints.join(','),
-        ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '',
-        ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: '',
-      },
+    test('takes no writes without a majority of etcd, still answers reads, and says what it waits for', async () => {
+      const load = new Load(cluster.nodes);
+      await load.takesWrites();
+      await etcd.kill(0, 1);
+      const lostAt = performance.now();
+      const node = await primary();
+      const problem = /etcd does not answer/;
+      await expect
+        .poll(() => cluster.get<{ reasons: string[] }>(node, '/readyz'), { timeout: limitMs })
+        .toMatchObject({ ready: false, reasons: [expect.stringMatching(problem)] });
+      expect(engram('cluster', 'health', '--url', node.process.url)).toMatchObject({
+        code: 4,
+        out: expect.stringMatching(/coordinator: etcd does not answer/),
+      });
+      expect(engram('cluster', 'partition', '--url', node.process.url)).toMatchObject({
+        code: 4,
+        out: expect.stringMatching(/coordinator: etcd does not answer/),
+      });
+      // The last lease was granted before the majority was gone, and lasts for two seconds.
+      const late = load.acknowledged.filter(({ beganAt }) => beganAt > lostAt + 2_000);
+      expect(late).toEqual([]);
+      const { id, space } = load.acknowledged.find(({ level }) => level === 'quorum')!;
+      for (const each of cluster.nodes)
+        expect((await cluster.ask(each, 'GET', `/api/v1/memory/${id}?space=${space}`)).status, each.name).toBe(200);
+      await etcd.restart(0, 1);
+      await load.takesWrites();
+      await load.stop();
+      expect(load.violations()).toEqual([]);
+      await cluster.settle();
+      await expect
+        .poll(() => engram('cluster', 'health', '--url', node.process.url).out, { timeout: limitMs })
+        .toContain('coordinator: etcd, which answers');
     });
-    try {
-      const { status, body } = await cluster.ask(stranger.nodes[0]!, 'POST', '/api/v1/cluster/initialize');
-      expect({ status, ...body.error }).toMatchObject({ status: 409, code: 'precondition_failed' });
-    } finally {
-      await stranger.close();
-    }
-    await cluster.settle();
-  });
-});
+
+    test('refuses a node that expects the map elsewhere, and another cluster in the same place', async () => {
+      const [node] = cluster.nodes as [ReplicaNode];
+      await node.process.kill('SIGKILL');
+      const { environment } = cluster;
+      Object.assign(environment, { ENGRAM_CLUSTER_COORDINATOR: 'builtin' });
+      await cluster.start(node);
+      await expect.poll(() => node.process.output(), { timeout: limitMs }).toMatch(/keeps the map of this cluster/);
+      expect((await cluster.ask(node, 'GET', '/readyz')).status).toBe(503);
+      await node.process.kill('SIGKILL');
+      Object.assign(environment, { ENGRAM_CLUSTER_COORDINATOR: 'etcd' });
+
+      const stranger = await ReplicatedSpace.start('other', {
+        nodes: 1,
+        environment: {
+          ...environment,
+          ENGRAM_CLUSTER_COORDINATION_ENDPOINTS: etcd.endpoints.join(','),
+          ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '',
+          ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: '',
+        },
+      });
+      try {
+        const { status, body } = await cluster.ask(stranger.nodes[0]!, 'POST', '/api/v1/cluster/initialize');
+        expect({ status, ...body.error }).toMatchObject({ status: 409, code: 'precondition_failed' });
+      } finally {
+        await stranger.close();
+      }
+      await cluster.settle();
+    });
+  },
+);

@@ -15,8 +15,6 @@ import { endWithThisProcess } from '../../harness/end-with-this-process.js';
 import { freePorts } from '../../harness/free-ports.js';
 import type { Count } from '../../playground/writer.js';
 
-if (missingBrowser !== undefined) console.warn(`skipped: ${missingBrowser}`);
-
 const root = resolve(import.meta.dirname, '../../..');
 const directory = mkdtempSync(join(tmpdir(), 'engram-playground-'));
 let playground: ChildProcess;
@@ -86,6 +84,7 @@ async function readAgain(): Promise<{ readonly missing: number; readonly unread:
 
 test.skipIf(missingBrowser !== undefined)(
   'what was acknowledged while nodes were stopped, cut off, paused and healed is found again',
+  { meta: { skipReason: missingBrowser } },
   async () => {
     const memory = new EngramClient({ url: new URL(address).origin, timeoutMs: 60_000 });
     expect(await memory.rememberMany(samples())).toMatchObject({ stored: samples().length });
@@ -132,13 +131,17 @@ test.skipIf(missingBrowser !== undefined)(
   },
 );
 
-test.skipIf(missingBrowser !== undefined)('nobody without the printed address can break a node', async () => {
-  const { origin } = new URL(address);
-  const stop = (headers: Record<string, string>) =>
-    fetch(`${origin}/playground/nodes/node-1/stop`, { method: 'POST', headers }).then(({ status }) => status);
-  expect(await stop({})).toBe(403);
-  expect(await stop({ 'x-playground-token': '0'.repeat(32) })).toBe(403);
-});
+test.skipIf(missingBrowser !== undefined)(
+  'nobody without the printed address can break a node',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const { origin } = new URL(address);
+    const stop = (headers: Record<string, string>) =>
+      fetch(`${origin}/playground/nodes/node-1/stop`, { method: 'POST', headers }).then(({ status }) => status);
+    expect(await stop({})).toBe(403);
+    expect(await stop({ 'x-playground-token': '0'.repeat(32) })).toBe(403);
+  },
+);
 
 /** Memories of a family, a help desk and an agent that writes code. */
 function samples() {

@@ -106,6 +106,7 @@ test('a replica that still answers for its primary at the end is read and report
 
 test.skipIf(!existsSync('/dev/full'))(
   'an export to a full disk fails at once, says so, and leaves nothing',
+  { meta: { skipReason: 'this system has no /dev/full' } },
   async () => {
     await storeInSpaces(3);
     const path = join(directory, 'full.jsonl');

@@ -361,6 +361,7 @@ test.each([
 
 test.runIf(process.platform === 'linux')(
   'server and hook get what the environment says, which a client may not pass on',
+  { meta: { skipReason: 'it needs Linux' } },
   async () => {
     const times = (text: string) => read('.codex/config.toml').split(text).length - 1;
     await setup(['codex', '--yes'], { env: { XDG_DATA_HOME: '~/data' } });

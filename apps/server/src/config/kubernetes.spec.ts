@@ -115,11 +115,14 @@ test('the one file for kind is as new as the base', () => {
 });
 
 const kustomize = spawnSync('kustomize', ['version']).status === 0;
-if (!kustomize) console.log('skipped: kustomize is not here, so the overlays are not built');
-test.runIf(kustomize)('kustomize builds the overlays, and the file for kind is one of them', () => {
-  expect(build('three-nodes')).toContain('engram-certificates');
-  expect(sorted(read('engram-cluster.yaml'))).toEqual(sorted(documentsOf(build('kind'))));
-});
+test.runIf(kustomize)(
+  'kustomize builds the overlays, and the file for kind is one of them',
+  { meta: { skipReason: 'kustomize is not installed' } },
+  () => {
+    expect(build('three-nodes')).toContain('engram-certificates');
+    expect(sorted(read('engram-cluster.yaml'))).toEqual(sorted(documentsOf(build('kind'))));
+  },
+);
 
 describe('the protected overlay', () => {
   const [patch] = read('overlays/three-nodes/protected.yaml') as [StatefulSet];
@@ -168,7 +171,6 @@ describe('the chart of Helm', () => {
   });
 
   const helm = spawnSync('helm', ['version']).status === 0;
-  if (!helm) console.log('skipped: helm is not here, so the chart is not rendered');
   const render = (...values: string[]): unknown[] => {
     const { status, stdout, stderr } = spawnSync('helm', ['template', 'engram', chart, ...values], {
       encoding: 'utf8',
@@ -177,18 +179,22 @@ describe('the chart of Helm', () => {
     return sorted(documentsOf(stdout));
   };
 
-  test.runIf(helm)('is the base, if no value is set', () => {
+  test.runIf(helm)('is the base, if no value is set', { meta: { skipReason: 'helm is not installed' } }, () => {
     const files = ['statefulset', 'services', 'network-policy', 'disruption-budget'];
     expect(render()).toEqual(sorted(files.flatMap((name) => read(`base/${name}.yaml`))));
   });
 
-  test.runIf(helm && kustomize)('is the protected overlay, if `protected` is set', () => {
-    const overlay = (documentsOf(build('three-nodes')) as (StatefulSet & { readonly kind: string })[]).find(
-      ({ kind }) => kind === 'StatefulSet',
-    );
-    const [found] = render('--set', 'protected=true', '--show-only', 'templates/statefulset.yaml') as [StatefulSet];
-    expect(found.spec).toEqual(overlay!.spec);
-  });
+  test.runIf(helm && kustomize)(
+    'is the protected overlay, if `protected` is set',
+    { meta: { skipReason: 'it needs helm and kustomize' } },
+    () => {
+      const overlay = (documentsOf(build('three-nodes')) as (StatefulSet & { readonly kind: string })[]).find(
+        ({ kind }) => kind === 'StatefulSet',
+      );
+      const [found] = render('--set', 'protected=true', '--show-only', 'templates/statefulset.yaml') as [StatefulSet];
+      expect(found.spec).toEqual(overlay!.spec);
+    },
+  );
 });
 
 /** What kustomize makes of an overlay. */

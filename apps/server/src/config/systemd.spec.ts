@@ -32,8 +32,7 @@ test('one of several nodes runs like a single one, except for its names', () => 
 });
 
 const systemd = spawnSync('systemd-analyze', ['--version']).status === 0;
-if (!systemd) console.log('skipped: systemd-analyze is not here, so the syntax of the units is not checked');
-test.runIf(systemd)('systemd accepts them', () => {
+test.runIf(systemd)('systemd accepts them', { meta: { skipReason: 'systemd-analyze is not installed' } }, () => {
   const scratch = mkdtempSync(join(tmpdir(), 'engram-units-'));
   try {
     // systemd-analyze wants a program that is installed.

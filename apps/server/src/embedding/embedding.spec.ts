@@ -94,34 +94,38 @@ describe('with a model that is replaced by a rule', () => {
 
 const cacheDirectory = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'engram-tests');
 const embedder = await openEmbedder({ cacheDirectory }).catch((error: Error) => {
-  console.log(`skipped: recall with the real model: ${error.message}`);
+  console.warn(`cannot open the real model: ${error.message}`);
   return undefined;
 });
 afterAll(() => embedder?.close());
 
-test.runIf(embedder !== undefined)('with the real model, vague questions find memories over HTTP', async () => {
-  const node = await httpNode({}, {}, (engine) => ({
-    operationsFor: withVectors(operationsAlone(engine), embedder!, pino({ level: 'silent' })),
-  }));
-  try {
-    await node.server.listen({ host: '127.0.0.1', port: 0 });
-    const { port } = node.server.server.address() as { port: number };
-    const client = new EngramClient(`http://127.0.0.1:${port}`);
-    for (const text of [
-      'The ferry to Bergen leaves at nine',
-      'Caroline adopted a grey cat called Ash',
-      'Standup moved to half past nine',
-      'The rent is due on the first of the month',
-    ])
-      await client.remember(text);
-    const best = async (cue: string) => (await client.recall(cue, { limit: 1 })).memories[0]?.memory.content;
-    expect(await best('who has a pet?')).toContain('grey cat');
-    expect(await best('payment for the apartment')).toContain('rent');
-    expect(await best('when does the boat sail?')).toContain('ferry');
-  } finally {
-    await node.close();
-  }
-});
+test.runIf(embedder !== undefined)(
+  'with the real model, vague questions find memories over HTTP',
+  { meta: { skipReason: 'the model minilm cannot be fetched' } },
+  async () => {
+    const node = await httpNode({}, {}, (engine) => ({
+      operationsFor: withVectors(operationsAlone(engine), embedder!, pino({ level: 'silent' })),
+    }));
+    try {
+      await node.server.listen({ host: '127.0.0.1', port: 0 });
+      const { port } = node.server.server.address() as { port: number };
+      const client = new EngramClient(`http://127.0.0.1:${port}`);
+      for (const text of [
+        'The ferry to Bergen leaves at nine',
+        'Caroline adopted a grey cat called Ash',
+        'Standup moved to half past nine',
+        'The rent is due on the first of the month',
+      ])
+        await client.remember(text);
+      const best = async (cue: string) => (await client.recall(cue, { limit: 1 })).memories[0]?.memory.content;
+      expect(await best('who has a pet?')).toContain('grey cat');
+      expect(await best('payment for the apartment')).toContain('rent');
+      expect(await best('when does the boat sail?')).toContain('ferry');
+    } finally {
+      await node.close();
+    }
+  },
+);
 
 test('a space from before the model is copied, and its memories are then found in other words', async () => {
   const embed = async (texts: readonly string[]) =>

@@ -93,12 +93,15 @@ test('a reflection stream that keeps sending is closed', async () => {
 });
 
 const hasGrpcurl = spawnSync('grpcurl', ['-version']).error === undefined;
-if (!hasGrpcurl) console.log('skipped: reflection by grpcurl, which is not on the path (conda-forge: grpcurl)');
 
-test.runIf(hasGrpcurl)('grpcurl needs no proto files', async () => {
-  const { server } = await start();
-  const grpcurl = async (...argv: string[]) =>
-    (await promisify(execFile)('grpcurl', ['-plaintext', server.address, ...argv])).stdout;
-  expect(await grpcurl('list', 'engram.v1.Memory')).toContain('engram.v1.Memory.StoreStream');
-  expect(JSON.parse(await grpcurl('grpc.health.v1.Health/Check'))).toEqual({ status: 'SERVING' });
-});
+test.runIf(hasGrpcurl)(
+  'grpcurl needs no proto files',
+  { meta: { skipReason: 'grpcurl is not installed' } },
+  async () => {
+    const { server } = await start();
+    const grpcurl = async (...argv: string[]) =>
+      (await promisify(execFile)('grpcurl', ['-plaintext', server.address, ...argv])).stdout;
+    expect(await grpcurl('list', 'engram.v1.Memory')).toContain('engram.v1.Memory.StoreStream');
+    expect(JSON.parse(await grpcurl('grpc.health.v1.Health/Check'))).toEqual({ status: 'SERVING' });
+  },
+);

@@ -18,7 +18,7 @@ function ask(options: DnsSourceOptions, signal = new AbortController().signal) {
   return dnsSource({ timeoutMs: 5_000, ...options }).lookUp({ signal });
 }
 
-describe.skipIf(!has('dnsmasq', '--version'))('dnsmasq', () => {
+describe.skipIf(!has('dnsmasq', '--version'))('dnsmasq', { meta: { skipReason: 'dnsmasq is not installed' } }, () => {
   const lines = [
     'srv-host=_engram._tcp.test,node1.test,7946,0,5',
     'srv-host=_engram._tcp.test,node2.test,7947,10,5',
@@ -120,7 +120,7 @@ describe.skipIf(!has('dnsmasq', '--version'))('dnsmasq', () => {
   });
 });
 
-describe.skipIf(!has('named', '-v'))('bind', () => {
+describe.skipIf(!has('named', '-v'))('bind', { meta: { skipReason: 'BIND is not installed' } }, () => {
   const service = (count: number): string[] =>
     Array.from(
       { length: count },

@@ -16,8 +16,6 @@ import { kubernetesSource, type KubernetesSourceOptions } from './kubernetes-sou
 const token = 'eyJhbGciOi.s3rvice-acc0unt.t0ken';
 let account = '';
 const certificate = selfSigned();
-if (certificate === undefined)
-  console.warn('skipped: tests of the Kubernetes source over TLS; no openssl on this machine');
 
 beforeAll(() => {
   account = mkdtempSync(join(tmpdir(), 'engram-account-'));
@@ -250,6 +248,7 @@ describe('a watch', () => {
 describe('inside a pod', () => {
   test.skipIf(certificate === undefined)(
     'the address comes from the environment, and the server needs a certificate of the cluster',
+    { meta: { skipReason: 'openssl is not installed' } },
     async () => {
       await using server = await ScriptedServer.start(
         (_, response) => sendJson(response, podList([pod('a', { ip: '10.0.0.1' })])),
@@ -264,6 +263,7 @@ describe('inside a pod', () => {
 
   test.skipIf(certificate === undefined)(
     'the token is not sent to a server with a certificate of another authority',
+    { meta: { skipReason: 'openssl is not installed' } },
     async () => {
       using other = selfSigned();
       await using server = await ScriptedServer.start((_, response) => sendJson(response, podList([])), other);
@@ -317,6 +317,7 @@ describe('with a kubeconfig', () => {
 
   test.skipIf(certificate === undefined)(
     'server, authority, user and namespace are those of its current context',
+    { meta: { skipReason: 'openssl is not installed' } },
     async () => {
       await using server = await ScriptedServer.start(
         (_, response) => sendJson(response, podList([pod('a', { ip: '10.0.0.1' })])),

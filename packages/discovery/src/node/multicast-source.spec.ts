@@ -199,18 +199,21 @@ test('by default all interfaces are used, and a peer on this machine is counted 
 const v6 = Object.entries(networkInterfaces()).find(([, addresses]) =>
   addresses?.some(({ internal, family }) => !internal && family === 'IPv6'),
 )?.[0];
-if (v6 === undefined) console.log('skipped: this machine has no interface with IPv6');
-test.skipIf(v6 === undefined)('an IPv6 group works in the same way', async () => {
-  const port = Number(group.split(':')[1]);
-  const options = {
-    group: `[ff02::${port.toString(16)}]:${port}`,
-    announceMs: 60_000,
-    ttl: 1,
-    ...(v6 !== undefined && { interface: v6 }),
-  };
-  await sourceOf(options).register?.(self('n1', '[::1]:7001'), { signal });
-  expect(await sourceOf(options).lookUp({ signal })).toEqual({ endpoints: ['[::1]:7001'], notes: [] });
-});
+test.skipIf(v6 === undefined)(
+  'an IPv6 group works in the same way',
+  { meta: { skipReason: 'no interface has IPv6 multicast' } },
+  async () => {
+    const port = Number(group.split(':')[1]);
+    const options = {
+      group: `[ff02::${port.toString(16)}]:${port}`,
+      announceMs: 60_000,
+      ttl: 1,
+      ...(v6 !== undefined && { interface: v6 }),
+    };
+    await sourceOf(options).register?.(self('n1', '[::1]:7001'), { signal });
+    expect(await sourceOf(options).lookUp({ signal })).toEqual({ endpoints: ['[::1]:7001'], notes: [] });
+  },
+);
 
 test('invalid announcements are refused with a readable reason', async () => {
   const source = sourceOf();

@@ -90,7 +90,6 @@ async function onSmallDisk(skip: (reason: string) => void, use: (disk: string) =
       execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', disk], { stdio: 'pipe' });
     } catch (error) {
       const reason = `a small disk needs the right to mount one: ${String(error).slice(0, 200)}`;
-      console.log(`skipped: ${reason}`);
       return skip(reason);
     }
     try {

@@ -5,6 +5,7 @@ import { openMemoryStore } from './memory-store.js';
 
 test.skipIf(process.platform === 'win32')(
   'other users of the machine cannot read the store, even if its directory was open to them',
+  { meta: { skipReason: 'Windows has no file modes' } },
   () =>
     inTempDirectory(async (directory) => {
       await chmod(directory, 0o755);

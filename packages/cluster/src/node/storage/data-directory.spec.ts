@@ -67,6 +67,7 @@ test('of several processes that start together one gets the directory, and killi
 
 test.skipIf(!hasContainers)(
   'containers that share a directory exclude each other, although neither sees the processes of the other',
+  { meta: { skipReason: 'this process may not create namespaces' } },
   async () => {
     expect((await start(container)).said).toBe('holds it');
     expect((await start(container)).said).toContain('is in use by another engram process');

@@ -288,6 +288,7 @@ describe('the data directory', () => {
 
   test.runIf(process.platform === 'linux')(
     'where the file system makes no directories is a clear error, not a loop',
+    { meta: { skipReason: 'it needs Linux' } },
     async () => {
       await expect(open({ dataDirectory: '/proc/engram-data' })).rejects.toThrow(code('invalid_config'));
     },

@@ -1,0 +1,56 @@
+/**
+ * Module hooks with which tests run as native modules. Vite's module runner turns every use of an import into a getter
+ * call, and tsx names every closure at run time; both slow the simulations down. Compiled files are cached by content.
+ */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { threadId } from 'node:worker_threads';
+
+const { version } = createRequire(import.meta.url)('esbuild/package.json');
+const cache = join(import.meta.dirname, '../../node_modules/.cache/typescript-hooks');
+mkdirSync(cache, { recursive: true });
+
+/** Sources import `./name.js` and mean `./name.ts`. */
+export function resolve(specifier, context, nextResolve) {
+  const { parentURL = '' } = context;
+  if (/^\..*\.js$/.test(specifier) && /^file:.*\.ts(\?|$)/.test(parentURL)) {
+    const url = new URL(specifier.replace(/js$/, 'ts'), parentURL);
+    if (existsSync(url)) return { url: url.href, format: 'module', shortCircuit: true };
+  }
+  return nextResolve(specifier, context);
+}
+
+export async function load(url, context, nextLoad) {
+  if (!/^file:.*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
+  const text = readFileSync(fileURLToPath(url), 'utf8');
+  const options = {
+    loader: 'ts',
+    target: 'node20',
+    sourcefile: url.split('?')[0],
+    sourcemap: 'inline',
+    sourcesContent: false,
+    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
+  };
+  const file = join(
+    cache,
+    createHash('sha1')
+      .update(version + JSON.stringify(options) + text)
+      .digest('hex'),
+  );
+  if (existsSync(file)) return { format: 'module', source: readFileSync(file), shortCircuit: true };
+
+  const { transform } = await import('esbuild');
+  const { code } = await transform(text, options);
+  // Other processes read the cache at the same time, and must not see half a file.
+  const partial = `${file}.${process.pid}-${threadId}`;
+  writeFileSync(partial, code);
+  try {
+    renameSync(partial, file);
+  } catch {
+    // On Windows, another process has written the same file and is reading it.
+  }
+  return { format: 'module', source: code, shortCircuit: true };
+}
