@@ -26,12 +26,15 @@ const { values } = parseArgs({
 const kills = Number(values.kills);
 const workers = Number(values.workers);
 const random = Random.fromSeed(values.seed);
+/** With fewer, a run proves nothing. */
+const acknowledgedPerKill = 20;
 const SPACE = 'durability';
 /** `--from source` or `--from build`. The default is the build if there is one. */
 const from: { readonly from?: 'source' | 'build' } =
   values.from === 'source' || values.from === 'build' ? { from: values.from } : {};
 
 const attempts: StoreAttempt[] = [];
+const count = (outcome: string): number => attempts.filter((attempt) => attempt.outcome === outcome).length;
 let operations = 0;
 let startMsMax = 0;
 let unanswered = 0;
@@ -164,7 +167,7 @@ async function verify(pool: Pool): Promise<number> {
   return violations.length;
 }
 
-async function round(server: ServerProcess, draws: Random): Promise<number> {
+async function round(server: ServerProcess, draws: Random, acknowledgedMin: number): Promise<number> {
   const pool = new Pool(server.url, { connections: workers });
   let violations = 0;
   try {
@@ -172,6 +175,9 @@ async function round(server: ServerProcess, draws: Random): Promise<number> {
     stop = false;
     const clients = Array.from({ length: workers }, (_, index) => client(pool, draws.fork(`client-${index}`)));
     await new Promise((settle) => setTimeout(settle, 20 + draws.below(350)));
+    // A busy machine acknowledges little in that time.
+    for (const until = performance.now() + 30_000; count('ok') < acknowledgedMin && performance.now() < until; )
+      await new Promise((settle) => setTimeout(settle, 5));
     await server.kill('SIGKILL');
     stop = true;
     await Promise.all(clients);
@@ -188,7 +194,7 @@ try {
   for (let kill = 1; kill <= kills && violations === 0; kill += 1) {
     server = await startServerProcess({ dataDirectory, ...from });
     startMsMax = Math.max(startMsMax, server.startMs);
-    violations = await round(server, random.fork(`round-${kill}`));
+    violations = await round(server, random.fork(`round-${kill}`), kill * acknowledgedPerKill);
     if (kill % 10 === 0)
       console.log(
         `${kill}/${kills} kills, ${attempts.filter(({ outcome }) => outcome === 'ok').length} acknowledged, ${unanswered} unanswered`,
@@ -211,7 +217,6 @@ try {
   else rmSync(dataDirectory, { recursive: true, force: true });
 }
 
-const count = (outcome: string): number => attempts.filter((attempt) => attempt.outcome === outcome).length;
 console.log(
   `${kills} kills · ${attempts.length} stores attempted: ${count('ok')} acknowledged, ${count('info')} unanswered, ${count('fail')} refused · ` +
     `${attempts.filter(({ forgotten }) => forgotten === 'ok').length} forgotten · slowest start ${Math.round(startMsMax)} ms · ${violations} violations`,
@@ -219,7 +224,7 @@ console.log(
 if (violations > 0)
   console.log(`Replay: npm run durability -- --seed ${values.seed} --kills ${kills} --workers ${workers}`);
 // A run with too few writes or too few unanswered requests proves nothing.
-const empty = count('ok') < kills * 20 || unanswered < kills;
+const empty = count('ok') < kills * acknowledgedPerKill || unanswered < kills;
 if (empty)
   console.error('VOID: too few acknowledged stores or too few requests cut off by a kill; this run proves nothing.');
 process.exitCode = violations > 0 || empty ? 1 : 0;
