@@ -166,7 +166,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} for one {{ $labels.operation }} in a hundred"
+          summary: "{{ $labels.instance }} has a p99 {{ $labels.operation }} latency of {{ $value | humanizeDuration }}"
           runbook: docs/operations/slow-answers.md
 
       - alert: EngramSlowSyncs
@@ -174,7 +174,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "the disk of {{ $labels.instance }} takes more than 250 ms for one sync in a hundred"
+          summary: "the disk of {{ $labels.instance }} has a p99 sync latency above 250 ms"
           runbook: docs/operations/slow-answers.md
 
       - alert: EngramReplicaFallsBehind

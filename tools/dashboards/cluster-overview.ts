@@ -96,7 +96,7 @@ export const clusterOverview: Dashboard = {
           ],
         },
         {
-          title: 'Slowest answer in a hundred, by operation',
+          title: 'p99 latency, by operation',
           description: 'The objective is 100 ms. Runbook: slow-answers.md',
           kind: 'lines',
           unit: 's',
@@ -109,7 +109,7 @@ export const clusterOverview: Dashboard = {
           limit: 0.1,
         },
         {
-          title: 'Slowest answer in a hundred, by node',
+          title: 'p99 latency, by node',
           description:
             'A slow node makes all nodes slow for clients, and only itself for other nodes. If all are slow, look at the load.',
           kind: 'lines',
@@ -149,8 +149,7 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Replication lag',
-          description:
-            'How long the oldest entry waits for another node, one time in a hundred. Runbook: replica-behind.md',
+          description: 'p99 of the time that the oldest entry waits for another node. Runbook: replica-behind.md',
           kind: 'lines',
           unit: 's',
           queries: [
@@ -162,7 +161,7 @@ export const clusterOverview: Dashboard = {
           limit: 1,
         },
         {
-          title: 'Slowest sync of the disk in a hundred',
+          title: 'p99 disk sync latency',
           description: 'Every write waits for one. Runbook: slow-answers.md',
           kind: 'lines',
           unit: 's',
@@ -176,7 +175,7 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Recalls from several spaces',
-          description: 'Time until all nodes have answered: half of the recalls, and one in a hundred.',
+          description: 'Time until all nodes have answered: p50 and p99.',
           kind: 'lines',
           unit: 's',
           queries: [0.5, 0.99].map((quantile) => ({

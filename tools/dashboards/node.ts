@@ -98,7 +98,7 @@ export const node: Dashboard = {
           queries: [{ expr: rate('engram_operations_total'), legend: '{{operation}}' }],
         },
         {
-          title: 'Slowest answer in a hundred',
+          title: 'p99 latency',
           description: 'Runbook: slow-answers.md',
           kind: 'lines',
           unit: 's',

@@ -36,7 +36,7 @@ function snapshotRoutes(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'Back the whole cluster up, as it is at one moment',
+          summary: 'Take a consistent backup of the cluster',
           description:
             'Writes go on meanwhile. The backup is written to `backup.directory` of the node that is asked. One at a time.',
           body: ref(schemas.NewBackup),
@@ -60,7 +60,7 @@ function snapshotRoutes(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'The backups on this node',
+          summary: 'List the backups on this node',
           response: { 200: ref(schemas.BackupList) },
         },
       },
@@ -75,7 +75,7 @@ function snapshotRoutes(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'How far a backup is',
+          summary: 'Get the progress of a backup',
           params: schemas.BackupParams,
           response: { 200: ref(schemas.Backup) },
         },
@@ -173,7 +173,7 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
           schema: {
             operationId,
             tags,
-            summary: 'Write a piece of a part of a backup',
+            summary: 'Upload operations of a backup to restore',
             description: 'Pieces are sent in order, one after the other. Sending one again does no harm.',
             consumes: [binary],
             params: schemas.BackupParams,

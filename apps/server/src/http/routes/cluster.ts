@@ -31,7 +31,7 @@ export function clusterRoutes(
         schema: {
           operationId,
           tags,
-          summary: 'Who is in the cluster',
+          summary: 'List the cluster members',
           description: alone,
           response: { 200: ref(schemas.ClusterMembers) },
         },
@@ -47,7 +47,7 @@ export function clusterRoutes(
         schema: {
           operationId,
           tags,
-          summary: 'The members as a bare array',
+          summary: 'List the members as a bare array',
           description: alone,
           response: { 200: ref(schemas.ClusterNodes) },
         },
@@ -63,7 +63,7 @@ export function clusterRoutes(
         schema: {
           operationId,
           tags,
-          summary: 'How the cluster is, as this node sees it',
+          summary: 'Get cluster health, as this node sees it',
           description: `Always 200: the cluster’s health is in the answer, the node’s own at \`/health\`. ${alone}`,
           response: { 200: ref(schemas.ClusterHealth) },
         },
@@ -79,7 +79,7 @@ export function clusterRoutes(
       schema: {
         operationId: 'clusterNode',
         tags,
-        summary: 'One node',
+        summary: 'Describe a node',
         params: NodeParams,
         response: { 200: ref(schemas.ClusterNodeDetail) },
       },
@@ -108,7 +108,7 @@ export function clusterRoutes(
         schema: {
           operationId,
           tags,
-          summary: 'Form a cluster, once',
+          summary: 'Initialize the cluster',
           description:
             'With this node as its first; the others join it. A node that belongs to a cluster already answers with that one and changes nothing, so it is safe to repeat on the same node. Never ask two nodes: they would form two clusters that refuse each other.',
           response: { 200: ref(schemas.ClusterInitialized) },
@@ -134,7 +134,7 @@ export function clusterRoutes(
         schema: {
           operationId,
           tags,
-          summary: 'Where first peers come from',
+          summary: 'Get the status of discovery sources',
           response: { 200: ref(schemas.DiscoveryHealth) },
         },
       },
@@ -149,7 +149,7 @@ export function clusterRoutes(
         schema: {
           operationId,
           tags,
-          summary: 'The configuration in force on this node',
+          summary: 'Get the effective configuration of this node',
           response: { 200: ref(schemas.EffectiveConfig) },
         },
       },
@@ -187,7 +187,7 @@ function eventRoute(
       schema: {
         operationId: 'clusterEvents',
         tags,
-        summary: 'Follow what happens in the cluster',
+        summary: 'Stream cluster events',
         description: [
           'Server-sent events. Each event is named by its type and carries a ClusterEvent. Whoever comes back with `Last-Event-ID` gets what it missed,',
           'as long as this node still has it (the latest 1024 events since its start); everybody else first gets one event `members` with all members.',

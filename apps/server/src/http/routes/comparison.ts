@@ -18,7 +18,7 @@ export function comparisonRoutes(server: HttpServer, { operator, placement, engi
         schema: {
           operationId,
           tags,
-          summary: 'What this node found in the copies of its partitions',
+          summary: 'Get the replica comparison status of this node',
           description: 'It asks no other node. A node that runs alone has no copies to compare.',
           response: { 200: ref(schemas.NodeComparison) },
         },
@@ -33,7 +33,7 @@ export function comparisonRoutes(server: HttpServer, { operator, placement, engi
         schema: {
           operationId,
           tags,
-          summary: 'Whether all copies are equal',
+          summary: 'Check whether all replicas have converged',
           description:
             'Copies are compared by themselves every few seconds after a write, and after a node was away. Under a constant load some are always waiting for it.',
           response: { 200: ref(schemas.Convergence) },
@@ -49,7 +49,7 @@ export function comparisonRoutes(server: HttpServer, { operator, placement, engi
         schema: {
           operationId,
           tags,
-          summary: 'Which copies differ',
+          summary: 'List diverged replicas',
           description:
             'They are repaired by themselves. Those that stay in this list need somebody to look at the disks.',
           response: { 200: ref(schemas.Divergence) },
@@ -74,7 +74,7 @@ export function comparisonRoutes(server: HttpServer, { operator, placement, engi
         schema: {
           operationId,
           tags,
-          summary: 'Compare all copies again, now',
+          summary: 'Compare all replicas now',
           description: 'Those that were equal too. `/api/v1/cluster/convergence` says when it is done.',
           response: { 202: ref(schemas.Convergence) },
         },

@@ -23,7 +23,7 @@ export function conflictRoutes(server: HttpServer, { memoryFor }: RouteContext):
         schema: {
           operationId,
           tags,
-          summary: 'Ids that several memories were stored under',
+          summary: 'List ids with conflicting memories',
           description:
             'It happens when nodes that did not see each other stored different memories under one id. One of them keeps the id, and the others are kept here until somebody decides about them.',
           querystring: Type.Object(
@@ -71,7 +71,7 @@ export function conflictRoutes(server: HttpServer, { memoryFor }: RouteContext):
         schema: {
           operationId,
           tags,
-          summary: 'Resolve conflicts, or take a decision back',
+          summary: 'Resolve conflicts, or undo a resolution',
           description:
             'One conflict if `id` is given, otherwise all open ones. An id never changes its memory: what is preferred and does not have the id gets one of its own, such as `note.2`. Nothing is forgotten, so `undo` can take a decision back at any time.',
           body: ref(schemas.ConflictResolution),

@@ -66,7 +66,7 @@ export function keyRoutes(server: HttpServer, context: RouteContext): void {
       schema: {
         operationId: 'rotateKey',
         tags,
-        summary: 'Give a key a new secret',
+        summary: 'Rotate the secret of a key',
         description: 'The old secret stays valid for a while, so that no client is refused while it is replaced.',
         params: KeyParams,
         body: ref(schemas.RotateRequest),
@@ -108,7 +108,7 @@ export function keyRoutes(server: HttpServer, context: RouteContext): void {
       schema: {
         operationId: 'acceptAudit',
         tags,
-        summary: 'Take the audit log of this node for whole from now on',
+        summary: 'Accept the audit log of this node as it is',
         description: 'After you have looked at what `problem` says. Until then every check repeats it.',
         response: { 204: Type.Null({ description: 'It counts as whole.' }) },
       },
@@ -127,7 +127,7 @@ export function keyRoutes(server: HttpServer, context: RouteContext): void {
       schema: {
         operationId: 'auditLog',
         tags,
-        summary: 'Who administered this node, and who was refused',
+        summary: 'Read the audit log of this node',
         description:
           'Each node records what was asked of it. `problem` says whether the record was changed: every entry contains a hash of the one before, and the cluster remembers the last one.',
         querystring: Type.Object({

@@ -189,7 +189,7 @@ function moveOperations(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'Move copies and primaries to where they belong, now',
+          summary: 'Rebalance replicas and primaries now',
           description:
             'It happens by itself some seconds after nodes came or went; this does not wait. With `dry_run` it says what would be moved, and nothing is. Asked while it goes on, it changes nothing.',
           querystring: Type.Object({ dry_run: Type.Optional(Type.Boolean()) }),
@@ -218,7 +218,7 @@ function moveOperations(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'How far copies and primaries are from where they belong',
+          summary: 'Get the rebalancing status',
           response: { 200: ref(schemas.RebalanceStatus) },
         },
       },
@@ -234,7 +234,7 @@ function moveOperations(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'Look again at what did not get through',
+          summary: 'Retry pending replica moves',
           description:
             'Nothing is forgotten: what is not where it belongs is planned anew every second. This does not wait for calm.',
           response: { 202: ref(schemas.RebalanceStatus) },
@@ -302,7 +302,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
         schema: {
           operationId,
           tags,
-          summary: 'Let another copy lead a space',
+          summary: 'Promote a replica of a space to primary',
           description:
             'The present primary hands over, and nothing acknowledged is lost: when the named copy is behind, one that is not leads instead. A primary that is gone is replaced without being asked for. Balance may move it again.',
           params: SpaceParams,
@@ -342,7 +342,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
         schema: {
           operationId,
           tags,
-          summary: 'Bring back copies that are missing, now',
+          summary: 'Restore missing replicas now',
           description:
             'It happens by itself some seconds after a node is gone for good or another has come; this does not wait. A copy that is only behind catches up by itself.',
           response: { 202: ref(schemas.RepairStarted) },
@@ -366,7 +366,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
         schema: {
           operationId,
           tags,
-          summary: 'How this cluster replicates',
+          summary: 'Get the replication settings',
           response: { 200: ref(schemas.ReplicationConfig) },
         },
       },
@@ -379,7 +379,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
         schema: {
           operationId: `set${operationId[0]!.toUpperCase()}${operationId.slice(1)}`,
           tags,
-          summary: 'Change how this cluster replicates',
+          summary: 'Change the replication settings',
           description: `Copies are added or dropped as the factor says, without a pause in service. ${anyNode}`,
           body: ref(schemas.ReplicationConfigPatch),
           response: { 200: ref(schemas.ReplicationConfig) },
@@ -418,7 +418,7 @@ function upgradeOperations(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'Let the nodes write what came with a new release',
+          summary: 'Finalize an upgrade',
           description: `Until then, every node can go back to the release before. Afterwards a node with that release is refused. ${anyNode}`,
           response: { 200: ref(schemas.UpgradeFinalized) },
         },

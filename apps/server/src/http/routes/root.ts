@@ -22,7 +22,7 @@ export function rootRoutes(server: HttpServer, { engine }: RouteContext): void {
       schema: {
         operationId: 'root',
         tags: ['System'],
-        summary: 'What this is, and where to go on',
+        summary: 'Describe the service and its links',
         response: {
           200: {
             description:

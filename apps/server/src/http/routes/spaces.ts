@@ -99,7 +99,7 @@ export function spaceRoutes(server: HttpServer, context: RouteContext): void {
       schema: {
         operationId: 'runConsolidation',
         tags,
-        summary: 'Bring the patterns of a space up to date now',
+        summary: 'Update the patterns of a space now',
         description:
           'This also happens at every `consolidation.interval_ms`, once somebody has asked for the patterns of the space. Recalls with `expand=patterns` use what the last run has found.',
         headers: Type.Object(schemas.ReadHeaders),

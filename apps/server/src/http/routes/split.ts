@@ -21,7 +21,7 @@ export function splitRoutes(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'Whether the network is split, as this node sees it',
+          summary: 'Get the network partition status, as this node sees it',
           description: 'It asks no other node, and answers at once. A node that runs alone is never cut off.',
           response: { 200: ref(schemas.PartitionSplit) },
         },
@@ -38,7 +38,7 @@ export function splitRoutes(server: HttpServer, context: RouteContext): void {
         schema: {
           operationId,
           tags,
-          summary: 'Let this node take no writes itself, or end that',
+          summary: 'Turn minority mode on or off',
           description:
             'For this node only, over restarts, also while it is cut off. It hands over what it leads, and leads nothing and accepts no provisional writes until the mode is turned off. Reads go on.',
           body: ref(schemas.MinorityMode),

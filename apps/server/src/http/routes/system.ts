@@ -18,7 +18,7 @@ export function systemRoutes(
       schema: {
         operationId: 'livez',
         tags,
-        summary: 'Whether the process runs',
+        summary: 'Check liveness',
         response: { 200: Type.Object({ alive: Type.Boolean() }, { description: 'It runs.' }) },
       },
     },
@@ -31,7 +31,7 @@ export function systemRoutes(
       schema: {
         operationId: 'readyz',
         tags,
-        summary: 'Whether requests should be sent here',
+        summary: 'Check readiness',
         description:
           'Ready means that writes sent now are taken. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, and whenever it does not reach a majority of it.',
         response: { 200: ref(schemas.Readiness), 503: ref(schemas.Readiness) },
@@ -55,7 +55,7 @@ export function systemRoutes(
         schema: {
           operationId,
           tags,
-          summary: 'How the node is',
+          summary: 'Get node health',
           description:
             '200 while it serves, degraded or not; 503 once it has failed, and while it does not reach a majority of its cluster.',
           response: { 200: ref(schemas.Health), 503: ref(schemas.Health) },
