@@ -22,6 +22,10 @@ export default defineConfig({
         // Node.js loads the sources itself, so tests run on a tree that was never built. `vi.mock` does not work.
         experimental: { viteModuleRunner: false, nodeLoader: false },
         execArgv: [
+          // Simulations allocate many short-lived objects. These save a tenth of their CPU time.
+          '--min-semi-space-size=32',
+          '--max-semi-space-size=32',
+          '--single-threaded-gc',
           '--conditions=@engram/source',
           `--import=${new URL('tools/workspace/typescript.mjs', import.meta.url).href}`,
         ],
