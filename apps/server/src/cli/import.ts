@@ -10,6 +10,7 @@ export type ImportForm = (typeof importForms)[number];
 export interface ImportOptions extends RemoteOptions {
   readonly space?: string;
   readonly from?: ImportForm;
+  readonly encoding?: string;
   readonly dryRun?: boolean;
 }
 
@@ -26,6 +27,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     .addOption(
       new Option('--from <format>', 'the form of the file (default: judged from its content)').choices(importForms),
     )
+    .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1250 or shift_jis')
     .option('--dry-run', 'store nothing; say what would be stored, and show the first memories')
     .addHelpText(
       'after',
@@ -37,7 +39,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
         import('./import/node.js'),
         import('./import/store-input.js'),
       ]);
-      const input = await openInput(cli, file, options.from);
+      const input = await openInput(cli, file, options.from, options.encoding);
       exit(await withNode(cli, options, input.form, (node) => storeInput(cli, node, input, options)));
     });
 }

@@ -3,6 +3,15 @@ import { basename, dirname, join, resolve } from 'node:path';
 
 /** The name of the repository that a directory is in, or else of the directory. Undefined outside of any project. */
 export async function projectOf(begin: string, home: string): Promise<string | undefined> {
+  const repository = await repositoryOf(begin, home);
+  return repository?.name ?? (begin !== home && dirname(begin) !== begin ? basename(begin, '.git') : undefined);
+}
+
+/** The repository that a directory is in. Its worktrees have the same name, and each its own root. */
+export async function repositoryOf(
+  begin: string,
+  home: string,
+): Promise<{ readonly name: string; readonly root: string } | undefined> {
   // Some keep their whole home directory in a repository.
   const isPlace = (directory: string) => directory !== home && dirname(directory) !== directory;
   for (let directory = begin; isPlace(directory); directory = dirname(directory)) {
@@ -12,13 +21,13 @@ export async function projectOf(begin: string, home: string): Promise<string | u
     // A linked worktree has a file that leads into the repository.
     const link = found.isFile() ? /^gitdir: (.+)/.exec(await readFile(git, 'utf8'))?.[1] : undefined;
     const worktrees = link && dirname(resolve(directory, link));
-    if (!worktrees || basename(worktrees) !== 'worktrees') return basename(directory);
+    if (!worktrees || basename(worktrees) !== 'worktrees') return { name: basename(directory), root: directory };
     // orchard/.git, orchard/.bare or orchard.git
     const repository = dirname(worktrees);
     const isInside = basename(repository).startsWith('.') && isPlace(dirname(repository));
-    return isInside ? basename(dirname(repository)) : basename(repository, '.git');
+    return { name: isInside ? basename(dirname(repository)) : basename(repository, '.git'), root: directory };
   }
-  return isPlace(begin) ? basename(begin, '.git') : undefined;
+  return undefined;
 }
 
 /** A letter or digit that continues a name. Scripts that put no space behind a foreign word do not. */

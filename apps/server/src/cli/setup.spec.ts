@@ -266,6 +266,23 @@ test('a configuration that is a link into a repository stays one', async ({ skip
   expect(Object.keys(files())).not.toContain('.cursor/hooks.json');
 });
 
+test('a read-only file is named before it is changed', async () => {
+  write('.cursor/mcp.json', '{}');
+  chmodSync(join(home, '.cursor/mcp.json'), 0o444);
+  const { out } = await setup(['cursor', '--print']);
+  expect(out.match(/\w+\.json is read-only/g)).toEqual(['mcp.json is read-only']);
+});
+
+test.each(['// mine', '/* mine */\r\n'])('a file with only the comment %j keeps it', async (comment) => {
+  const file = '.config/opencode/opencode.jsonc';
+  write(file, comment);
+  await setup(['opencode', '--yes']);
+  expect(read(file).startsWith(comment)).toBe(true);
+  expect(parseJsonWithComments(read(file))).toHaveProperty('mcp.engram');
+  await setup(['opencode', '--remove', '--yes']);
+  expect(read(file)).toBe(comment);
+});
+
 test('a link whose target does not exist yet stays one, and a file keeps its mode', async ({ skip }) => {
   skip(process.platform === 'win32', 'on Windows a symbolic link needs a privilege');
   write('.cursor/hooks.json', '{"version":1}');

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { EngramError, parseSpaceId } from '@engram/kernel';
@@ -103,6 +103,9 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   for (const part of parts) plans.push({ part, change: await planChange(part, remove) });
   const open = plans.filter(({ change: { before, after } }) => before !== after);
   for (const { part, change } of open) print(cli.stdout, describeChange(part.file, change));
+  for (const { part } of open)
+    if (isReadOnly(part.file))
+      print(cli.stdout, `warning: ${part.file} is read-only. Setup changes it all the same, and leaves it read-only.`);
   if (!remove && !target.includes('--url') && options.dataDir === undefined) await mentionNode(cli);
   const earlier = open.map(({ part, change }) => optionsIn(part, change.before)).find((found) => found !== undefined);
   const dropped = earlier ? droppedOptions(await withImpliedDirectory(cli, name, earlier), target, options) : [];
@@ -164,6 +167,11 @@ function missingFiles({ apiKeyFile, ca }: SetupOptions): string[] {
   return [apiKeyFile, ca]
     .filter((file) => file !== undefined && !existsSync(file))
     .map((file) => `warning: ${resolve(file!)} does not exist, and the server does not start without it.`);
+}
+
+function isReadOnly(file: string): boolean {
+  const found = statSync(file, { throwIfNoEntry: false });
+  return found !== undefined && (found.mode & 0o200) === 0;
 }
 
 function namesIn(directory: string): readonly string[] {

@@ -27,20 +27,23 @@ const agentIn = (space: string) => async (name: string, given: object | string) 
   return result.structuredContent ?? result.content[0].text;
 };
 
-test.each([[''], [' \n'], [null], [[]], [['']], ['[]']])('%j is absent in every optional argument', async (empty) => {
-  const call = agentIn(`empty-${Buffer.from(JSON.stringify(empty)).toString('hex')}`);
-  const { tools } = await ask('tools/list', '{}');
-  const filled = (name: string, given: object) => {
-    const { properties } = tools.find((tool: { name: string }) => tool.name === name).inputSchema;
-    return call(name, { ...Object.fromEntries(Object.keys(properties).map((key) => [key, empty])), ...given });
-  };
-  const { id: older } = await filled('remember', { content: 'The ferry leaves at nine', tags: ['trip'] });
-  const { id } = await filled('remember', { content: 'The ferry leaves at ten', supersedes: older });
-  expect(await filled('recall', { query: 'ferry' })).toMatchObject({ memories: [{ id, tags: ['trip'] }] });
-  expect(await filled('list_memories', {})).toMatchObject({ memories: [{ id: older }, { id }] });
-  expect(await filled('memory_history', { id })).toMatchObject({ memories: [{ id: older }, { id }] });
-  expect(await filled('forget', { id })).toEqual({ forgotten: true });
-});
+test.each([[''], [' \n'], [null], [[]], [['']], ['[]'], ['null'], ['None'], ['undefined']])(
+  '%j is absent in every optional argument',
+  async (empty) => {
+    const call = agentIn(`empty-${Buffer.from(JSON.stringify(empty)).toString('hex')}`);
+    const { tools } = await ask('tools/list', '{}');
+    const filled = (name: string, given: object) => {
+      const { properties } = tools.find((tool: { name: string }) => tool.name === name).inputSchema;
+      return call(name, { ...Object.fromEntries(Object.keys(properties).map((key) => [key, empty])), ...given });
+    };
+    const { id: older } = await filled('remember', { content: 'The ferry leaves at nine', tags: ['trip'] });
+    const { id } = await filled('remember', { content: 'The ferry leaves at ten', supersedes: older });
+    expect(await filled('recall', { query: 'ferry' })).toMatchObject({ memories: [{ id, tags: ['trip'] }] });
+    expect(await filled('list_memories', {})).toMatchObject({ memories: [{ id: older }, { id }] });
+    expect(await filled('memory_history', { id })).toMatchObject({ memories: [{ id: older }, { id }] });
+    expect(await filled('forget', { id })).toEqual({ forgotten: true });
+  },
+);
 
 test.each([
   ['"travel"', ['travel']],
@@ -54,6 +57,22 @@ test.each([
   const { memories } = await call('recall', `{"query":"tagged","tags":${tags},"limit":"1"}`);
   expect(memories).toMatchObject([{ id }]);
   expect(memories[0].tags.toSorted()).toEqual(expected.toSorted());
+});
+
+test('"null" is a name where a memory has it, and a required text stays a text', async () => {
+  const call = agentIn('named');
+  const { id: plain } = await call('remember', { content: 'null', space: 'undefined' });
+  expect(await call('recall', { query: 'null', tags: ['None'] })).toMatchObject({ memories: [{ id: plain }] });
+  const { id } = await call('remember', { content: 'null', tags: ['None', '["a"]'] });
+  expect(await call('recall', { query: 'null', tags: ['None'] })).toMatchObject({ memories: [{ id }] });
+  for (const tag of ['None', '["a"]', '["None"]'])
+    expect(await call('list_memories', { tag })).toMatchObject({ memories: [{ id }] });
+  expect(await call('list_memories', { tag: '["a", "b"]' })).toContain('takes one value');
+
+  const { id: first } = await agentIn('null')('remember', { content: 'in a space of that name' });
+  const { id: second } = await call('remember', { content: 'there too', space: 'null' });
+  expect(await call('list_memories', { space: 'null' })).toMatchObject({ memories: [{ id: first }, { id: second }] });
+  for (const id of [first, second]) expect(await call('forget', { id, space: 'null' })).toEqual({ forgotten: true });
 });
 
 test('arguments may be missing, empty, or JSON in a string', async () => {

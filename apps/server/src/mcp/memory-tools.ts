@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
 import { version } from '../version.js';
 import { count, text, texts, toolArguments } from './tool-arguments.js';
+import { resolveNames } from './tool-names.js';
 import { answered, fields, memory, sourceMax, textsOf, timestamp } from './tool-results.js';
 
 /** What the tools call. */
@@ -71,12 +72,16 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
       outputSchema: z.object({ id: z.string(), stored_at: z.string(), expires: z.string().optional() }),
       annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     },
-    ({ content, when, source, supersedes, space, ...given }) =>
+    ({ content, when, source, ...given }) =>
       answered(async () => {
         if (content.trim() === '')
           throw new EngramError('invalid_argument', 'content is blank; nothing was stored', {
             hint: 'Send the text that is to be remembered.',
           });
+        const { space, supersedes } = await resolveNames(memories, {
+          space: given.space,
+          supersedes: given.supersedes,
+        });
         const where = { ...(space !== undefined && { space }) };
         // An id that is mistyped would leave the old memory in place without a word.
         const older = supersedes === undefined ? undefined : await memories.get(idOf('supersedes', supersedes), where);
@@ -122,8 +127,9 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
       }),
       annotations: { readOnlyHint: true, openWorldHint: false },
     },
-    ({ query, tags, limit, space, ...filter }) =>
+    (given) =>
       answered(async () => {
+        const { query, tags, limit, space, ...filter } = await resolveNames(memories, given);
         const only = { ...(tags?.length && { tags }), ...filterOf(filter) };
         if (query.trim() === '' && Object.keys(only).length === 0)
           throw new EngramError('invalid_argument', 'query is blank', { hint: 'Send words or a question.' });
@@ -150,10 +156,11 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
       outputSchema: z.object({ forgotten: z.boolean().describe('False if there was none') }),
       annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: true, openWorldHint: false },
     },
-    ({ id, space }) =>
-      answered(async () => ({
-        forgotten: await memories.forget(idOf('id', id), { ...(space !== undefined && { space }) }),
-      })),
+    ({ id, ...given }) =>
+      answered(async () => {
+        const { space } = await resolveNames(memories, given);
+        return { forgotten: await memories.forget(idOf('id', id), { ...(space !== undefined && { space }) }) };
+      }),
   );
 
   server.registerTool(
@@ -172,8 +179,9 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
       outputSchema: z.object({ memories: z.array(listed), next: z.string().optional() }),
       annotations: { readOnlyHint: true, openWorldHint: false },
     },
-    ({ id, tag, limit, cursor, space, ...filter }) =>
+    (given) =>
       answered(async () => {
+        const { id, tag, limit, cursor, space, ...filter } = await resolveNames(memories, given);
         if (id !== undefined) {
           const where = { ...(space !== undefined && { space }) };
           const [found, newer] = await Promise.all([
@@ -209,8 +217,9 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
       outputSchema: z.object({ memories: z.array(memory), missing: z.string().optional() }),
       annotations: { readOnlyHint: true, openWorldHint: false },
     },
-    ({ id, space }) =>
+    ({ id, ...given }) =>
       answered(async () => {
+        const { space } = await resolveNames(memories, given);
         const { memories: versions, missing } = await memories.history(idOf('id', id), {
           ...(space !== undefined && { space }),
         });

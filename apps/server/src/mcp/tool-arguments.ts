@@ -9,6 +9,9 @@ import { parseKeepingIntegers } from '../exact-json.js';
 /** A list in a string is parsed only up to this length. The longest valid list of tags is shorter. */
 const listCharactersMax = 131_072;
 
+/** Arguments for which "null" can be a real name. `tool-names.ts` decides, in this order. */
+export const nameArguments = ['space', 'id', 'supersedes', 'cursor', 'tag', 'written_by'] as const;
+
 /** The arguments of a tool. An optional or unknown one that is empty counts as absent. */
 export function toolArguments<Shape extends Record<string, z.ZodType>>(shape: Shape) {
   const names = Object.keys(shape);
@@ -16,10 +19,12 @@ export function toolArguments<Shape extends Record<string, z.ZodType>>(shape: Sh
     error: (issue) => (issue.code === 'unrecognized_keys' ? unknownArgument(issue.keys[0]!, names) : undefined),
   });
   const isRequired = (name: string): boolean => names.includes(name) && !shape[name]!.safeParse(undefined).success;
+  const isAbsent = (name: string, value: unknown): boolean =>
+    isEmpty(value) || (isNullWord(value) && !(names.includes(name) && nameArguments.some((one) => one === name)));
   return z.preprocess(
     (given) =>
       Object.fromEntries(
-        Object.entries(given as object).filter(([name, value]) => !isEmpty(value) || isRequired(name)),
+        Object.entries(given as object).filter(([name, value]) => !isAbsent(name, value) || isRequired(name)),
       ),
     schema,
   );
@@ -56,6 +61,19 @@ export function texts(max: number) {
     context.addIssue(`${describeValue(value)} may be one item or several; send a JSON array, such as ["a", "b"]`);
     return z.NEVER;
   }, list);
+}
+
+/** How JSON, SQL, Python and JavaScript print a missing value. */
+export function isNullWord(value: unknown): boolean {
+  return typeof value === 'string' && /^(null|NULL|None|undefined)$/.test(value.trim());
+}
+
+/** The items of a JSON array of strings. Undefined for any other text. */
+export function itemsIn(value: string): readonly string[] | undefined {
+  const items = value.trimStart().startsWith('[') ? listIn(value) : undefined;
+  if (items === undefined || items[0] === value) return undefined;
+  const filled = items.filter((item) => item !== null && !isBlank(item)).map(asText);
+  return filled.every((item) => typeof item === 'string') ? filled : undefined;
 }
 
 /** Undefined for a string that looks like a list in another notation than JSON. */

@@ -15,6 +15,10 @@ import { lineEndingOf, nested, type Path, type Syntax, type Table } from './synt
 
 export const json: Syntax = {
   empty: '{}\n',
+  lacksDocument(text) {
+    const errors: ParseError[] = [];
+    return parseTree(text, errors, { allowEmptyContent: true }) === undefined && errors.length === 0;
+  },
   read: (text) => structuredClone(getNodeValue(treeOf(text)) as Table),
   set(text, path, value) {
     const existing = nodeAt(treeOf(text), path);

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from './entries.js';
-import type { Syntax, Table } from './syntax.js';
+import { lineEndingOf, type Syntax, type Table } from './syntax.js';
 
 /** What Engram has in one configuration file of a client. */
 export interface Part {
@@ -45,5 +45,7 @@ export function optionsIn(part: Part, given: string | undefined): readonly strin
 
 function textOf({ syntax }: Part, given = ''): string {
   const text = given.replace(byteOrderMark, '');
-  return text.trim() === '' ? syntax.empty : text;
+  if (text.trim() === '') return syntax.empty;
+  if (!syntax.lacksDocument?.(text)) return text;
+  return text + `${text.endsWith('\n') ? '' : '\n'}${syntax.empty}`.replaceAll('\n', lineEndingOf(text));
 }

@@ -7,6 +7,8 @@ export type Table = Record<string, unknown>;
 export interface Syntax {
   /** The text of a file that has no settings. */
   readonly empty: string;
+  /** Whether a text is only comments, in a format where that is no document. */
+  lacksDocument?(text: string): boolean;
   /** @throws SyntaxError that names the line */
   read(text: string): Table;
   /** Replaces the value of a key, or adds the key with the objects around it that are missing. */

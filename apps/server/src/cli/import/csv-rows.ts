@@ -4,6 +4,7 @@ import { CsvError, parse, type Options } from 'csv-parse/sync';
 /** What a column may be called, best first, in lower case and without punctuation. */
 const columnNames = {
   content: 'content memory text note notes fact observation body message memo description contents memories',
+  title: 'title subject heading headline topic name',
   tags: 'tags tag labels label categories category keywords',
   when: 'when createdat created createdtime createdon createddate timestamp datetime date time',
   id: 'id',

@@ -19,8 +19,8 @@ function file(name: string, content: string | Buffer): string {
   return path;
 }
 
-async function readPath(path: string, from?: ImportForm, cli = fakeCli()) {
-  const { form, entries } = await openInput(cli, path, from);
+async function readPath(path: string, from?: ImportForm, encoding?: string) {
+  const { form, entries } = await openInput(fakeCli(), path, from, encoding);
   const [drafts, failures, remarks]: [Draft[], string[], string[]] = [[], [], []];
   let expired = 0;
   for await (const entry of entries)
@@ -70,6 +70,50 @@ describe('text', () => {
       const { form, ids } = await read(sample);
       expect(await read(save(sample))).toMatchObject({ form, ids, texts: ['Zoë pays 5 €', 'Bo rows'], failures: [] });
     }
+  });
+
+  const table = (...rows: string[]) => file('saved.csv', Buffer.from(`text;n\n${rows.join(';1\n')};1\n`, 'latin1'));
+
+  test.each([
+    ['windows-1250', 'By\xb3 w domu', 'Był w domu'],
+    ['cp1250', 'Nov\xe9 m\xecsto', 'Nové město'],
+    ['windows-1254', 'Kap\xfd a\xe7\xfdk', 'Kapı açık'],
+    ['windows-1251', '\xc4\xee\xec 5', 'Дом 5'],
+    ['shift_jis', '\x83\x5c\x83\x74\x83\x67', 'ソフト'],
+  ])('in %s is refused with its line, and read with --encoding', async (encoding, saved, text) => {
+    expect((await readPath(table(saved))).failures).toEqual([
+      expect.stringMatching(/^line 2: .*--encoding.*CSV UTF-8/),
+    ]);
+    await expect(readPath(table('caf\xe9', saved))).rejects.toMatchObject({
+      message: expect.stringContaining('(line 3)'),
+      hint: expect.stringMatching(/--encoding.*CSV UTF-8/),
+    });
+    expect(await readPath(table(saved), undefined, encoding)).toMatchObject({ texts: [text], remarks: [] });
+    expect((await readPath(file('utf8.md', text), undefined, encoding)).texts).toEqual([text]);
+  });
+
+  test.each([
+    'Größe: 5 m³ à 3 £',
+    '¿Qué año? ¡Sí! nº 1',
+    'Informações não',
+    'Où est-il ? « Déjà créé »',
+    'Blåbær på øya',
+    'Það er þýðing á því',
+    'Così è, 20 °C, 5 µm',
+  ])('such as %j is taken for Windows-1252', async (text) => {
+    expect(await readPath(table(text))).toMatchObject({
+      texts: [text],
+      remarks: [expect.stringContaining('--encoding')],
+    });
+  });
+
+  test('with --encoding loses only a broken line, and needs a known name', async () => {
+    expect(await readPath(table('a', '\x83'), undefined, 'sjis')).toMatchObject({
+      texts: ['a'],
+      failures: ['line 3: is not SHIFT_JIS'],
+    });
+    expect((await readPath(table('5 \x80'), undefined, 'cp1252')).texts).toEqual(['5 €']);
+    await expect(readPath(table('a'), undefined, 'ansi')).rejects.toThrow('"ansi" is not a known encoding');
   });
 
   test('with a broken character loses that line only', async () => {
@@ -159,6 +203,24 @@ describe('JSON', () => {
     const document = { entities: [ada], relations: [relation] };
     for (const other of [lines({ type: '_aim' }, ada, relation), lines(document), JSON.stringify(document, null, 1)])
       expect(await read(other)).toMatchObject({ form: 'server-memory', ids, failures: [], remarks: [] });
+  });
+
+  test('an empty observation is no memory', async () => {
+    const graph = lines(
+      { ...entity('Ada'), observations: ['rows', ' ', { text: '' }] },
+      { ...entity('Bo'), observations: [''] },
+    );
+    expect((await read(graph)).texts).toEqual(['Ada: rows', 'Bo (person)']);
+  });
+
+  test('a record with created_at is not taken for mem0, and says how it was read', async () => {
+    const { form, fields, remarks } = await read(
+      lines({ id: 7, content: 'a', created_at: '2020-01-02', user_id: 'bo' }),
+    );
+    expect([form, remarks]).toEqual(['engram', [expect.stringContaining('created_at became its time')]]);
+    expect(fields).toEqual([
+      { content: 'a', tags: [], when: '2020-01-02T00:00:00.000Z', metadata: { id: 7, user_id: 'bo' } },
+    ]);
   });
 
   test('the fields of an entity that have no place are named', async () => {
@@ -351,6 +413,21 @@ describe('CSV', () => {
     });
   });
 
+  test('has its title in front of the text', async () => {
+    expect((await read('Title,Body\nKiln,It is hot\n,It is cold\n')).texts).toEqual(['Kiln: It is hot', 'It is cold']);
+  });
+
+  test('has a tag for each hashtag', async () => {
+    expect((await read('content,tags\na,#x #y; C# code; #12\n')).fields).toMatchObject([
+      { tags: ['x', 'y', 'C# code', '#12'] },
+    ]);
+  });
+
+  test('counts a row whose time is over as expired, unless it is pinned', async () => {
+    const rows = 'content,expires,tags\na,2001-01-01,\nb,2001-01-01,pinned\nc,2999-01-01,\n';
+    expect(await read(rows)).toMatchObject({ texts: ['b', 'c'], expired: 1 });
+  });
+
   test('with one column keeps the commas of its text', async () => {
     expect((await read('content\nred, green\n"a, b"\n', 't.csv')).texts).toEqual(['red, green', 'a, b']);
   });
@@ -358,6 +435,7 @@ describe('CSV', () => {
   test.each([
     [['01/02/2024', '13/02/2024'], '2024-02-01T00:00:00.000Z'],
     [['1/2/24 3:04 PM', '2/13/24'], '2024-01-02T15:04:00.000Z'],
+    [['1-Feb-24'], '2024-02-01T00:00:00.000Z'],
     [['01.02.2024 12:30'], '2024-02-01T12:30:00.000Z'],
     [['"Feb 1, 2024"'], '2024-02-01T00:00:00.000Z'],
     [['2024-02-01 10:00:00+02'], '2024-02-01T08:00:00.000Z'],

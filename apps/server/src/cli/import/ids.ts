@@ -49,9 +49,9 @@ export function rowIdOf({ content, tags, when, metadata }: Fields): string {
   return hash('row', [plain(String(content)), sortedTags, when, sortKeys(Object.fromEntries(columns))]);
 }
 
-/** A note is its text below its headings. The file is left out, so that it can be renamed or copied. */
-export function noteIdOf(headings: string, text: string): string {
-  return hash('note', [plain(headings), unnumbered(text)]);
+/** A note is its text below its headings, in its project. The file is left out, so that it can be renamed or copied. */
+export function noteIdOf(headings: string, text: string, project: string | undefined): string {
+  return hash('note', [plain(headings), unnumbered(text), ...(project === undefined ? [] : [plain(project)])]);
 }
 
 /** A note without what changes when it is moved or wrapped again: its headings, its number and its white space. */

@@ -1,6 +1,7 @@
 /** Finds the records in a JSON value, and gives each to the reader of its product. */
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import type { Parsed } from './json-values.js';
+import { isDatedRecord, readDated } from './read-dated.js';
 import { isEngramRecord, readEngram } from './read-engram.js';
 import { isGraphRecord, readGraph } from './read-graph.js';
 import { isMem0Record, missingPages, noScope, readMem0, scopeOf, type Mem0Scope } from './read-mem0.js';
@@ -71,7 +72,8 @@ function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading
   if (value !== rounded && JSON.stringify(value) !== JSON.stringify(rounded))
     yield remark('an integer that a JSON number would round is kept as a string', place);
   const form = reading.isNamed ? reading.form : (formOf(value) ?? reading.form);
-  if (form === 'engram') yield readEngram(place, value, rounded as Fields);
+  if (form === 'engram' && !reading.isNamed && isDatedRecord(value)) yield* readDated(place, value);
+  else if (form === 'engram') yield readEngram(place, value, rounded as Fields);
   else if (form === 'mem0') yield* readMem0(place, value, rounded as Fields, scope);
   else yield* readGraph(place, value);
 }

@@ -3,6 +3,11 @@ import { expiryOf, pinnedTag, type Memory } from '@engram/memory/core';
 import type { ApiClient } from '../api-client.js';
 import type { Draft } from './entries.js';
 
+/** Whether a memory of another product would be forgotten as soon as it is stored. */
+export function hasExpired(expiresAt: string | undefined, tags: readonly string[]): boolean {
+  return expiresAt !== undefined && Date.parse(expiresAt) <= Date.now() && !tags.includes(pinnedTag);
+}
+
 /** A node does not record why it forgot a memory. This tells from a draft whether its memory would have expired by now. */
 export class Lifetimes {
   readonly #client: Pick<ApiClient, 'space'>;

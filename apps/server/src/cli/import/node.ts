@@ -34,21 +34,24 @@ export async function withNode(cli: Cli, options: ImportOptions, form: ImportFor
       if (mayGoToAgents && (await isOfAgents(ofAgents)))
         print(
           cli.stderr,
-          `note: this goes to ${client.url}; for the memories of your agents, add --data-dir ${ofAgents}`,
+          `note: this goes to ${client.url}; for the memories of your agents, add --data-dir ${ofAgents}, and --space if they were set up with one`,
         );
       return action(client);
     });
   } catch (error) {
     if (hasAnswered || !(error instanceof EngramError) || error.code === 'invalid_argument') throw error;
     if (mayGoToAgents && isDefault && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'ECONNREFUSED') {
-      print(
-        cli.stderr,
-        `note: no node runs at ${defaultUrl}, so this goes to the memories of your agents in ${ofAgents}`,
-      );
+      print(cli.stderr, agentsNote(ofAgents, options.space));
       return withNode(cli, { ...options, dataDir: ofAgents }, form, action);
     }
     if (!dryRun) throw error;
     if (isNamed) print(cli.stderr, harmless(`note: ${error.message}`));
     return action(undefined);
   }
+}
+
+/** Each client may have been set up with a space of its own, so none of them is the default here. */
+export function agentsNote(directory: string, space: string | undefined): string {
+  const note = `note: no node runs at ${defaultUrl}, so this goes to the memories of your agents in ${directory}`;
+  return `${note}, space ${space ?? 'default; if they were set up with --space, give the same --space here'}`;
 }

@@ -5,6 +5,7 @@ import { csvHeaderOf, csvRows, type CsvHeader, type Role } from './csv-rows.js';
 import { failure, isObject, remark, type Entry } from './entries.js';
 import { rowIdOf } from './ids.js';
 import { parseJson } from './json-values.js';
+import { hasExpired } from './lifetimes.js';
 import { joinLines } from './line-faults.js';
 import { fittingTags, splitTags } from './tags.js';
 import type { Text } from './text.js';
@@ -64,8 +65,11 @@ function* readRow(place: string, cells: readonly string[], table: Table): Genera
     if (value !== undefined) used.add(columns[role]);
     return value;
   };
-  const content = take('content', String);
-  if (content === undefined) return yield failure(place, `has no text in the column ${names[columns.content!]}`);
+  const body = take('content', String);
+  if (body === undefined) return yield failure(place, `has no text in the column ${names[columns.content!]}`);
+  // Recall does not search metadata.
+  const title = cells[columns.title ?? -1]?.trim() ?? '';
+  const content = title === '' || title === body ? body : `${title}: ${body}`;
   const times: Partial<Record<Role, string>> = {};
   for (const role of ['when', 'expires'] as const) {
     const cell = cells[columns[role] ?? -1] ?? '';
@@ -80,6 +84,7 @@ function* readRow(place: string, cells: readonly string[], table: Table): Genera
     times[role] = take(role, () => time.iso)!;
   }
   const tags = yield* fittingTags(place, take('tags', splitTags) ?? []);
+  if (hasExpired(times.expires, tags)) return yield { kind: 'expired' };
   // Row numbers repeat from file to file, so they cannot be ids.
   const id = take('id', (cell) => (isMemoryId(cell) && !/^[\d.]+$/.test(cell) ? cell : undefined));
   const optional = {

@@ -4,11 +4,13 @@ import { readdir, realpath } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, extname, join, relative, sep } from 'node:path';
 import { UsageError } from '../failures.js';
+import { encodingAdvice } from './encodings.js';
 import { failure, remark, type Entry } from './entries.js';
 import { notesExtensions } from './form.js';
+import { originOf } from './notes-origin.js';
 import { readMarkdown } from './read-markdown.js';
 import { openText } from './text.js';
-import { Unreadable } from './unreadable.js';
+import { UnknownEncoding, Unreadable } from './unreadable.js';
 
 /** A folder above these limits was most likely named by mistake, so nothing of it is imported. */
 const filesMax = 10_000;
@@ -19,8 +21,14 @@ const skipped = new Set(['node_modules', '.git', '.hg', '.svn', '.venv', 'venv',
 /** File names that say nothing about their notes. */
 const usualNames = /^(memory|memories|claude|agents|gemini|readme|notes|index)(\.local)?$/i;
 
+interface FolderOptions {
+  readonly home: string;
+  readonly encoding: string | undefined;
+  readonly onRead: (bytes: number) => void;
+}
+
 /** @throws UsageError for a folder without notes, or with far more than notes */
-export async function openFolder(name: string, onRead: (bytes: number) => void): Promise<AsyncIterable<Entry>> {
+export async function openFolder(name: string, options: FolderOptions): Promise<AsyncIterable<Entry>> {
   const root = await realpath(name);
   if (root === dirname(root) || root === homedir())
     throw new UsageError(`${name} is the root or the home directory`, 'Name the folder that has the notes.');
@@ -29,7 +37,7 @@ export async function openFolder(name: string, onRead: (bytes: number) => void):
     throw new UsageError(`${name} is a directory without Markdown files`, 'Name a file, or a folder of notes.');
   return (async function* () {
     yield* entries;
-    for (const file of files) yield* readFile(file, relative(root, file), onRead);
+    for (const file of files) yield* readFile(file, relative(root, file), options);
   })();
 }
 
@@ -72,12 +80,13 @@ async function leadsInto(link: string, root: string): Promise<boolean> {
   return `${target}${sep}`.startsWith(`${root}${sep}`);
 }
 
-async function* readFile(source: string, name: string, onRead: (bytes: number) => void): AsyncGenerator<Entry> {
-  const stem = basename(source, extname(source));
-  const bytes = createReadStream(source);
+async function* readFile(path: string, name: string, { home, encoding, onRead }: FolderOptions): AsyncGenerator<Entry> {
+  const stem = basename(path, extname(path));
+  const bytes = createReadStream(path);
   try {
     const subject = usualNames.test(stem) ? undefined : stem;
-    yield* readMarkdown(await openText('the file', bytes), { source, prefix: `${name}, `, subject });
+    const text = await openText('the file', bytes, encoding);
+    yield* readMarkdown(text, { ...(await originOf(path, home)), prefix: `${name}, `, subject });
   } catch (error) {
     yield failure(name, reasonOf(error));
   } finally {
@@ -87,6 +96,7 @@ async function* readFile(source: string, name: string, onRead: (bytes: number) =
 }
 
 function reasonOf(error: unknown): string {
+  if (error instanceof UnknownEncoding) return `${error.message}; ${encodingAdvice}`;
   if (error instanceof Unreadable) return error.message;
   if (error instanceof Error && 'syscall' in error) return `cannot be read: ${error.message}`;
   throw error;

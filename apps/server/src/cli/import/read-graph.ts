@@ -43,10 +43,12 @@ function isRelation(record: Fields): boolean {
 function* readEntity(place: string, record: Fields): Generator<Entry> {
   const name = pick(record, entityKeys.name);
   const type = pick(record, entityKeys.type) ?? (record['type'] === 'entity' ? undefined : record['type']);
-  const observations = [pick(record, entityKeys.list) ?? []].flat().filter((one) => one !== null);
+  const listed = [pick(record, entityKeys.list) ?? []].flat();
+  const observations = listed.filter((one) => !isEmpty(one));
   if (typeof name !== 'string' || (typeof type !== 'string' && observations.length === 0))
     return yield failure(place, 'is an entity without a name, or without both a type and observations');
   const tags = yield* fittingTags(place, [name, type]);
+  if (observations.length < listed.length) yield remark('an empty observation was left out', place);
   if (observations.length === 0) yield draft(place, { content: `${name} (${type as string})`, tags });
   for (const observation of observations) {
     const textKey = ['content', 'text', 'observation'].find((key) => isObject(observation) && isText(observation[key]));
@@ -55,6 +57,11 @@ function* readEntity(place: string, record: Fields): Generator<Entry> {
     if (textKey !== undefined) yield* otherFields(place, 'an observation', observation as Fields, [textKey]);
   }
   yield* otherFields(place, 'an entity', record, Object.values(entityKeys).flat());
+}
+
+function isEmpty(observation: unknown): boolean {
+  if (typeof observation === 'string') return !isText(observation);
+  return typeof observation === 'object' && Object.values(observation ?? {}).every(isEmpty);
 }
 
 function* readRelation(place: string, record: Fields): Generator<Entry> {

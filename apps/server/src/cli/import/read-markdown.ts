@@ -11,8 +11,10 @@ import type { Text } from './text.js';
 import { readTime, zoneAssumed } from './times.js';
 
 export interface NotesOrigin {
-  /** The absolute path of the file. Undefined for standard input. */
-  readonly source: string | undefined;
+  /** Undefined for standard input. */
+  readonly source?: string;
+  /** Becomes a tag, by which `engram remind` finds the notes. */
+  readonly project?: string;
   /** Goes in front of each place, to tell the files of a folder apart. */
   readonly prefix?: string;
   /** The context of a file without a title. */
@@ -36,7 +38,7 @@ function* readPart({ matter, linesBefore, body }: MarkdownPart, origin: NotesOri
   const placeOf = (line: number): string => `${origin.prefix ?? ''}line ${linesBefore + line}`;
   const { description, tags: ownTags, categories, ...others } = matter;
   const title = [matter['title'], matter['name'], /^# /m.test(body) ? undefined : origin.subject].find(isText);
-  const tags = yield* fittingTags(placeOf(0), [...splitTags(ownTags), ...splitTags(categories)]);
+  const tags = yield* fittingTags(placeOf(0), [origin.project, ...splitTags(ownTags), ...splitTags(categories)]);
   const date = [matter['date'], matter['created'], matter['created_at']].find(isText);
   const time = readTime(date);
   if (date !== undefined && time.kind !== 'time')
@@ -63,7 +65,7 @@ function* readPart({ matter, linesBefore, body }: MarkdownPart, origin: NotesOri
     for (const text of split(note.text)) {
       const content = headings === '' ? text : `${headings}:${/^(```|~~~| {4})/.test(text) ? '\n' : ' '}${text}`;
       const fields = { content, tags, ...(time.kind === 'time' && { when: time.iso }), metadata };
-      yield { kind: 'draft', place, fields, id: noteIdOf(headings, text), isDerived: true };
+      yield { kind: 'draft', place, fields, id: noteIdOf(headings, text, origin.project), isDerived: true };
     }
   }
 }

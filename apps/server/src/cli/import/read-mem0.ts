@@ -1,8 +1,10 @@
 /** Memories of mem0: from its Python and TypeScript clients, its command line, and OpenMemory. */
 import { describeValue } from '@engram/kernel';
-import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { metadataKeys } from '@engram/memory/choices';
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import { literalIdOf, mem0IdOf } from './ids.js';
+import { hasExpired } from './lifetimes.js';
+import { isDatedRecord } from './read-dated.js';
 import { fittingTags, splitTags } from './tags.js';
 import { readTime, zoneAssumed } from './times.js';
 
@@ -19,7 +21,12 @@ export const noScope: Mem0Scope = { owners: {}, names: new Map() };
 export function isMem0Record(record: Fields): boolean {
   if (!('content' in record)) return 'memory' in record || textOf(record) !== undefined;
   const has = (...keys: string[]): boolean => keys.some((key) => key in record);
-  return has('created_at', 'createdAt', 'categories') && !has('when', 'memory_space', 'confidence', 'embedding');
+  // Only OpenMemory calls the text `content`.
+  const isOfOpenMemory =
+    has('app_name', 'metadata_', 'category_ids') ||
+    (has('user_id', 'app_id') && has('categories', 'state')) ||
+    (has('categories') && has('state'));
+  return isOfOpenMemory && isDatedRecord(record);
 }
 
 export function scopeOf({ scope, user, apps, categories }: Fields): Mem0Scope {
@@ -65,8 +72,7 @@ export function* readMem0(place: string, record: Fields, rounded: Fields, scope:
   const expiry = yield* timeOf(place, mem0, 'expiration_date');
   // mem0 keeps a memory until the end of that day in UTC.
   const expiresAt = expiry?.has === 'date' ? `${expiry.iso.slice(0, 10)}T23:59:59.999Z` : expiry?.iso;
-  if (expiresAt !== undefined && Date.parse(expiresAt) <= Date.now() && !tags.includes(pinnedTag))
-    return yield { kind: 'expired' };
+  if (hasExpired(expiresAt, tags)) return yield { kind: 'expired' };
   if (ownMetadata !== undefined && !isObject(ownMetadata)) mem0['metadata'] = ownMetadata;
   const metadata = {
     ...(isObject(ownMetadata) && ownMetadata),

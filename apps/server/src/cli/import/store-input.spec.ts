@@ -1,5 +1,5 @@
 /** Imports into a real node in this process: what a second import stores, and what a dry run says. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { resolveConfig } from '../../config/index.js';
 import { startServer, type RunningServer } from '../../server.js';
 import { run } from '../fake-cli.js';
+import { agentsNote } from './node.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-import-'));
 let server: RunningServer;
@@ -138,4 +139,34 @@ test('a heading finds the notes below it', async () => {
   await imported('found', '# Deploys\n- Ask Noor first\n# Lunch\n- At noon\n', 'found.md');
   const { memories } = JSON.parse((await engram('recall', 'deploys', '--space', 'found', '--json')).out);
   expect(memories[0].content).toBe('Deploys: Ask Noor first');
+});
+
+test('notes in a repository are memories of its project, once for all its worktrees', async () => {
+  for (const name of ['kiln/.git', 'mill/.git', 'branch']) mkdirSync(join(directory, name), { recursive: true });
+  writeFileSync(join(directory, 'branch/.git'), 'gitdir: ../kiln/.git/worktrees/branch\n');
+  const shared = '# Rules\n- Test first\n';
+  expect(await imported('projects', `${shared}- Fire slowly\n`, 'kiln/CLAUDE.md')).toMatchObject({ stored: 2 });
+  expect(await imported('projects', shared, 'mill/CLAUDE.md')).toMatchObject({ stored: 1 });
+  expect(await imported('projects', `${shared}# Moved\n- Fire slowly\n`, 'branch/CLAUDE.md')).toMatchObject({
+    stored: 0,
+    already_stored: 2,
+  });
+  const folder = await engram('import', join(directory, 'kiln'), '--space', 'projects');
+  expect(folder.out).toBe('2 notes: 0 stored, 2 stored before, 0 failed\n');
+  const reminded = async (project: string) =>
+    (await engram('remind', project, '--space', 'projects')).out.match(/Rules: .*/g)?.sort();
+  expect(await reminded('kiln')).toEqual(['Rules: Fire slowly', 'Rules: Test first']);
+  expect(await reminded('mill')).toEqual(['Rules: Test first']);
+});
+
+test('a guessed encoding is shown by a word', async () => {
+  const path = join(directory, 'western.md');
+  writeFileSync(path, '- Ask Zoë first\n', 'latin1');
+  expect((await engram('import', path, '--dry-run')).err).toMatch(/Windows-1252.*--encoding \(line 1: "Zoë"\)/);
+  expect((await engram('import', path, '--dry-run', '--encoding', 'latin1')).err).toBe('');
+});
+
+test('the note that an import goes to the agents names its space', () => {
+  expect(agentsNote('/memories', undefined)).toMatch(/space default; .*--space/);
+  expect(agentsNote('/memories', 'work')).toMatch(/space work$/);
 });

@@ -11,7 +11,7 @@ export function* fittingTags(place: string, candidates: readonly unknown[]): Gen
   return tags;
 }
 
-/** A list, or one text such as `a, b`, `a|b` or `['a', 'b']`. */
+/** A list, or one text such as `a, b`, `a|b`, `#a #b` or `['a', 'b']`. */
 export function splitTags(value: unknown): readonly string[] {
   if (Array.isArray(value)) return value.filter(isText);
   if (!isText(value)) return [];
@@ -20,8 +20,14 @@ export function splitTags(value: unknown): readonly string[] {
   if (quoted) return quoted.map(unquote);
   return (list ?? value)
     .split(/[,;|\n]/)
-    .map((tag) => tag.trim())
+    .flatMap((tag) => hashtagsIn(tag.trim()))
     .filter(isText);
+}
+
+/** The text itself, unless each of its words is a hashtag. A number such as `#12` keeps its sign. */
+function hashtagsIn(text: string): readonly string[] {
+  const words = text.split(/\s+/);
+  return words.every((word) => /^#./.test(word)) ? words.map((word) => word.replace(/^#(?=\p{L})/u, '')) : [text];
 }
 
 function unquote(text: string): string {

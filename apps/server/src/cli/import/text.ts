@@ -2,7 +2,8 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { StringDecoder } from 'node:string_decoder';
 import { splitLines } from '../../split-lines.js';
-import { refuseKnownBinary, refuseOtherBinary, Unreadable } from './unreadable.js';
+import { encodingAdvice, fromWindows1252, looksWestern, toUtf8 } from './encodings.js';
+import { refuseKnownBinary, refuseOtherBinary, UnknownEncoding, Unreadable } from './unreadable.js';
 
 /** JSON documents, tables and notes are read as a whole, up to this size. So is each line. */
 export const documentBytesMax = 64 * 1_048_576;
@@ -30,24 +31,31 @@ export interface Text {
   whole(): Promise<readonly TextLine[]>;
 }
 
-/** @throws Unreadable for binary data, and for text in an encoding that cannot be identified */
-export async function openText(name: string, source: AsyncIterable<Buffer | string>): Promise<Text> {
+/**
+ * @param named The standard name of the encoding. Text that is evidently Unicode is read as that, because a folder may have both.
+ * @throws Unreadable for binary data, and for text in an encoding that cannot be identified
+ */
+export async function openText(name: string, source: AsyncIterable<Buffer | string>, named?: string): Promise<Text> {
   let { head, all } = await peek(source);
   refuseKnownBinary(name, head);
-  const order = utf16OrderOf(head);
+  const order = utf16OrderOf(head) ?? (named === 'utf-16le' ? 'le' : named === 'utf-16be' ? 'be' : undefined);
+  const isConverted = order === undefined && named !== undefined && named !== 'utf-8' && !isEvidentlyUtf8(head);
   if (order !== undefined) ({ head, all } = await peek(fromUtf16(all, order)));
+  else if (isConverted) ({ head, all } = await peek(toUtf8(all, named)));
   refuseOtherBinary(name, head);
-  const headLines = head
-    .toString('latin1')
-    .split(/[\r\n]/)
-    .map((line) => Buffer.from(line, 'latin1'));
-  const isUnicode = order !== undefined || headLines.some((line) => !isAscii(line) && isUtf8(line));
+  const headLines = linesOf(head);
+  const isUnicode = order !== undefined || named !== undefined || headLines.some(isBeyondAscii);
+  const encoding = isConverted ? named : isUnicode ? 'utf-8' : undefined;
   const foreign = isUnicode ? [] : headLines.filter((line) => !isUtf8(line));
-  const notWestern = foreign.filter((line) => !looksWestern(line)).length;
-  if (notWestern > 1 && 2 * notWestern > foreign.length)
-    throw new Unreadable(name, 'is neither UTF-8, UTF-16 nor Windows-1252', 'Save it as UTF-8.');
+  const notWestern = foreign.filter((line) => !looksWestern(fromWindows1252(line)));
+  // Many lines of other Latin encodings look Western, so a few that do not decide for all.
+  const mayGuess = 10 * notWestern.length <= foreign.length;
+  if (!mayGuess && foreign.length > 1) throw new UnknownEncoding(name, headLines.indexOf(notWestern[0]!) + 1);
   const bytes = head.includes(0x0d) && !head.subarray(0, -1).includes(0x0a) ? crAsLf(all) : all;
-  const lineOf = (number: number, line: Buffer | undefined): TextLine => ({ number, ...decode(line, isUnicode) });
+  const lineOf = (number: number, line: Buffer | undefined): TextLine => ({
+    number,
+    ...decode(line, encoding, mayGuess),
+  });
   return {
     name,
     head: head
@@ -68,6 +76,23 @@ export async function openText(name: string, source: AsyncIterable<Buffer | stri
         );
     },
   };
+}
+
+function linesOf(head: Buffer): readonly Buffer[] {
+  return head
+    .toString('latin1')
+    .split(/\r{0,2}\n|\r/)
+    .map((line) => Buffer.from(line, 'latin1'));
+}
+
+function isBeyondAscii(line: Buffer): boolean {
+  return !isAscii(line) && isUtf8(line);
+}
+
+/** A short line of another encoding can be valid UTF-8 by chance. Most of its lines cannot. */
+function isEvidentlyUtf8(head: Buffer): boolean {
+  const lines = linesOf(head).filter((line) => !isAscii(line));
+  return 2 * lines.filter(isBeyondAscii).length > lines.length;
 }
 
 async function peek(source: AsyncIterable<Buffer | string>): Promise<{ head: Buffer; all: AsyncIterable<Buffer> }> {
@@ -141,19 +166,13 @@ async function readAll(name: string, source: AsyncIterable<Buffer>): Promise<Buf
   return Buffer.concat(pieces);
 }
 
-/** Bytes 0x80 to 0x9f. `TextDecoder` of some Node.js versions reads them as Latin-1. */
-const windows1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
-
-function decode(line: Buffer | undefined, isUnicode: boolean): Omit<TextLine, 'number'> {
+/** @param encoding Undefined if it is neither named nor shown by the start of the text. */
+function decode(line: Buffer | undefined, encoding: string | undefined, mayGuess: boolean): Omit<TextLine, 'number'> {
   if (line === undefined) return { text: '', fault: `is longer than ${documentBytesMax / 1_048_576} MiB` };
   // Files that were joined have a byte order mark on a later line.
   if (isUtf8(line)) return { text: line.toString('utf8').replace(/^\uFEFF/, '') };
-  if (isUnicode || !looksWestern(line)) return { text: '', fault: 'is not UTF-8' };
-  const text = line.toString('latin1').replace(/[\x80-\x9f]/g, (byte) => windows1252[byte.charCodeAt(0) - 0x80]!);
-  return { text, isWindows1252: true };
-}
-
-/** Cyrillic, Greek and East Asian encodings have long runs of high bytes. Damaged UTF-8 has typical pairs of them. */
-function looksWestern(line: Buffer): boolean {
-  return !/[\x80-\xff]{5}|[\x81\x8d\x8f\x90\x9d]|\xc3[\xa0-\xbf]|\xe2\x80/.test(line.toString('latin1'));
+  if (encoding !== undefined) return { text: '', fault: `is not ${encoding.toUpperCase()}` };
+  const text = fromWindows1252(line);
+  if (mayGuess && looksWestern(text)) return { text, isWindows1252: true };
+  return { text: '', fault: `is not UTF-8; ${encodingAdvice}` };
 }

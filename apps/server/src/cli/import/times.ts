@@ -61,23 +61,26 @@ function readDate(text: string, order: DateOrder | undefined): readonly string[]
   const known = separator === '.' ? 'day-first' : order;
   // 24/05/13 may also begin with its year.
   if (year.length === 2 && separator !== '.' && known !== 'month-first') return 'ambiguous';
-  const fullYear = year.length === 4 ? year : `${Number(year) < 70 ? 20 : 19}${year}`;
   if (known === undefined && Math.max(Number(first), Number(second)) <= 12 && Number(first) !== Number(second))
     return 'ambiguous';
   const isDayFirst = known === undefined ? Number(first) > 12 : known === 'day-first';
-  return isDayFirst ? [fullYear, second, first] : [fullYear, first, second];
+  return isDayFirst ? [fullYear(year), second, first] : [fullYear(year), first, second];
 }
 
-/** `5 March 2024`, `05-Mar-2024`, `Tue, Mar 5th, 2024`. */
+/** `5 March 2024`, `5-Mar-24`, `Tue, Mar 5th, 2024`. */
 function readNamedDate(text: string): readonly string[] | undefined {
   const words = text.toLowerCase().replace(/^(mon|tue|wed|thu|fri|sat|sun)[a-z]*,? /, '');
   const { day, name, year } =
     (
-      /^(?<day>\d\d?)(?:st|nd|rd|th|\.)?[ -](?<name>[a-z]{3,})[.,]?[ -](?<year>\d{4})$/.exec(words) ??
+      /^(?<day>\d\d?)(?:st|nd|rd|th|\.)?[ -](?<name>[a-z]{3,})[.,]?[ -](?<year>\d{4}|\d\d)$/.exec(words) ??
       /^(?<name>[a-z]{3,})\.? (?<day>\d\d?)(?:st|nd|rd|th)?,? (?<year>\d{4})$/.exec(words)
     )?.groups ?? {};
   const month = name === undefined ? -1 : months.findIndex((full) => full.startsWith(name));
-  return month === -1 ? undefined : [year!, String(month + 1), day!];
+  return month === -1 ? undefined : [fullYear(year!), String(month + 1), day!];
+}
+
+function fullYear(year: string): string {
+  return year.length === 4 ? year : `${Number(year) < 70 ? 20 : 19}${year}`;
 }
 
 function timeAt(ms: number, has: 'date' | 'clock' | 'zone'): TimeReading {

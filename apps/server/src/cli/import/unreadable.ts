@@ -1,5 +1,6 @@
 /** Input from which nothing can be read gets one error that names the cause. */
 import { EngramError } from '@engram/kernel';
+import { encodingAdvice } from './encodings.js';
 
 export const readableForms = 'Import reads JSON, JSON Lines, CSV and Markdown; --from names the form.';
 
@@ -7,6 +8,12 @@ export class Unreadable extends EngramError {
   /** @param cause Continues a sentence that begins with the name, such as `is a PDF document`. */
   constructor(name: string, cause: string, hint = readableForms) {
     super('unsupported_media_type', `${name} ${cause}`, { hint });
+  }
+}
+
+export class UnknownEncoding extends Unreadable {
+  constructor(name: string, line: number) {
+    super(name, `is neither UTF-8, UTF-16 nor Windows-1252 (line ${line})`, `To import it, ${encodingAdvice}.`);
   }
 }
 
