@@ -502,7 +502,7 @@ describe('import and export', () => {
       { metadata: { 'engram.expires_at': 'soon' } },
       { id: 'self', metadata: { 'engram.supersedes': 'self' } },
     );
-    const dry = await engram(['import', '-', '--dry-run'], { stdin });
+    const dry = await engram(['import', '-', '--space', 'reserved', '--dry-run'], { stdin });
     expect(dry.out).toMatch(/^[^\n]*2099[^\n]*\n4 lines as engram has them: 1 to store, 3 failed\n$/);
     expect(await engram(['import', '-', '--space', 'reserved'], { stdin })).toMatchObject({ code: 1, err: dry.err });
     expect(dry.code).toBe(1);
