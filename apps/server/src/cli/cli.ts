@@ -4,6 +4,8 @@ export interface Cli {
   readonly stdout: Stream;
   readonly stderr: Stream;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The script that clients start to run this program. @default that of this package */
+  readonly programFile?: string | undefined;
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number;
   /** Resolves after `ms`, or as soon as the signal aborts. */

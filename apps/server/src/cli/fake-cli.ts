@@ -18,13 +18,14 @@ export interface FakeCliOptions {
   readonly stdin?: string | AsyncIterable<Buffer | string>;
   readonly isTTY?: boolean;
   readonly env?: Readonly<Record<string, string>>;
+  readonly programFile?: string;
   /** Called by each pause with the number of previous pauses. */
   readonly onPause?: (before: number, cli: FakeCli) => void;
   /** Receives the environment before the command runs. */
   readonly onStart?: (cli: FakeCli) => void;
 }
 
-export function fakeCli({ stdin = '', isTTY = false, env = {}, onPause }: FakeCliOptions = {}): FakeCli {
+export function fakeCli({ stdin = '', isTTY = false, env = {}, programFile, onPause }: FakeCliOptions = {}): FakeCli {
   const printed = { out: '', err: '' };
   const interruption = new AbortController();
   let nowMs = 0;
@@ -33,6 +34,7 @@ export function fakeCli({ stdin = '', isTTY = false, env = {}, onPause }: FakeCl
     stdout: { isTTY, columns: 100, write: (text) => ((printed.out += text), true), once: () => undefined },
     stderr: { isTTY, columns: 100, write: (text) => ((printed.err += text), true), once: () => undefined },
     env,
+    programFile,
     now: () => nowMs,
     pauses: [],
     pause: async (ms) => {

@@ -24,16 +24,12 @@ import { json } from '../setup/json-text.js';
 import { edited } from '../setup/part.js';
 import type { Path } from '../setup/syntax.js';
 import { nodeCommand } from '../setup/start-command.js';
-import { programFile } from '../program-file.js';
 import { run, type FakeCliOptions } from './fake-cli.js';
 import { userDirectory } from './mcp.js';
 
 /** A stand-in for the built program, so that these tests need no build. `check-installed.mjs` has the real one. */
-vi.mock('../program-file.js', async () => {
-  const [fs, os, path] = await Promise.all([import('node:fs'), import('node:os'), import('node:path')]);
-  return { programFile: path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'engram-program-')), 'bin/engram.js') };
-});
-const standIn = dirname(dirname(programFile));
+const standIn = mkdtempSync(join(tmpdir(), 'engram-program-'));
+const programFile = join(standIn, 'bin/engram.js');
 beforeAll(() => {
   for (const folder of ['bin', 'dist']) mkdirSync(join(standIn, folder));
   writeFileSync(join(standIn, 'package.json'), '{"name":"@engram/server","version":"1.0.0"}');
@@ -57,7 +53,7 @@ afterEach(() => {
 });
 
 const setup = (argv: readonly string[], { env, ...options }: FakeCliOptions = {}) =>
-  run(['setup', ...argv], { ...options, env: { HOME: home, ...env } });
+  run(['setup', ...argv], { ...options, programFile, env: { HOME: home, ...env } });
 
 function write(name: string, text: string): void {
   mkdirSync(dirname(join(home, name)), { recursive: true });

@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { EngramError, parseSpaceId } from '@engram/kernel';
 import { Argument, type Command } from 'commander';
+import { programFile as ownProgramFile } from '../program-file.js';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
 import { merged, readNote, writeNote } from '../mcp/noted-models.js';
 import { isOfAgents } from '../mcp/own-certificate.js';
@@ -60,13 +61,13 @@ export function setupCommand(program: Command, cli: Cli): void {
 }
 
 async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise<void> {
-  const [{ clients }, { makeChange, planChange }, { ownCopy }, commands, { programFile }] = await Promise.all([
+  const [{ clients }, { makeChange, planChange }, { ownCopy }, commands] = await Promise.all([
     import('../setup/clients.js'),
     import('../setup/configuration-file.js'),
     import('../setup/own-copy.js'),
     import('../setup/start-command.js'),
-    import('../program-file.js'),
   ]);
+  const programFile = cli.programFile ?? ownProgramFile;
   const [{ describeChange }, { optionsIn }] = await Promise.all([
     import('../setup/describe-change.js'),
     import('../setup/part.js'),
@@ -86,7 +87,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   const needed = models.filter(([, model]) => model !== noModel).flat();
   const noted = remove || target.includes('--url') ? {} : await readNote(dataDirectory, 'models');
   const inUse = merged(named, noted);
-  const copy = install && !remove ? ownCopy(userDirectory(cli.env)) : undefined;
+  const copy = install && !remove ? ownCopy(userDirectory(cli.env), resolve(programFile, '../..')) : undefined;
   const missingCopy = copy?.isInstalled === false ? copy : undefined;
   const start = (...args: readonly string[]) => commands.nodeCommand(copy?.script ?? programFile, args);
   const client = clients[name];

@@ -6,7 +6,6 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { removePath, replaceFile } from '@engram/kernel/node';
-import { programFile } from '../program-file.js';
 import { version } from '../version.js';
 import { copyPackages, programDigest, programPackages } from './copy-program.js';
 
@@ -18,7 +17,7 @@ export interface OwnCopy {
 }
 
 /** @param program The directory of the package `@engram/server`. */
-export function ownCopy(userDirectory: string, program = dirname(dirname(programFile))): OwnCopy {
+export function ownCopy(userDirectory: string, program: string): OwnCopy {
   const packages = programPackages(program);
   const directory = join(userDirectory, 'program', `${version}-${programDigest(packages)}`);
   const script = join(directory, 'node_modules/@engram/server/bin/engram.js');
