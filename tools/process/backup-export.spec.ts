@@ -33,7 +33,6 @@ async function startFilled(name: string, environment: Readonly<Record<string, st
   return node;
 }
 
-
 describe.runIf(missingS3 === undefined)('an S3-compatible store', { meta: { skipReason: missingS3 } }, () => {
   let store: S3Server;
   beforeAll(async () => {
@@ -121,7 +120,6 @@ function clientOptions({ environment }: S3Server) {
     },
   };
 }
-
 
 test.runIf(missingSmallDisk === undefined)(
   'a full disk of backups is reported, and the node is not affected',

@@ -137,7 +137,6 @@ describe('one of three nodes', () => {
   });
 });
 
-
 describe.runIf(missingSmallDisk === undefined)(
   'a replica whose disk is full',
   { meta: { skipReason: missingSmallDisk } },

@@ -34,6 +34,7 @@ async function call(
   as: string,
   keys: PeerKeys | undefined,
   says: readonly Uint8Array[],
+  isAnswered: (heard: readonly Uint8Array[]) => boolean = () => true,
 ): Promise<{ readonly ended: string | undefined; readonly heard: readonly Uint8Array[] }> {
   const heard: Uint8Array[] = [];
   let ended: string | undefined;
@@ -50,12 +51,16 @@ async function call(
     },
   );
   for (const message of says) stream.send(message);
-  await expect.poll(() => ended !== undefined || stream.writable).toBe(true);
+  await expect
+    .poll(() => ended !== undefined || (stream.writable && isAnswered(heard)), { timeout: 60_000 })
+    .toBe(true);
   await new Promise((resolve) => setTimeout(resolve, 300));
   const outcome = { ended, heard };
   stream.close('enough');
   return outcome;
 }
+
+const untilEnded = (): boolean => false;
 
 function connectTo(node: ReplicaNode): Socket {
   return connect(Number(node.process.grpcAddress.split(':')[1]), '127.0.0.1');
@@ -89,7 +94,7 @@ test('a caller without the key receives nothing, whichever name it uses, and the
   });
   for (const keys of [undefined, new PeerKeys([Buffer.alloc(32, 8)])]) {
     for (const as of ['nobody', 'engram-2']) {
-      const { ended, heard } = await call(one, 'replication', as, keys, [hello]);
+      const { ended, heard } = await call(one, 'replication', as, keys, [hello], untilEnded);
       expect([ended, heard.length]).toEqual([
         expect.stringContaining('does not prove that it holds a key of this cluster'),
         0,
@@ -116,7 +121,14 @@ test('a caller that has not proved its key cannot fill the memory with an unfini
 });
 
 test('a caller with the key that is not a node of the cluster is refused', async () => {
-  const { ended, heard } = await call(copies.nodes[0]!, 'replication', 'nobody', new PeerKeys([clusterKey]), []);
+  const { ended, heard } = await call(
+    copies.nodes[0]!,
+    'replication',
+    'nobody',
+    new PeerKeys([clusterKey]),
+    [],
+    untilEnded,
+  );
   expect([ended, heard.length]).toEqual([expect.stringContaining('no node of this cluster'), 0]);
 });
 
@@ -266,12 +278,15 @@ test('numbers that one node raises step by step, each step plausible, are caught
     const fences = raised(steps).flatMap((epoch) =>
       Array.from({ length: partitions }, (_, partition) => encodeMessage({ kind: 'fence', partition, epoch })),
     );
-    const { heard } = await call(node, 'replication', 'engram-3', keys, [hello, ...fences]);
-    const answers = heard
-      .map(decodeMessage)
-      .flatMap((decoded) => (decoded.kind === 'message' ? [decoded.message] : []));
+    const answersIn = (heard: readonly Uint8Array[]) =>
+      heard.map(decodeMessage).flatMap((decoded) => (decoded.kind === 'message' ? [decoded.message] : []));
+    // A fence is granted after a sync of the disk, which a busy machine delays.
+    const isGranted = (heard: readonly Uint8Array[]) =>
+      answersIn(heard).some((answer) => answer.kind === 'fenced' && answer.granted);
+    const { heard } = await call(node, 'replication', 'engram-3', keys, [hello, ...fences], isGranted);
+    const answers = answersIn(heard);
     const storageId = answers.find((answer) => answer.kind === 'hello')!.storageId;
-    expect(answers.some((answer) => answer.kind === 'fenced' && answer.granted)).toBe(true);
+    expect(isGranted(heard)).toBe(true);
     const prepares = raised(steps).map((round) =>
       encodeControl({
         kind: 'register',

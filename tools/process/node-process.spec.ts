@@ -115,7 +115,6 @@ describe('stopping', () => {
   });
 });
 
-
 describe.runIf(missingSmallDisk === undefined)('a full disk', { meta: { skipReason: missingSmallDisk } }, () => {
   let disk: SmallDisk;
 
