@@ -1,4 +1,4 @@
-/** The examples in the READMEs of a release, and the text in which they are recorded. */
+/** The examples in the READMEs and in `docs/examples` of a release, and the text in which they are recorded. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runExample } from './run-example.js';
@@ -17,7 +17,7 @@ const prints = '--- prints\n';
 /** Runs every example on the build of its own checkout. Returns the record of those that work, and prints the others. */
 export async function recordExamples(checkout: string): Promise<string> {
   let record = '';
-  for (const { name, code } of examplesIn(checkout)) {
+  for (const { name, code } of [...examplesIn(checkout), ...exampleFilesIn(checkout)]) {
     try {
       if (!/^import /m.test(code)) throw new Error('it is a fragment');
       const [first, second] = [await runExample(code, checkout), await runExample(code, checkout)];
@@ -52,4 +52,11 @@ function examplesIn(checkout: string): Example[] {
         ...readFileSync(join(checkout, file), 'utf8').matchAll(/```(?:js|ts|javascript|typescript)\n([\s\S]*?)```/g),
       ].map(([, code = ''], index) => ({ name: `${file} ${index + 1}`, code })),
     );
+}
+
+function exampleFilesIn(checkout: string): Example[] {
+  const directory = join(checkout, 'docs/examples');
+  return (existsSync(directory) ? readdirSync(directory) : [])
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => ({ name: `docs/examples/${file}`, code: readFileSync(join(directory, file), 'utf8') }));
 }
