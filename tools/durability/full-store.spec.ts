@@ -33,7 +33,6 @@ const program = `
   await database.close();
 `;
 
-
 test.runIf(missingSmallDisk === undefined)(
   'a store above 100 MB reports a full disk, and resumes with space',
   { meta: { skipReason: missingSmallDisk } },
