@@ -12,6 +12,8 @@ const folders = ['packages', 'apps']
 export default defineConfig({
   test: {
     reporters: ['default', new SkippedReporter()],
+    // On Node.js 20, Vitest reports each import for its watch mode without waiting, and a short file can end first.
+    onUnhandledError: ({ message }) => !message.includes('"ensureModuleGraphEntry" was pending'),
     maxWorkers: availableParallelism(),
     projects: folders.map((folder) => ({
       test: {
