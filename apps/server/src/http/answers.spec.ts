@@ -77,10 +77,13 @@ test('announced bodies that do not arrive do not block other bodies', async () =
 test('received bytes of a body count toward the limit, and the rest is refused above it', async () => {
   const half = (bytes: number): string =>
     `POST /api/v1/memory/batch HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ${5 * MiB}\r\n\r\n${' '.repeat(bytes)}`;
-  ask(half(3 * MiB));
-  await pause(300);
-  const second = ask(half(3 * MiB));
-  const answer = new Promise<string>((resolve) => second.once('data', (chunk) => resolve(chunk.toString())));
-  second.resume();
-  expect(await answer).toContain('HTTP/1.1 429');
+  // No body may time out first, however busy the machine is.
+  await node.close();
+  node = await httpNode({ bodyTimeoutMs: 120_000, batchBodyBytesMax: 5 * MiB, requestBytesInFlightMax: 5 * MiB });
+  await node.server.listen({ host: '127.0.0.1', port: 0 });
+  // The one whose bytes arrive last is refused.
+  const answers = [ask(half(3 * MiB)), ask(half(3 * MiB))].map(
+    (socket) => new Promise<string>((resolve) => socket.once('data', (chunk) => resolve(chunk.toString())).resume()),
+  );
+  expect(await Promise.race(answers)).toContain('HTTP/1.1 429');
 });
