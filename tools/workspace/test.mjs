@@ -52,8 +52,7 @@ const { status } = spawnSync(
     createRequire(import.meta.url).resolve('nx/bin/nx.js'),
     'run-many',
     `--targets=${[...new Set(targets.join(',').split(','))].join(',')}`,
-    // One more than there are cores, because many tests wait for sockets and timers.
-    `--parallel=${Math.min(8, availableParallelism() + 1)}`,
+    `--parallel=${Math.min(8, availableParallelism())}`,
     '--output-style=static',
     ...options,
   ],
