@@ -6,13 +6,6 @@ import {
   type PlacementStrategy,
   type RosterNode,
 } from './cluster-map.js';
-import {
-  aliasedPlacement,
-  aliasedPreview,
-  followersOf,
-  legacyPlacement,
-  type LegacyTarget,
-} from './deprecated-fields.js';
 import { fairShares } from './fair-shares.js';
 
 /** How a plan spreads replicas, and how even the result must be. */
@@ -67,28 +60,7 @@ interface Resolved {
   readonly tolerance: number;
 }
 
-/** @deprecated Write `followersWanted` in place of `factor`. The plan then has `followers` in place of `replicas`. */
-export function planPlacement(
-  current: {
-    readonly roster: readonly RosterNode[];
-    readonly policies: { readonly factor: number };
-    readonly table: readonly (TargetPlacement | LegacyTarget | undefined)[];
-  },
-  loads?: readonly number[],
-  options?: BalanceOptions,
-): Omit<PlacementPlan, 'table'> & { readonly table: readonly (TargetPlacement & LegacyTarget)[] };
-/**
- * Plans a table for the nodes of a roster and moves as few replicas as possible. Replicas on removed or
- * decommissioning nodes move elsewhere, and missing replicas are added where the load is lowest. Other replicas move
- * only if a node deviates from its fair share by more than the tolerance. Draining nodes keep their replicas and are
- * primary of none.
- *
- * The same input gives the same plan. The current table is part of the input, so all plans must start from one shared
- * table, one after another. Nodes that plan from separate tables end up with different tables.
- *
- * @param current the current state; its table may consist of placements or come from an earlier plan
- * @param loads load of each partition, in any unit; without it, all partitions have the same weight
- */
+/** Plans a table for the nodes of a roster and moves as few replicas as possible. */
 export function planPlacement(
   current: {
     readonly roster: readonly RosterNode[];
@@ -96,30 +68,20 @@ export function planPlacement(
     readonly table: readonly (TargetPlacement | undefined)[];
   },
   loads?: readonly number[],
-  options?: BalanceOptions,
-): PlacementPlan;
-export function planPlacement(
-  current: {
-    readonly roster: readonly RosterNode[];
-    readonly policies: Partial<ClusterPolicies>;
-    readonly table: readonly (TargetPlacement | LegacyTarget | undefined)[];
-  },
-  loads?: readonly number[],
   options: BalanceOptions = {},
 ): PlacementPlan {
-  const followersWanted = (current?.policies?.factor ?? current?.policies?.followersWanted) as number;
-  checkRoster(current?.roster, { followersWanted });
+  checkRoster(current?.roster, current?.policies);
   checkTable(current.table);
-  const plan = new Planner(current.roster, followersWanted + 1, current.table, loads, resolve(options)).plan();
-  const isLegacy = current.policies.factor !== undefined && !Object.keys(current.policies).includes('followersWanted');
-  return { ...plan, table: plan.table.map(isLegacy ? legacyPlacement : aliasedPlacement) };
+  return new Planner(
+    current.roster,
+    current.policies.followersWanted + 1,
+    current.table,
+    loads,
+    resolve(options),
+  ).plan();
 }
 
-/**
- * Creates the table of a new cluster, with every partition in epoch 1. The order of the nodes does not matter.
- * Compute it once, store it where all nodes can read it, and change it only with `planPlacement`. An initial table
- * for one more node differs in far more partitions than `planPlacement` would move.
- */
+/** Creates the table of a new cluster, with every partition in epoch 1. */
 export function initialTable(
   roster: readonly RosterNode[],
   partitions: number,
@@ -140,7 +102,7 @@ export function initialTable(
     undefined,
     resolve(options),
   ).plan();
-  return table.map((target) => aliasedPlacement({ epoch: 1, ...target }));
+  return table.map((target) => ({ epoch: 1, ...target }));
 }
 
 /** The moves that lead from one table to another. */
@@ -162,10 +124,10 @@ export interface MovePreview {
 
 /** Returns the moves from `current` to `target`, ordered by partition. */
 export function previewMoves(
-  current: readonly (TargetPlacement | LegacyTarget)[],
-  target: readonly (TargetPlacement | LegacyTarget)[],
+  current: readonly TargetPlacement[],
+  target: readonly TargetPlacement[],
   loads?: readonly number[],
-): MovePreview & Required<Pick<MovePreview, 'copies'>> {
+): MovePreview {
   [current, target].forEach(checkTable);
   const copies: MovePreview['replicas'][number][] = [];
   const primaries: MovePreview['primaries'][number][] = [];
@@ -177,17 +139,17 @@ export function previewMoves(
     for (const [i, node] of added.entries()) copies.push({ partition, from: removed[i], to: node, load });
     if (from.primary !== to.primary) primaries.push({ partition, from: from.primary, to: to.primary });
   }
-  return aliasedPreview({ replicas: copies, primaries, load: copies.reduce((sum, move) => sum + move.load, 0) });
+  return { replicas: copies, primaries, load: copies.reduce((sum, move) => sum + move.load, 0) };
 }
 
 /** Returns the nodes that hold a replica in only one of two placements. */
 export function difference(
-  from: TargetPlacement | LegacyTarget,
-  to: TargetPlacement | LegacyTarget,
+  from: TargetPlacement,
+  to: TargetPlacement,
 ): { readonly added: readonly NodeId[]; readonly removed: readonly NodeId[] } {
   const [was, is] = [
-    [from.primary, ...followersOf(from)],
-    [to.primary, ...followersOf(to)],
+    [from.primary, ...from.followers],
+    [to.primary, ...to.followers],
   ];
   return { added: is.filter((id) => !was.includes(id)), removed: was.filter((id) => !is.includes(id)) };
 }
@@ -267,7 +229,7 @@ class Planner {
   constructor(
     roster: readonly RosterNode[],
     wanted: number,
-    table: readonly (TargetPlacement | LegacyTarget | undefined)[],
+    table: readonly (TargetPlacement | undefined)[],
     loads: readonly number[] | undefined,
     options: Resolved,
   ) {
@@ -281,7 +243,7 @@ class Planner {
     const index = new Map(roster.map(({ id }, at) => [id, at]));
     const known = (ids: readonly NodeId[]): number[] => ids.map((id) => index.get(id)).filter((at) => at !== undefined);
     this.#before = table.map((placement) =>
-      placement === undefined ? [] : known([placement.primary, ...followersOf(placement)]),
+      placement === undefined ? [] : known([placement.primary, ...placement.followers]),
     );
     this.#copies = this.#before.map((copies) => copies.filter((at) => roster[at]?.state !== 'decommissioning'));
     this.#primary = table.map((placement) => (placement === undefined ? -1 : (index.get(placement.primary) ?? -1)));

@@ -1,6 +1,7 @@
 import { OptionsError, unreachable, type Core, type Instant, type NodeId, type Wake } from '@engram/kernel';
-import { difference, type TargetPlacement } from './balancer.js';
+import type { TargetPlacement } from './balancer.js';
 import { contentOf, replicasOf, type ClusterMap, type MapContent, type PartitionPlacement } from './cluster-map.js';
+import { difference } from './deprecated-balancer.js';
 import { currentMap, legacyContent, type LegacyTarget } from './deprecated-fields.js';
 
 /** @deprecated Events of a `Rebalancer`. */

@@ -67,6 +67,14 @@ test('tables planned with `factor` are the same tables, with `replicas` for `fol
   expect(difference({ primary: ann, replicas: [bob] }, { primary: ann, replicas: [cem] }).added).toEqual([cem]);
 });
 
+test('the exported balancer keeps the gaps of a table, and refuses what is no table', () => {
+  const policies = { factor: 1 };
+
+  expect(planPlacement({ roster, policies, table: [undefined] }).table[0]!.replicas).toHaveLength(1);
+  expect(() => planPlacement({ roster, policies } as never)).toThrow('needs the current table');
+  expect(() => previewMoves([], undefined as never)).toThrow('needs the current table');
+});
+
 test('a map with the deprecated names is valid, and is encoded to the same bytes', () => {
   expect(mapProblem(oldContent)).toBeUndefined();
   expect(clusterMapCodec.encode(oldContent)).toEqual(clusterMapCodec.encode(content));

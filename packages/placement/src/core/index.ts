@@ -108,16 +108,8 @@ export {
 } from './lease-granter.js';
 
 // Placement: which nodes hold which partitions.
-export {
-  difference,
-  initialTable,
-  planPlacement,
-  previewMoves,
-  type BalanceOptions,
-  type MovePreview,
-  type PlacementPlan,
-  type TargetPlacement,
-} from './balancer.js';
+export type { BalanceOptions, MovePreview, PlacementPlan, TargetPlacement } from './balancer.js';
+export { difference, initialTable, planPlacement, previewMoves } from './deprecated-balancer.js';
 export { fairShares } from './fair-shares.js';
 
 // Failover: which replica replaces a failed primary.
