@@ -12,58 +12,12 @@ import type {
 import { CallContext, type CallTime, type ServedCall } from './call-context.js';
 import { decodeMessage, defaultMessageBytesMax, encodeMessage } from './codec.js';
 import { decodeInParts, partBytes, type Turns } from './decode-in-parts.js';
-import {
-  methodPath,
-  type MethodDefinition,
-  type RequestOf,
-  type ResponseOf,
-  type ServiceContract,
-} from './definition.js';
+import { methodPath, type MethodDefinition, type ServiceContract } from './definition.js';
 import { errorToStatus, type FailureContext } from './error-detail.js';
+import type { Handlers, PartialHandlers, StreamHandler, UnaryHandler, UnaryHandlers } from './handlers.js';
 import { writeWithBackpressure } from './backpressure.js';
 import { messageTaken } from './read-ahead.js';
 import { requestIdHeader } from './request-id.js';
-
-/** Handles one request with one answer. An error that it throws becomes the status of the call. */
-export type UnaryHandler<Request, Response> = (request: Request, call: CallContext) => Promise<Response> | Response;
-
-/**
- * Handles a bidirectional stream. The next request is read from the network only when the handler asks for it, and the
- * handler continues only when there is room for another answer. A slow client thus holds back an async generator
- * without further code. Give the server `limitReadAhead(1)` as an interceptor, or up to 16 messages wait in memory.
- */
-export type StreamHandler<Request, Response> = (
-  requests: AsyncIterable<Request>,
-  call: CallContext,
-) => AsyncIterable<Response>;
-
-type HandlerOf<Method> = Method extends { readonly requestStream: true; readonly responseStream: true }
-  ? StreamHandler<RequestOf<Method>, ResponseOf<Method>>
-  : UnaryHandler<RequestOf<Method>, ResponseOf<Method>>;
-
-/**
- * What a server implements of a contract. A method without a handler answers `UNIMPLEMENTED`, and a field that a
- * response leaves out has its default. A server of this type therefore keeps compiling when the contract grows.
- */
-export type PartialHandlers<Service extends ServiceContract> = {
-  readonly [Name in keyof Service['methods']]?: PartialHandlerOf<Service['methods'][Name]>;
-};
-
-type PartialHandlerOf<Method> = Method extends { readonly requestStream: true; readonly responseStream: true }
-  ? StreamHandler<RequestOf<Method>, Partial<ResponseOf<Method>>>
-  : UnaryHandler<RequestOf<Method>, Partial<ResponseOf<Method>>>;
-
-/** A handler for every method of a contract, with complete responses. See also {@link PartialHandlers}. */
-export type Handlers<Service extends ServiceContract> = {
-  readonly [Name in keyof Service['methods']]: HandlerOf<Service['methods'][Name]>;
-};
-
-/** A handler for every method of a contract that has one request and one answer. */
-export type UnaryHandlers<Service extends ServiceContract> = {
-  readonly [Name in keyof Service['methods'] as Service['methods'][Name] extends { readonly requestStream: true }
-    ? never
-    : Name]: HandlerOf<Service['methods'][Name]>;
-};
 
 /** Options of a service. */
 export interface GrpcServiceOptions {
@@ -188,7 +142,7 @@ export function toGrpcService<Service extends ServiceContract>(
       responseSerialize: sameBytes,
       responseDeserialize: sameBytes,
     };
-    const handler: unknown = handlers[name] ?? unimplemented(service, method);
+    const handler = (handlers as Readonly<Record<string, unknown>>)[name] ?? unimplemented(service, method);
     if (typeof handler !== 'function')
       throw new OptionsError('handlers', `must have a function ${name}, not ${describeValue(handler)}`);
     implementation[name] = method.requestStream

@@ -105,12 +105,15 @@ export {
   type FinishedCall,
   type GrpcService,
   type GrpcServiceOptions,
-  type Handlers,
-  type PartialHandlers,
-  type StreamHandler,
-  type UnaryHandler,
-  type UnaryHandlers,
 } from './grpc-service.js';
+export type {
+  CompleteHandlers,
+  Handlers,
+  PartialHandlers,
+  StreamHandler,
+  UnaryHandler,
+  UnaryHandlers,
+} from './handlers.js';
 export { standardServices, type StandardServicesOptions } from './standard-services.js';
 export type { Turns } from './decode-in-parts.js';
 export { limitReadAhead } from './read-ahead.js';

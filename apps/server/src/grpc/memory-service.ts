@@ -11,7 +11,7 @@ import {
 } from '@engram/engine/node';
 import {
   SessionTracker,
-  type Handlers,
+  type CompleteHandlers,
   type MemoryDefinition,
   type StoreStreamRequest,
   type StoreStreamResponse,
@@ -56,7 +56,7 @@ export function memoryService({
   stopping,
   tracing,
   ...options
-}: MemoryServiceOptions): Handlers<typeof MemoryDefinition> {
+}: MemoryServiceOptions): CompleteHandlers<typeof MemoryDefinition> {
   const { operationsFor } = options;
   const calls = memoryCalls(options);
   let storeStreams = 0;

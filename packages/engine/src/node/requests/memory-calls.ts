@@ -13,7 +13,7 @@ import {
   type ListSpacesResponse,
   type MemoryDefinition,
   type RecallRequest,
-  type UnaryHandlers,
+  type CompleteHandlers,
 } from '@engram/rpc';
 import { cueOf, draftOf, filterOf, policyOf, spaceOf, spacesOf, writeOptionsOf } from '../messages/from-message.js';
 import { conflictMessage, strategyOf } from '../messages/conflicts.js';
@@ -29,7 +29,7 @@ import type { Caller, MemoryOperations, OperationsFor } from '../routing/operati
 import { refuseTokens } from '../routing/session-token.js';
 
 /** Handlers of the calls of the Memory service that have one request and one answer. */
-export type MemoryCalls = UnaryHandlers<typeof MemoryDefinition>;
+export type MemoryCalls = Omit<CompleteHandlers<typeof MemoryDefinition>, 'storeStream'>;
 
 /** How calls are executed, and their limits. */
 export interface MemoryCallsOptions {

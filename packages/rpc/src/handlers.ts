@@ -1,0 +1,93 @@
+/** The types of what a server implements. */
+import type { CallContext } from './call-context.js';
+import type { RequestOf, ResponseOf, ServiceContract } from './definition.js';
+
+/** Handles one request with one answer. An error that it throws becomes the status of the call. */
+export type UnaryHandler<Request, Response> = (request: Request, call: CallContext) => Promise<Response> | Response;
+
+/**
+ * Handles a bidirectional stream. The next request is read from the network only when the handler asks for it, and the
+ * handler continues only when there is room for another answer. A slow client thus holds back an async generator
+ * without further code. Give the server `limitReadAhead(1)` as an interceptor, or up to 16 messages wait in memory.
+ */
+export type StreamHandler<Request, Response> = (
+  requests: AsyncIterable<Request>,
+  call: CallContext,
+) => AsyncIterable<Response>;
+
+type HandlerOf<Method, Response = ResponseOf<Method>> = Method extends {
+  readonly requestStream: true;
+  readonly responseStream: true;
+}
+  ? StreamHandler<RequestOf<Method>, Response>
+  : UnaryHandler<RequestOf<Method>, Response>;
+
+/**
+ * What a server implements of a contract. A method without a handler answers `UNIMPLEMENTED`, and a field that a
+ * response leaves out has its default. A server of this type therefore keeps compiling when the contract grows.
+ */
+export type PartialHandlers<Service extends ServiceContract> = {
+  readonly [Name in keyof Service['methods']]?: HandlerOf<
+    Service['methods'][Name],
+    Partial<ResponseOf<Service['methods'][Name]>>
+  >;
+};
+
+/** A handler for every method of a contract, with complete responses. Stops compiling when the contract grows. */
+export type CompleteHandlers<Service extends ServiceContract> = {
+  readonly [Name in keyof Service['methods']]: HandlerOf<Service['methods'][Name]>;
+};
+
+/**
+ * The handlers of a server. Of the Memory service, it requires the methods and fields of the first release, so a
+ * server keeps compiling when that contract grows. Of any other contract, it requires everything.
+ */
+export type Handlers<Service extends ServiceContract> = Service extends MemoryContract
+  ? Requiring<Service, FirstMethods>
+  : CompleteHandlers<Service>;
+
+/** Like {@link Handlers}, for the methods that have one request and one answer. */
+export type UnaryHandlers<Service extends ServiceContract> = Omit<
+  Service extends MemoryContract ? Requiring<Service, SecondMethods> : CompleteHandlers<Service>,
+  StreamsOf<Service>
+>;
+
+type StreamsOf<Service extends ServiceContract> = {
+  [Name in keyof Service['methods']]: Service['methods'][Name] extends { readonly requestStream: true } ? Name : never;
+}[keyof Service['methods']];
+
+interface MemoryContract {
+  readonly fullName: 'engram.v1.Memory';
+}
+
+/** The methods of release af5a3e8, each with the fields of its response. Never add to it. */
+interface FirstMethods {
+  store: 'outcome' | 'memory' | 'durability';
+  storeStream: 'sequence' | 'results';
+  recall: 'memories' | 'confidence' | 'partial' | 'missing' | 'penalty' | 'tookMs';
+  get: 'memory';
+  forget: 'durability';
+  list: 'memories';
+}
+
+/** The same for release 38f1757c, which is the first with `UnaryHandlers`. Never add to it. */
+interface SecondMethods extends Omit<FirstMethods, 'recall' | 'list'> {
+  recall: FirstMethods['recall'] | 'patterns' | 'vectorFits' | 'sizes' | 'asked';
+  list: FirstMethods['list'] | 'superseded';
+  listSpaces: 'spaces' | 'missing';
+  getSpace: 'space';
+  listPatterns: 'patterns';
+  setSpacePolicy: 'space' | 'durability';
+  listConflicts: 'conflicts' | 'missingNodes';
+  decideConflict: 'conflict';
+}
+
+/** Requires the methods in `Fields`, and of their responses the fields that it names. */
+type Requiring<Service extends ServiceContract, Fields> = Omit<PartialHandlers<Service>, keyof Fields> & {
+  readonly [Name in keyof Service['methods'] & keyof Fields]: HandlerOf<
+    Service['methods'][Name],
+    WithFields<ResponseOf<Service['methods'][Name]>, Fields[Name]>
+  >;
+};
+
+type WithFields<Message, Field> = Partial<Message> & Pick<Message, Field & keyof Message>;
