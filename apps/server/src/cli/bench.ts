@@ -187,8 +187,8 @@ async function costOf(
   const seconds = (await processorSeconds(client))! - before!;
   // Not a number if a node did not say it, and negative if one has restarted.
   if (!(seconds > 0) || requests === 0) return undefined;
-  const { copies_wanted: copies } = (await client.status()).durability;
-  return { ms_per_request: round((seconds * 1_000) / requests), copies };
+  const { durability } = await client.status();
+  return durability && { ms_per_request: round((seconds * 1_000) / requests), copies: durability.copies_wanted };
 }
 
 function render({

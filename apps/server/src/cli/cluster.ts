@@ -35,7 +35,7 @@ export function clusterCommand(program: Command, cli: Cli, exit: (code: number) 
 
 export async function initialize(cli: Cli, client: ApiClient, options: RemoteOptions): Promise<number> {
   const answer = await client.initializeCluster();
-  const takesWrites = async (): Promise<boolean> => (await client.clusterHealth()).quorum;
+  const takesWrites = async (): Promise<boolean> => (await client.clusterHealth()).quorum !== false;
   const inTime = await until(
     cli,
     { ...options, wait: formingMs },
@@ -48,9 +48,10 @@ export async function initialize(cli: Cli, client: ApiClient, options: RemoteOpt
 
 function describeFormed(
   { cluster, cluster_id, created }: ClusterInitialized,
-  { durability: { copies, copies_wanted: wanted } }: SystemStatus,
+  { durability }: SystemStatus,
   takesWrites: boolean,
 ): string {
+  const { copies = 0, copies_wanted: wanted = 0 } = durability ?? {};
   return [
     created
       ? `formed cluster ${cluster} (${cluster_id}); other nodes that are pointed at this one join it by themselves`
@@ -71,7 +72,7 @@ export async function health(cli: Cli, client: ApiClient, { json }: RemoteOption
   const [found, discovery] = await Promise.all([client.clusterHealth(), client.discoveryHealth()]);
   if (json === true) print(cli.stdout, jsonText({ ...found, discovery }));
   else print(cli.stdout, renderHealth(cli, found, discovery));
-  if (found.state === 'joined' && !found.quorum) return exitCodes.noQuorum;
+  if (found.state === 'joined' && found.quorum === false) return exitCodes.noQuorum;
   return found.status === 'healthy' ? exitCodes.ok : exitCodes.degraded;
 }
 
@@ -120,7 +121,7 @@ function renderHealth(
     counts,
     ...(incompatible.length > 0 ? [incompatibleReason(incompatible)] : []),
     ...(state === 'forming' ? [`this node belongs to no cluster yet: ${waiting_for ?? ''}`] : []),
-    ...(state === 'joined' && !quorum && coordinator?.problem === undefined
+    ...(state === 'joined' && quorum === false && coordinator?.problem === undefined
       ? ['this node does not reach a majority of the cluster, so it takes no writes']
       : []),
     ...(coordinator === undefined

@@ -1,6 +1,7 @@
 import { createWriteStream } from 'node:fs';
 import { once } from 'node:events';
 import { finished } from 'node:stream/promises';
+import { EngramError } from '@engram/kernel';
 import { removePath, replaceFile } from '@engram/kernel/node';
 import type { Command } from 'commander';
 import type { ApiClient } from './api-client.js';
@@ -57,7 +58,7 @@ export async function exportMemories(
     const unread = next.value;
     const { spacesRead, missing, spaces } = unread;
     const isWhole = missing.length + spaces.length === 0;
-    const { total: conflicts } = await client.getCluster<{ readonly total: number }>('conflicts?limit=1');
+    const conflicts = await countConflicts(client);
     const file = await (isWhole ? sink.complete() : sink.leave());
     progress.stop();
     const summary = {
@@ -82,6 +83,16 @@ export async function exportMemories(
     throw error;
   } finally {
     progress.stop();
+  }
+}
+
+async function countConflicts(client: ApiClient): Promise<number> {
+  try {
+    return (await client.getCluster<{ readonly total: number }>('conflicts?limit=1')).total;
+  } catch (error) {
+    // A node of af5a3e8 keeps no conflicts.
+    if (error instanceof EngramError && error.code === 'route_not_found') return 0;
+    throw error;
   }
 }
 

@@ -98,8 +98,10 @@ function renderStatus(cli: Cli, shown: SystemStatus): string {
   ].join('\n');
 }
 
-function durabilityWords({ status, log, durability: { ack, copies, copies_wanted: wanted } }: SystemStatus): string {
-  if (log.state !== 'accepting' || status === 'no_quorum' || copies === 0) return 'no new writes';
+function durabilityWords({ status, log, durability }: SystemStatus): string {
+  if (log.state !== 'accepting' || status === 'no_quorum' || durability?.copies === 0) return 'no new writes';
+  if (durability === undefined) return '-';
+  const { ack, copies, copies_wanted: wanted } = durability;
   const count = copies === wanted ? String(copies) : `${copies} of ${wanted}`;
   return `${ack}, ${count} ${wanted === 1 ? 'copy' : 'copies'}`;
 }

@@ -71,7 +71,7 @@ export function upgradeChecks(health: ClusterHealth, to: string): readonly Upgra
   const { nodes, quorum, format, under_replicated: lacking, dead_nodes: dead, suspect_nodes: suspect } = health;
   const check = (what: string, problem: string | false): UpgradeCheck => ({ what, ...(problem && { problem }) });
   // Only af5a3e8 responds without `quorum`.
-  const isAskedIncompatible = (quorum as boolean | undefined) === undefined;
+  const isAskedIncompatible = quorum === undefined;
   const incompatible = nodes.filter((node) => node.incompatible === true || (node.self && isAskedIncompatible));
   // The advice of the other checks would mislead: no waiting helps. A node that runs alone only needs a restart.
   if (incompatible.length > 0)

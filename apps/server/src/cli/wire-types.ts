@@ -201,7 +201,8 @@ export interface ClusterHealth {
   readonly state?: 'forming' | 'joined';
   readonly waiting_for?: string;
   readonly status: 'healthy' | 'degraded' | 'critical';
-  readonly quorum: boolean;
+  /** Absent in the answers of af5a3e8. */
+  readonly quorum?: boolean;
   /** Absent on a node that runs alone, and in the answers of older nodes. */
   readonly coordinator?: { readonly name: string; readonly problem?: string };
   readonly under_replicated: number;
@@ -297,7 +298,8 @@ export interface SystemStatus {
     readonly state: string;
     readonly memories_without_vector?: number;
   }[];
-  readonly durability: { readonly ack: string; readonly copies: number; readonly copies_wanted: number };
+  /** Absent in the answers of af5a3e8. */
+  readonly durability?: { readonly ack: string; readonly copies: number; readonly copies_wanted: number };
   readonly uptime_ms: number;
   readonly memories: number;
   readonly spaces: number;
