@@ -1,16 +1,52 @@
-import { resolve } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
 import { createProjectGraphAsync } from '@nx/devkit';
-import { ESLint } from 'eslint';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 const root = resolve(import.meta.dirname, '../..');
-const eslint = new ESLint({ cwd: root });
+/** Oxlint reads only files. In the real workspace, targets that run at the same time would see the planted ones. */
+const workspace = realpathSync(mkdtempSync(join(tmpdir(), 'engram-lint-')));
+afterAll(() => rmSync(workspace, { recursive: true }));
 
-/** Lints a text as if it were the content of the file. Returns the violated rules with their messages. */
-async function lint(file: string, text: string): Promise<string[]> {
-  const [result] = await eslint.lintText(text, { filePath: resolve(root, file) });
-  return result!.messages.map(({ ruleId, message }) => `${ruleId}: ${message}`);
+const files = new Map<string, string>();
+let diagnostics: { filename: string; code: string }[];
+
+/** Adds a file to `folder`. The result gives its violated rules once the tests run: all files are linted in one run. */
+function plant(folder: string, text: string): () => string[] {
+  const name = `planted-${files.size}.ts`;
+  files.set(join(folder, name), text);
+  return () => diagnostics.filter(({ filename }) => basename(filename) === name).map(({ code }) => code);
 }
+
+beforeAll(async () => {
+  // The rule for layers reads the project graph from Nx's cache, which does not exist in a fresh clone.
+  await createProjectGraphAsync({ exitOnError: false });
+  for (const file of ['.oxlintrc.json', 'nx.json', 'package.json', 'tsconfig.base.json', 'tools/lint/core-purity.mjs'])
+    cpSync(join(root, file), join(workspace, file));
+  mkdirSync(join(workspace, 'node_modules'));
+  symlinkSync(join(root, 'node_modules/@nx'), join(workspace, 'node_modules/@nx'), 'junction');
+  for (const [file, text] of files) {
+    mkdirSync(join(workspace, dirname(file)), { recursive: true });
+    writeFileSync(join(workspace, file), text);
+  }
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    [join(root, 'node_modules/oxlint/bin/oxlint'), '--format=json', 'packages', 'apps'],
+    {
+      cwd: workspace,
+      encoding: 'utf8',
+      env: {
+        ...process.env,
+        NX_WORKSPACE_ROOT_PATH: workspace,
+        NX_WORKSPACE_DATA_DIRECTORY: join(root, '.nx/workspace-data'),
+      },
+    },
+  );
+  if (!stdout.startsWith('{')) throw new Error(`Oxlint failed: ${stdout}${stderr}`);
+  ({ diagnostics } = JSON.parse(stdout));
+});
 
 describe('core purity', () => {
   const planted: [what: string, text: string, rule: string][] = [
@@ -45,48 +81,43 @@ describe('core purity', () => {
     ['a dynamic import', "export const l = (): unknown => import('lmdb');\n", 'no-restricted-syntax'],
   ];
 
-  test.each(planted)('%s in a core is refused', async (_what, text, rule) => {
-    expect(await lint('packages/memory/src/core/planted.ts', text)).toContainEqual(expect.stringContaining(rule));
-    expect(await lint('packages/kernel/src/planted.ts', text)).toContainEqual(expect.stringContaining(rule));
-  });
+  for (const [what, text, rule] of planted) {
+    const inCores = [plant('packages/memory/src/core', text), plant('packages/kernel/src', text)];
+    test(`${what} in a core is refused`, () => {
+      for (const violated of inCores) expect(violated()).toContain(`core(${rule})`);
+    });
 
-  test.each(planted)('%s in a driver is allowed', async (_what, text, rule) => {
-    expect(await lint('packages/memory/src/node/planted.ts', text)).not.toContainEqual(expect.stringContaining(rule));
-  });
+    const inDriver = plant('packages/memory/src/node', text);
+    test(`${what} in a driver is allowed`, () => expect(inDriver()).not.toContain(`core(${rule})`));
+  }
 
-  test('a date made from a number does not use a clock', async () => {
-    expect(
-      await lint('packages/memory/src/core/planted.ts', 'export const d = (ms: number): Date => new Date(ms);\n'),
-    ).toEqual([]);
-  });
+  const fromNumber = plant('packages/memory/src/core', 'export const d = (ms: number): Date => new Date(ms);\n');
+  test('a date made from a number does not use a clock', () => expect(fromNumber()).toEqual([]));
 });
 
 describe('layers', () => {
-  // The rule reads the project graph from Nx's cache, which does not exist in a fresh clone.
-  beforeAll(async () => void (await createProjectGraphAsync({ exitOnError: false })), 60_000);
+  const boundaries = '@nx(enforce-module-boundaries)';
+  const importing = (file: string, name: string) =>
+    plant(dirname(file), `import * as it from '${name}';\nexport const x = it;\n`);
 
-  const boundaries = '@nx/enforce-module-boundaries';
-  const importing = (name: string): string => `import * as it from '${name}';\nexport const x = it;\n`;
-
-  test.each([
+  for (const [layer, file, name] of [
     ['a protocol', 'packages/memory/src/planted.ts', '@engram/replication'],
     ['a protocol', 'packages/replication/src/planted.ts', '@engram/memory'],
     ['the kernel', 'packages/kernel/src/node/planted.ts', '@engram/placement'],
     ['an application', 'apps/server/src/planted.ts', '../../../tools/lint/core-purity.mjs'],
-  ])('%s (%s) may not import %s', async (_layer, file, name) => {
-    expect(await lint(file, importing(name))).toContainEqual(expect.stringContaining(boundaries));
-  });
+  ]) {
+    const violated = importing(file, name);
+    test(`${layer} (${file}) may not import ${name}`, () => expect(violated()).toContain(boundaries));
+  }
 
-  test('a relative import across packages is refused', async () => {
-    expect(await lint('packages/memory/src/planted.ts', importing('../../kernel/src/index.js'))).toContainEqual(
-      expect.stringContaining(boundaries),
-    );
-  });
+  const relative = importing('packages/memory/src/planted.ts', '../../kernel/src/index.js');
+  test('a relative import across packages is refused', () => expect(relative()).toContain(boundaries));
 
-  test.each([
+  for (const [file, name] of [
     ['packages/memory/src/planted.ts', '@engram/kernel'],
     ['apps/server/src/planted.ts', '@engram/memory'],
-  ])('%s may import %s', async (file, name) => {
-    expect(await lint(file, importing(name))).toEqual([]);
-  });
+  ]) {
+    const violated = importing(file, name);
+    test(`${file} may import ${name}`, () => expect(violated()).toEqual([]));
+  }
 });

@@ -15,7 +15,7 @@ import { ensureInstalled, root } from './ensure-installed.mjs';
 const steps = {
   sync: 'sync',
   format: 'format',
-  lint: 'eslint',
+  lint: 'oxlint',
   types: 'types',
   api: 'api',
   unit: 'test',

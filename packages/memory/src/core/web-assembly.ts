@@ -44,7 +44,7 @@ const wasmPageBytes = 65_536;
 /** Each memory reserves 10 GiB of address space, whatever its size. A process has 128 TiB. */
 const memoriesMax = 4_096;
 let memories = 0;
-// eslint-disable-next-line no-restricted-globals -- decides only where results are computed, never what they are
+// oxlint-disable-next-line core/no-restricted-globals -- decides only where results are computed, never what they are
 const released = new FinalizationRegistry(() => memories--);
 
 /** The part of the global object that is used here; the library `ES2023` does not declare it. */
