@@ -29,14 +29,13 @@ function blockWith(text: string): string {
 }
 
 async function outputOf(name: string, code: string): Promise<string> {
-  writeFileSync(join(scratch, `${name}.mts`), code);
+  writeFileSync(join(scratch, `${name}.ts`), code);
   // Hide the credentials and the instance of the machine, so that the result does not depend on where the test runs.
   const env = { PATH: process.env['PATH'], HOME: scratch, AWS_EC2_METADATA_DISABLED: 'true' };
-  const child = spawn(
-    process.execPath,
-    ['--conditions=@engram/source', '--import', 'tsx', join(scratch, `${name}.mts`)],
-    { stdio: ['ignore', 'pipe', 'inherit'], env },
-  );
+  const child = spawn(process.execPath, [...process.execArgv, join(scratch, `${name}.ts`)], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env,
+  });
   let output = '';
   child.stdout.on('data', (text: Buffer) => (output += text.toString()));
   const [code_] = (await once(child, 'close')) as [number];

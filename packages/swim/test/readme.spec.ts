@@ -21,11 +21,9 @@ function blockOf(language: string): string {
 }
 
 function run(file: string, ...args: string[]) {
-  const child = spawn(
-    process.execPath,
-    ['--conditions=@engram/source', '--import', 'tsx', join(scratch, file), ...args],
-    { stdio: ['ignore', 'pipe', 'inherit'] },
-  );
+  const child = spawn(process.execPath, [...process.execArgv, join(scratch, file), ...args], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   running.push(child);
   let output = '';
   child.stdout.on('data', (text: Buffer) => (output += text.toString()));

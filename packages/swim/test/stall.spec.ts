@@ -24,16 +24,16 @@ test('a process that could not run for a while reads its sockets before it suspe
   const accused: string[] = [];
   node.on('suspect', ({ member }) => accused.push(member.name));
   await node.join();
-  const child = spawn(process.execPath, ['--conditions=@engram/source', '--import', 'tsx', file, node.address], {
+  const child = spawn(process.execPath, [...process.execArgv, file, node.address], {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
   try {
     await vi.waitFor(() => expect(node.metrics().probes.acked).toBeGreaterThan(2), { timeout: 20_000 });
     // The loop runs one turn between stalls. A ping is sent, and its answer waits in the socket during the next
     // stall.
+    const neverNotified = new Int32Array(new SharedArrayBuffer(4));
     for (let stall = 1; stall <= 10; stall++) {
-      const until = performance.now() + 400;
-      while (performance.now() < until);
+      Atomics.wait(neverNotified, 0, 0, 400);
       await new Promise(setImmediate);
     }
     const acked = node.metrics().probes.acked;

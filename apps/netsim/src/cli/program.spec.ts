@@ -10,7 +10,7 @@ import { scenarioNamed } from '../scenarios/index.js';
 import { runCli } from './program.js';
 
 const main = resolve(import.meta.dirname, '../main.ts');
-const execArgv = ['--conditions=@engram/source', '--import', 'tsx'];
+const { execArgv } = process;
 const directory = mkdtempSync(join(tmpdir(), 'netsim-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 

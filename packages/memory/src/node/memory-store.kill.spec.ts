@@ -50,9 +50,8 @@ test(`a process killed ${kills} times during its work always leaves exactly the 
 async function runChild(directory: string, { killAfterLines }: { killAfterLines: number }) {
   const victim = spawn(
     process.execPath,
-    ['--import', 'tsx', '--conditions=@engram/source', child, directory, seed, String(length), String(idsPerSpace)],
-    // tsx caches compiled files. A kill during that write would break the next child, not the store.
-    { stdio: ['pipe', 'pipe', 'inherit'], env: { ...process.env, TSX_DISABLE_CACHE: '1' } },
+    [...process.execArgv, child, directory, seed, String(length), String(idsPerSpace)],
+    { stdio: ['pipe', 'pipe', 'inherit'] },
   );
   victim.stdin.on('error', () => {}); // The child can be killed before it reads a line.
   const ended = new Promise<NodeJS.Signals | null>((resolve) =>

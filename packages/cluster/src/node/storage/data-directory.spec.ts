@@ -29,15 +29,7 @@ afterEach(async () => {
 
 /** The first line that a process printed, and the process. */
 async function start(within: readonly string[] = []): Promise<{ readonly said: string; readonly child: ChildProcess }> {
-  const [command, ...args] = [
-    ...within,
-    process.execPath,
-    '--conditions=@engram/source',
-    '--import',
-    'tsx',
-    holder,
-    directory,
-  ];
+  const [command, ...args] = [...within, process.execPath, ...process.execArgv, holder, directory];
   const child = spawn(command!, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   started.push(child);
   const [said] = (await Promise.race([once(child.stdout!, 'data'), once(child, 'exit')])) as [unknown];
