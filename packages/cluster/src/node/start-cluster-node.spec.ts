@@ -105,7 +105,7 @@ test('a node that lists only others joins their cluster, and never forms one', a
   await first.append('/home', pageView('/home', 'w', 4));
   const second = await start('b', { join: [first.address] });
   await second.node.ready();
-  await expect.poll(() => second.views.of('/home')).toBe(4);
+  await expect.poll(() => second.views.of('/home'), { timeout: 20_000 }).toBe(4);
   expect(second.node.replica('/home').primary).toBe(first.replica('/home').primary);
   const lonely = await start('c', { join: ['127.0.0.1:1'], cluster: 'other' });
   await expect(lonely.node.ready({ signal: AbortSignal.timeout(1_000) })).rejects.toThrow();

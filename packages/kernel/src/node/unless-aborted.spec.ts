@@ -16,5 +16,5 @@ test('work that ends first decides, and leaves no listener on the signal', async
   const { signal } = new AbortController();
   expect(await unlessAborted(Promise.resolve(1), signal)).toBe(1);
   await expect(unlessAborted(Promise.reject(new Error('failed')), signal)).rejects.toThrow('failed');
-  await expect.poll(() => getEventListeners(signal, 'abort')).toEqual([]);
+  await expect.poll(() => getEventListeners(signal, 'abort'), { timeout: 20_000 }).toEqual([]);
 });

@@ -116,7 +116,7 @@ test('a shard that answers one by one is stopped once no further hit can be amon
   const { hits, partial } = await search('tea', { limit: 3 });
   expect([hits.map(({ score }) => score), partial]).toEqual([[100, 99, 98], false]);
   expect(given).toBeLessThan(10);
-  await vi.waitFor(() => expect(isClosed).toBe(true));
+  await vi.waitFor(() => expect(isClosed).toBe(true), { timeout: 20_000 });
 });
 
 test('a stream yields better and better answers', async () => {

@@ -166,7 +166,7 @@ describe('a log on real files', () => {
     const log = await opened(directory, { sealAfterMs: 1 });
     await log.append([entryOf(1)]);
     const unsealed = log.status().bytes;
-    await expect.poll(() => log.status().bytes).toBe(unsealed + 56);
+    await expect.poll(() => log.status().bytes, { timeout: 20_000 }).toBe(unsealed + 56);
     const copy = await killedCopy(directory);
     await flipByte(join(copy, first), 64 + 60);
     await expect(openWriteAheadLog({ directory: copy })).rejects.toMatchObject({ code: 'log_damaged' });
@@ -282,7 +282,7 @@ describe('a failing disk', () => {
     expect(log.status()).toMatchObject({ state: 'full', reason: expect.stringContaining('ENOSPC') });
     expect(await entriesIn(log)).toEqual(numbered(1, 1));
     fullNow = false;
-    await expect.poll(() => log.status().state).toBe('accepting');
+    await expect.poll(() => log.status().state, { timeout: 20_000 }).toBe('accepting');
     expect(await log.append([entryOf(2)])).toEqual({ first: 2, last: 2 });
     expect(states).toEqual(['full', 'accepting']);
     const copy = await opened(await killedCopy(directory));

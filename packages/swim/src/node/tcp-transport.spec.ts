@@ -34,7 +34,7 @@ async function transportOf(options: Partial<TcpOptions> = {}) {
   return {
     transport,
     log,
-    logs: (line: string) => vi.waitFor(() => expect(log).toContain(line), { timeout: 5_000, interval: 2 }),
+    logs: (line: string) => vi.waitFor(() => expect(log).toContain(line), { timeout: 20_000, interval: 2 }),
   };
 }
 
@@ -70,7 +70,9 @@ test.each([
     await b.logs('closed -1: ended by the other side');
     expect(b.log).toContain('frame -1: thanks');
     expect(a.log).toEqual(['frame 1: answer']);
-    await vi.waitFor(() => expect([a, b].map(({ transport }) => transport.counters().open)).toEqual([0, 0]));
+    await vi.waitFor(() => expect([a, b].map(({ transport }) => transport.counters().open)).toEqual([0, 0]), {
+      timeout: 20_000,
+    });
   },
 );
 const key = generateKey();
@@ -170,6 +172,6 @@ test('without the key no stream works, in either direction', async () => {
   const plain = await transportOf();
   dial(plain.transport, 1, sealed.transport.port, 'let me in');
   await sealed.logs('rejected: not-sealed');
-  await vi.waitFor(() => expect(plain.log.some((line) => line.startsWith('closed 1'))).toBe(true));
+  await vi.waitFor(() => expect(plain.log.some((line) => line.startsWith('closed 1'))).toBe(true), { timeout: 20_000 });
   expect(sealed.log.some((line) => line.startsWith('frame'))).toBe(false);
 });

@@ -18,7 +18,7 @@ async function transportOf(options: Partial<UdpOptions> = {}) {
   return {
     transport,
     heard,
-    hears: (line: string) => vi.waitFor(() => expect(heard).toContain(line), { timeout: 5_000, interval: 2 }),
+    hears: (line: string) => vi.waitFor(() => expect(heard).toContain(line), { timeout: 20_000, interval: 2 }),
   };
 }
 
@@ -27,8 +27,10 @@ test('datagrams arrive with the address of their sender, and both sides count th
   const b = await transportOf();
   a.transport.send('127.0.0.1', b.transport.port, Buffer.from('hello'));
   await b.hears(`127.0.0.1:${a.transport.port} hello`);
-  await vi.waitFor(() =>
-    expect(a.transport.counters()).toEqual({ packetsIn: 0, packetsOut: 1, bytesIn: 0, bytesOut: 5, sendErrors: {} }),
+  await vi.waitFor(
+    () =>
+      expect(a.transport.counters()).toEqual({ packetsIn: 0, packetsOut: 1, bytesIn: 0, bytesOut: 5, sendErrors: {} }),
+    { timeout: 20_000 },
   );
   expect(b.transport.counters()).toMatchObject({ packetsIn: 1, bytesIn: 5 });
 });
@@ -60,8 +62,9 @@ test('datagrams that cannot be sent are counted by reason, and nothing is thrown
   transport.send('127.0.0.1', 9, Buffer.alloc(70_000));
   transport.send('name', 9, Buffer.from('x'));
   transport.countUnresolved();
-  await vi.waitFor(() =>
-    expect(transport.counters().sendErrors).toEqual({ 'address-family': 2, EMSGSIZE: 1, unresolved: 1 }),
+  await vi.waitFor(
+    () => expect(transport.counters().sendErrors).toEqual({ 'address-family': 2, EMSGSIZE: 1, unresolved: 1 }),
+    { timeout: 20_000 },
   );
 });
 

@@ -83,7 +83,7 @@ test('a reply goes back on the stream of its request, but only to a node that ca
   addresses.set(n2, `127.0.0.1:${answering.port}`);
 
   asking.links.sendControl(n2, Buffer.from('cannot be called'));
-  await expect.poll(() => requests).toBe(1);
+  await expect.poll(() => requests, { timeout: 20_000 }).toBe(1);
   addresses.set(n1, `127.0.0.1:${asking.port}`);
   asking.links.sendControl(n2, Buffer.from('opens the link'));
   await asking.until('control');

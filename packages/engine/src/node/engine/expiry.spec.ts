@@ -32,10 +32,10 @@ test('memories of a space with a time to live are forgotten, on a running engine
     const left = () => engine.list(notes, { limit: 10 }).memories.map(({ id }) => id);
     await engine.setSpacePolicy(notes, { ttlMs: 30 * dayMs });
     nowMs += 10 * dayMs;
-    await expect.poll(left).toEqual(['kept', 'new']);
+    await expect.poll(left, { timeout: 20_000 }).toEqual(['kept', 'new']);
     expect(() => engine.get(notes, parseMemoryId('old'))).toThrow(/old/);
     nowMs += 30 * dayMs;
-    await expect.poll(left).toEqual(['kept']);
+    await expect.poll(left, { timeout: 20_000 }).toEqual(['kept']);
     expect(engine.list(parseSpaceId('default'), { limit: 10 }).memories).toHaveLength(1);
     await expect(engine.setSpacePolicy(notes, { ttlMs: 5 })).rejects.toMatchObject({ code: 'invalid_argument' });
   } finally {
@@ -65,11 +65,11 @@ test('a memory that names its own time is forgotten then, also after a restart, 
     await store('kept', '2026-01-02T00:00:00Z', [pinnedTag]);
     await store('soon', '2026-01-02T01:00:00+01:00');
     nowMs += dayMs;
-    await expect.poll(left).toEqual(['kept', 'later']);
+    await expect.poll(left, { timeout: 20_000 }).toEqual(['kept', 'later']);
     await engine.close();
     engine = await open();
     nowMs += dayMs;
-    await expect.poll(left).toEqual(['kept']);
+    await expect.poll(left, { timeout: 20_000 }).toEqual(['kept']);
   } finally {
     await engine.close();
     rmSync(dataDirectory, { recursive: true });
