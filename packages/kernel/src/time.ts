@@ -18,7 +18,8 @@ export const durationMsMax = 3_155_760_000_000;
  * @throws EngramError `assertion_failed` for anything but a safe integer from 0 on
  */
 export function instant(us: number): Instant {
-  assert(Number.isSafeInteger(us) && us >= 0, `an instant is a whole number of microseconds from 0 on, not ${us}`);
+  if (!Number.isSafeInteger(us) || us < 0)
+    assert(false, `an instant is a whole number of microseconds from 0 on, not ${us}`);
   return us as Instant;
 }
 

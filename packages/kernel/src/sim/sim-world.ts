@@ -302,7 +302,8 @@ export class SimWorld {
     timeline.now = event.at;
     this.#eventsEver++;
     try {
-      assert(this.#stuck < eventsPerInstantMax, `${eventsPerInstantMax} events passed without time going on`);
+      if (this.#stuck >= eventsPerInstantMax)
+        assert(false, `${eventsPerInstantMax} events passed without time going on`);
       this.#step(event);
     } catch (error) {
       throw this.failure(error);

@@ -68,8 +68,9 @@ export class EventQueue {
   }
 
   schedule(event: SimEvent, at: number, source: TieBreaker): void {
-    assert(at >= this.now, `nothing can be scheduled in the past: ${at} < ${this.now}`);
-    assert(this.#heap.length < pendingMax, `more than ${pendingMax} events are pending`);
+    // Formatting these messages for every event would cost more than scheduling it.
+    if (!(at >= this.now)) assert(false, `nothing can be scheduled in the past: ${at} < ${this.now}`);
+    if (this.#heap.length >= pendingMax) assert(false, `more than ${pendingMax} events are pending`);
     event.at = at;
     event.seq = this.#seq++;
     event.tie = scattered(source.count++, scattered(source.key, this.#tieKey));

@@ -81,7 +81,7 @@ function encodeMap({
     removed.map(({ id, storageId }) => [id, storageId]),
     strangers,
     table.length,
-    Uint8Array.from(bytes),
+    new Uint8Array(bytes),
     ...(values || format ? [Object.entries(values ?? {})] : []),
     ...(format ? [[format.number, format.release]] : []),
   ]);
@@ -249,21 +249,26 @@ function writePlacement(bytes: number[], placement: PartitionPlacement, indexOf:
 function readTable(bytes: Uint8Array, partitions: number, ids: readonly NodeId[]): PartitionPlacement[] | undefined {
   const reader = { bytes, at: 0 };
   const node = (): NodeId | undefined => ids[readNumber(reader)];
+  const nodes = (count: number): (NodeId | undefined)[] => {
+    const read = [];
+    while (read.length < count) read.push(node());
+    return read;
+  };
   const table: PartitionPlacement[] = [];
   for (let partition = 0; partition < partitions; partition++) {
     const head = bytes[reader.at++] ?? 0;
     const epoch = readNumber(reader);
-    const copies = Array.from({ length: head & 0x07 }, node);
+    const primary = head & 0x07 ? node() : undefined;
+    const replicas = nodes((head & 0x07) - 1);
     const deposed =
       head & flags.deposed
         ? {
             since: readNumber(reader),
-            nodes: Array.from({ length: Math.min(rosterMax, readNumber(reader) || 0) }, node),
+            nodes: nodes(Math.min(rosterMax, readNumber(reader) || 0)),
           }
         : undefined;
     const to = head & flags.moving ? node() : undefined;
     const from = head & flags.movingFrom ? node() : undefined;
-    const [primary, ...replicas] = copies;
     if (primary === undefined || !replicas.every((id) => id !== undefined)) return undefined;
     if (
       (deposed && !(deposed.since >= 1 && deposed.nodes.every((id) => id !== undefined))) ||

@@ -68,7 +68,9 @@ export function clusterTag(cluster: ClusterId, clusterId: string): number {
 
 /** Reads the cluster tag of a packet, which must have at least `headerBytes` bytes. */
 export function clusterTagOf(packet: Uint8Array): number {
-  return new DataView(packet.buffer, packet.byteOffset).getUint32(tagAt);
+  if (packet.length < tagAt + 4) return new DataView(packet.buffer, packet.byteOffset).getUint32(tagAt);
+  // A DataView is slow here: it moves the bytes of a small packet out of the heap.
+  return ((packet[tagAt]! << 24) | (packet[tagAt + 1]! << 16) | (packet[tagAt + 2]! << 8) | packet[tagAt + 3]!) >>> 0;
 }
 
 /** Limits that the receiver configures. All other limits are fixed by the protocol. */
