@@ -1,3 +1,4 @@
+import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SendQueue } from './send-queue.js';
@@ -21,7 +22,7 @@ test('the queue keeps the order and counts its bytes', () => {
       const outbox = new SendQueue();
       const model: Buffer[] = [];
       for (const step of steps) {
-        if (step === null) expect(outbox.shift()).toBe(model.shift());
+        if (step === null) strictEqual(outbox.shift(), model.shift());
         else {
           const frame = Buffer.alloc(step);
           outbox.push(frame);

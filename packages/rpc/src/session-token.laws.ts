@@ -1,3 +1,4 @@
+import { ok, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
@@ -60,8 +61,8 @@ test('a merged session covers every write or states that there are more, and its
       expect(encodeSession(merged).length).toBeLessThanOrEqual(sessionTokenLengthMax);
       for (const { partition, epoch, seq } of [...a.positions, ...b.positions]) {
         const kept = merged.positions.find((one) => one.partition === partition);
-        if (kept === undefined) expect(merged.more).toBe(true);
-        else expect(kept.epoch > epoch || (kept.epoch === epoch && kept.seq >= seq)).toBe(true);
+        if (kept === undefined) strictEqual(merged.more, true);
+        else ok(kept.epoch > epoch || (kept.epoch === epoch && kept.seq >= seq), `partition ${partition} went back`);
       }
     }),
     { numRuns: 1_000 },

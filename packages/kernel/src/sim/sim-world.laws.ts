@@ -252,7 +252,7 @@ describe('accounts', () => {
         world.onStep(() => {
           const { sent, duplicated, delivered, inFlight, dropped } = world.network.totals();
           const gone = dropReasons.reduce((sum, reason) => sum + dropped[reason], 0);
-          expect(inFlight).toBeGreaterThanOrEqual(0);
+          if (!(inFlight >= 0)) throw new Error(`${inFlight} datagrams are in flight`);
           if (sent + duplicated !== delivered + gone + inFlight) throw new Error('the sums differ');
         });
         world.run({ untilMs: 600 });

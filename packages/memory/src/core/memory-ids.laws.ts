@@ -1,3 +1,4 @@
+import { strictEqual } from 'node:assert';
 import { parseMemoryId, type MemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -19,16 +20,16 @@ test('ids find their ordinals and ordinals their ids, however few slots there ar
         const known = new Map<MemoryId, number>();
         for (const [ordinal, change] of changes.entries()) {
           if (change.removes) {
-            expect(ids.remove(change.id)).toBe(known.get(change.id));
+            strictEqual(ids.remove(change.id), known.get(change.id));
             known.delete(change.id);
           } else {
-            expect(ids.add(change.id, ordinal)).toBe(!known.has(change.id));
+            strictEqual(ids.add(change.id, ordinal), !known.has(change.id));
             if (!known.has(change.id)) known.set(change.id, ordinal);
           }
         }
         expect(ids.size).toBe(known.size);
-        for (const change of changes) expect(ids.find(change.id)).toBe(known.get(change.id));
-        for (const [one, ordinal] of known) expect(ids.of(ordinal)).toBe(one);
+        for (const change of changes) strictEqual(ids.find(change.id), known.get(change.id));
+        for (const [one, ordinal] of known) strictEqual(ids.of(ordinal), one);
         const ordinals = [...known.values()].sort((a, b) => ids.compare(a, b));
         expect(ordinals.map((ordinal) => ids.of(ordinal))).toEqual([...known.keys()].sort());
       },

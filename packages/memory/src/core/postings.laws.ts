@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lengthFactor } from './bm25.js';
@@ -69,7 +70,7 @@ test('no memory gives a common term more weight than the bound of its range', ()
           const bound = column === undefined ? 1 : weight(column.most[range]!, column.words[range]!);
           return weight(countIn(posting), lengths.get(ordinalIn(posting))!) > bound;
         });
-        expect(above).toEqual([]);
+        deepStrictEqual(above, []);
       }
     }),
     { numRuns: 200 },

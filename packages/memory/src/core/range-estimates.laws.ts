@@ -24,10 +24,10 @@ test('the estimate of a range is never below its best match, and hardly above', 
   fc.assert(
     fc.property(ranges, terms, lengths, fc.string(), (ranges, terms, { least, perWord, wordsMax }, seed) => {
       const random = Random.fromSeed(seed);
-      const words = Uint16Array.from({ length: ranges * rangeSize }, () => random.below(wordsMax + 1));
+      const words = new Uint16Array(ranges * rangeSize).map(() => random.below(wordsMax + 1));
       const columns = terms.map(({ share, covers, chance, countMax }) => ({
         share,
-        counts: Uint8Array.from({ length: Math.floor(ranges * covers) * rangeSize }, () =>
+        counts: new Uint8Array(Math.floor(ranges * covers) * rangeSize).map(() =>
           random.chance(chance) ? 1 + random.below(countMax) : 0,
         ),
       }));

@@ -16,10 +16,8 @@ const memoryOf = (name: string, content: string, tags: readonly string[]): Memor
 });
 
 /** As many different words as the text can hold. Those with a Chinese character are read as pairs of characters. */
-const wordsOf = (first: number, count: number, prefix = ''): string =>
-  Array.from({ length: count }, (_, at) => prefix + String.fromCodePoint(0x4e00 + ((first + 7 * at) % 20_000))).join(
-    '',
-  );
+const wordsOf = (first: number, count: number): string =>
+  new TextDecoder('utf-16le').decode(new Uint16Array(count).map((_, at) => 0x4e00 + ((first + 7 * at) % 20_000)));
 
 test('a memory with more different terms than its list can hold is added, found by its first words, and removed', () => {
   const index = new SpaceIndex();

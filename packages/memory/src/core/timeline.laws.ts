@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Timeline } from './timeline.js';
@@ -57,7 +58,7 @@ test('the members around a member are those next to it in order', () => {
       const sorted = [...members].sort(ascending);
       for (const [i, member] of sorted.entries()) {
         const first = Math.max(0, i - reach);
-        expect(timeline.around(member, reach)).toEqual({
+        deepStrictEqual(timeline.around(member, reach), {
           ordinals: sorted.slice(first, i + reach + 1),
           at: i - first,
         });

@@ -53,7 +53,7 @@ describe('a damaged store file', { timeout: 60_000 }, () => {
     withStoreFile(async ({ directory, file, bytes, expectIntact }) => {
       const damaged = Buffer.from(bytes);
       // Every occurrence of the word, because some are on pages that are no longer in use.
-      for (let at = damaged.indexOf('lighthouse'); at >= 0; at = damaged.indexOf('lighthouse')) damaged[at]! ^= 1;
+      for (let at = damaged.indexOf('lighthouse'); at >= 0; at = damaged.indexOf('lighthouse', at)) damaged[at]! ^= 1;
       await writeFile(file, damaged);
       expect(await refusedAsDamaged(directory, expectIntact)).toBe(true);
     }));

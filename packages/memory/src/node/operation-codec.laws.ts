@@ -1,3 +1,4 @@
+import { ok } from 'node:assert';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -78,10 +79,10 @@ test('an operation with bytes changed is refused with an EngramError or decodes 
 
 function onlyEngramErrors(bytes: Uint8Array): void {
   try {
-    expect(['store', 'forget', 'set-space-policy']).toContain(decodeOperation(bytes).kind);
+    const { kind } = decodeOperation(bytes);
+    ok(['store', 'forget', 'set-space-policy'].includes(kind), `decoded as ${kind}`);
   } catch (error) {
-    expect(error).toBeInstanceOf(EngramError);
-    expect(['store_damaged', 'invalid_argument']).toContain((error as EngramError).code);
+    if (!(error instanceof EngramError && ['store_damaged', 'invalid_argument'].includes(error.code))) throw error;
   }
 }
 

@@ -1,3 +1,4 @@
+import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { initialTable, planPlacement, previewMoves, type BalanceOptions, type TargetPlacement } from './balancer.js';
@@ -166,8 +167,11 @@ test('removing any node moves only what it held', () => {
         for (const [partition, target] of plan.table.entries()) {
           const before = copies(table[partition] as TargetPlacement);
           const stayed = before.filter((id) => id !== leaving.id);
-          expect(stayed.every((id) => copies(target).includes(id))).toBe(true);
-          if (!before.includes(leaving.id)) expect([...copies(target)].sort()).toEqual([...before].sort());
+          strictEqual(
+            stayed.every((id) => copies(target).includes(id)),
+            true,
+          );
+          if (!before.includes(leaving.id)) deepStrictEqual([...copies(target)].sort(), [...before].sort());
         }
       },
     ),

@@ -48,8 +48,12 @@ function patternsIn(all: readonly Draft[]): readonly Pattern[] {
   return patternsOf(index);
 }
 
-const has = ({ content }: Draft, word: string): boolean =>
-  content.split(' ').some((one) => termOf(one) === termOf(word));
+const termsOf = new WeakMap<Draft, readonly string[]>();
+
+function has(memory: Draft, word: string): boolean {
+  if (!termsOf.has(memory)) termsOf.set(memory, memory.content.split(' ').map(termOf));
+  return termsOf.get(memory)!.includes(termOf(word));
+}
 
 describe('patterns', () => {
   test('follow from the set of memories, whatever their order and whatever was removed', () => {
@@ -96,9 +100,10 @@ describe('patterns', () => {
     fc.assert(
       fc.property(memories, (all) => {
         const patterns = patternsIn(all);
+        const holders = new Map(words.map((word) => [word, all.filter((memory) => has(memory, word))]));
         for (const [at, a] of words.entries())
           for (const b of words.slice(at + 1)) {
-            const [withA, withB] = [a, b].map((word) => all.filter((memory) => has(memory, word)));
+            const [withA, withB] = [holders.get(a), holders.get(b)];
             const both = withA!.filter((memory) => withB!.includes(memory));
             const isRare = Math.max(withA!.length, withB!.length) <= 16;
             const isCohesive = both.length / Math.sqrt(withA!.length * withB!.length) >= 0.3;

@@ -1,3 +1,4 @@
+import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lsn } from '../lsn.js';
@@ -25,15 +26,15 @@ test('diverged entries are exactly those that were added and not removed, for an
       for (const pick of picks) {
         const one = [...left.values()][pick % Math.max(left.size, 1)];
         if (one === undefined) break;
-        expect(tails.remove(one)).toBe(true);
-        expect(tails.remove(one)).toBe(false);
+        strictEqual(tails.remove(one), true);
+        strictEqual(tails.remove(one), false);
         left.delete(key(one.epoch, one.seq));
       }
       expect(tails.entries).toBe(left.size);
-      for (const one of left.values()) expect(tails.has(one)).toBe(true);
+      for (const one of left.values()) strictEqual(tails.has(one), true);
       for (const { epoch, from, to, original } of tails.ranges) {
         for (let seq = from; seq <= to; seq++)
-          expect(tails.originalOf({ epoch, seq })).toEqual({ epoch: original.epoch, seq: original.seq + seq - from });
+          deepStrictEqual(tails.originalOf({ epoch, seq }), { epoch: original.epoch, seq: original.seq + seq - from });
       }
     }),
     { numRuns: 500 },

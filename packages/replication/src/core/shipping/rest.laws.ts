@@ -1,5 +1,6 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { CoreCluster, entryOf } from '../../../test/core-cluster.js';
 import type { ReplicationEffect } from './messages.js';
 
@@ -57,7 +58,7 @@ function effectsOf(steps: readonly { step: Step; restMs: number }[], isDisturbed
 test('a node at rest, which visits no replica, does the same as one that visits all of them', () => {
   fc.assert(
     fc.property(history, (steps) => {
-      expect(effectsOf(steps, false)).toEqual(effectsOf(steps, true));
+      deepStrictEqual(effectsOf(steps, false), effectsOf(steps, true));
     }),
     { numRuns: 150 },
   );
