@@ -14,7 +14,8 @@ export default defineConfig({
     reporters: ['default', new SkippedReporter()],
     // On Node.js 20, Vitest reports each import for its watch mode without waiting, and a short file can end first.
     onUnhandledError: ({ message }) => !message.includes('"ensureModuleGraphEntry" was pending'),
-    maxWorkers: availableParallelism(),
+    // Under `npm test` the projects run side by side. Each further worker would load and optimize the same code again.
+    maxWorkers: Number(process.env['GATE_WORKERS'] ?? availableParallelism()),
     projects: folders.map((folder) => ({
       test: {
         name: folder.split('/').at(-1)!,
@@ -25,9 +26,12 @@ export default defineConfig({
         experimental: { viteModuleRunner: false, nodeLoader: false },
         execArgv: [
           // Simulations allocate many short-lived objects. These save a tenth of their CPU time.
-          '--min-semi-space-size=32',
-          '--max-semi-space-size=32',
+          '--min-semi-space-size=64',
+          '--max-semi-space-size=64',
+          '--initial-old-space-size=256',
           '--single-threaded-gc',
+          // To optimize all of the ONNX runtime would cost more than the tests of models.
+          '--wasm-tiering-budget=100000000',
           '--conditions=@engram/source',
           `--import=${new URL('tools/workspace/typescript.mjs', import.meta.url).href}`,
         ],
@@ -35,6 +39,7 @@ export default defineConfig({
         // For what hangs. How long a test takes on a busy machine says nothing about the code.
         testTimeout: 300_000,
         hookTimeout: 300_000,
+        expect: { poll: { timeout: 30_000 } },
         // Process tests need the build, so they have a configuration and a target of their own.
         exclude: ['**/node_modules/**', '**/dist/**', '**/out-tsc/**', 'tools/process/**'],
       },

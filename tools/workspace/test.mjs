@@ -44,6 +44,7 @@ if (unknown.length > 0) {
 ensureInstalled();
 
 const targets = named.length > 0 ? named.map((name) => steps[name]) : Object.values(steps);
+const workers = `${Math.ceil(availableParallelism() / 4)}`;
 const records = mkdtempSync(join(tmpdir(), 'engram-gate-'));
 const began = performance.now();
 const { status } = spawnSync(
@@ -52,14 +53,15 @@ const { status } = spawnSync(
     createRequire(import.meta.url).resolve('nx/bin/nx.js'),
     'run-many',
     `--targets=${[...new Set(targets.join(',').split(','))].join(',')}`,
-    `--parallel=${Math.min(8, availableParallelism())}`,
+    // One more than there are cores, because many tests wait for sockets and timers.
+    `--parallel=${Math.min(8, availableParallelism() + 1)}`,
     '--output-style=static',
     ...options,
   ],
   {
     cwd: root,
     stdio: 'inherit',
-    env: { ...process.env, CI: '1', NX_DAEMON: 'false', NX_TUI: 'false', GATE_RECORDS: records },
+    env: { ...process.env, CI: '1', NX_DAEMON: 'false', NX_TUI: 'false', GATE_RECORDS: records, GATE_WORKERS: workers },
   },
 );
 printSummary(readdirSync(records).map((file) => JSON.parse(readFileSync(join(records, file), 'utf8'))));
