@@ -137,6 +137,9 @@ export const allSchemas = [
   ...backupSchemas,
 ];
 
+/** Validators depend only on the schemas, so all servers of a process share them. */
+const validators = requestValidators(allSchemas);
+
 /** The placement of a node that runs alone: it has every partition. */
 export const unplaced: PlacementView = {
   map: () => undefined,
@@ -181,7 +184,6 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     metrics,
   });
   const nextRequestId = requestIds();
-  const validators = requestValidators(allSchemas);
 
   const server: HttpServer = fastify<RawServerDefault>({
     loggerInstance: log,

@@ -41,8 +41,8 @@ export interface RequestValidators {
 }
 
 /**
- * Created once per server. Compiling a schema takes a noticeable part of the start-up time, so each one is compiled
- * at its first request. Values in a JSON body have types, so they are not coerced. Queries, paths and headers are
+ * Compiling a schema takes a noticeable part of the start-up time, so each one is compiled at its first request, and
+ * equal schemas only once. Values in a JSON body have types, so they are not coerced. Queries, paths and headers are
  * text, so they are.
  */
 export function requestValidators(sharedSchemas: Iterable<object>): RequestValidators {
@@ -52,17 +52,28 @@ export function requestValidators(sharedSchemas: Iterable<object>): RequestValid
   for (const ajv of [strict, coercing])
     for (const keyword of saidBetter) ajv.removeKeyword(keyword).addKeyword(keyword);
   for (const schema of sharedSchemas) strict.addSchema(schema);
+  const [compileStrict, compileCoercing] = [compilerOf(strict), compilerOf(coercing)];
   return {
     validate(schema, httpPart) {
       let compiled: ValidateFunction | undefined;
       const validate: Validate = (data) => {
-        compiled ??= (httpPart === 'body' ? strict : coercing).compile(schema);
+        compiled ??= (httpPart === 'body' ? compileStrict : compileCoercing)(schema);
         const isValid = compiled(data);
         validate.errors = compiled.errors ?? null;
         return isValid;
       };
       return validate;
     },
+  };
+}
+
+/** Ajv recognizes a schema by its identity, but each server builds the schemas of its routes anew. */
+function compilerOf(ajv: Ajv): (schema: object) => ValidateFunction {
+  const compiled = new Map<string, ValidateFunction>();
+  return (schema) => {
+    const text = JSON.stringify(schema);
+    if (!compiled.has(text)) compiled.set(text, ajv.compile(schema));
+    return compiled.get(text)!;
   };
 }
 
