@@ -13,11 +13,12 @@ import { PeerLinks, unsplit, type PlacementView } from '@engram/cluster/node';
 import { pino } from 'pino';
 import { openEngine, type Engine } from '@engram/engine/node';
 import { startGrpcServer, type GrpcServer } from '../src/grpc/grpc-server.js';
-import { createHttpServer, type HttpServer } from '../src/http/index.js';
+import { createHttpServer } from '../src/http/index.js';
 import { ServerMetrics } from '../src/metrics/index.js';
 import { PeerRequests } from '@engram/engine/node';
 import { RoutedEngine, type MemoryOperations, type RoutedEngineOptions } from '@engram/engine/node';
 import { hasEverything, mapOf } from './fake-placement.js';
+import { listenLazily, type LazyHttp } from './lazy-http.js';
 import type { ReplicatedNodes } from '@engram/engine/testing';
 
 export const blue = parseClusterId('blue');
@@ -46,7 +47,7 @@ export interface RoutedNode {
 }
 
 interface Running extends RoutedNode {
-  readonly http: HttpServer;
+  readonly http: LazyHttp;
   readonly grpc: GrpcServer;
   readonly links: PeerLinks;
   map: ClusterMap;
@@ -134,7 +135,6 @@ export class RoutedNodes {
   /** Closes the ports of a node without notice to the membership. */
   async kill(name: string): Promise<void> {
     const { http, grpc } = this.#nodes.get(parseNodeId(name))!;
-    http.server.closeAllConnections();
     await Promise.all([http.close(), grpc.close(0)]);
   }
 
@@ -143,7 +143,6 @@ export class RoutedNodes {
       client.close();
       await requests.close();
       await links.close();
-      http.server.closeAllConnections();
       await Promise.all([http.close(), grpc.close(0)]);
       await engine.close();
     }
@@ -222,15 +221,10 @@ export class RoutedNodes {
       { level: 'debug' },
       { write: (line: string) => void logged.push(JSON.parse(line) as Record<string, unknown>) },
     );
-    const http = createHttpServer({
-      engine,
-      operationsFor,
-      placement,
-      log,
-      metrics,
-      onShutdownRequested: () => undefined,
-    });
-    const url = await http.listen({ host: '127.0.0.1', port: 0 });
+    const http = await listenLazily(() =>
+      createHttpServer({ engine, operationsFor, placement, log, metrics, onShutdownRequested: () => undefined }),
+    );
+    const url = `http://${http.address}`;
     const grpc = await startGrpcServer({
       bind: '127.0.0.1:0',
       engine,
@@ -247,7 +241,7 @@ export class RoutedNodes {
       url,
       http,
       grpc,
-      httpAddress: url.slice('http://'.length),
+      httpAddress: http.address,
       grpcAddress: grpc.address,
       map: this.#map,
       client: createMemoryClient({ address: grpc.address }),
