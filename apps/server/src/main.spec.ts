@@ -1,11 +1,13 @@
-/** Runs `engram` as a separate process from source, and checks what a shell, a terminal and a supervisor see. */
+/** Runs `engram` as a separate process, and checks what a shell, a terminal and a supervisor see. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
+import { bundleProgram } from '../test/source-program.js';
 
-const main = join(import.meta.dirname, 'main.ts');
+const { main, remove } = await bundleProgram();
+afterAll(remove);
 let dataDir: string;
 let running: ChildProcess[] = [];
 beforeEach(() => void (dataDir = mkdtempSync(join(tmpdir(), 'engram-main-'))));
@@ -24,7 +26,7 @@ interface Process {
 
 function engram(...argv: string[]): Process {
   const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ENGRAM_')));
-  const child = spawn(process.execPath, ['--conditions=@engram/source', '--import', 'tsx', main, ...argv], {
+  const child = spawn(process.execPath, [main, ...argv], {
     env: inherited,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -53,9 +55,7 @@ async function startNode(...argv: string[]): Promise<Process & { readonly url: s
   return { ...node, url };
 }
 
-test('a node starts, answers its command line, locks its data directory, and stops on SIGTERM', {
-  timeout: 60_000,
-}, async () => {
+test('a node starts, answers its command line, locks its data directory, and stops on SIGTERM', async () => {
   const node = await startNode('--node-id', 'node-7');
   expect(node.out()).toMatch(/^ {2}engram \d+\.\d+\.\d+$/m);
   expect(node.out()).toContain('  node   node-7');
@@ -83,7 +83,7 @@ test('a node starts, answers its command line, locks its data directory, and sto
   expect(logged.at(-1)).toMatchObject({ level: 'info', msg: 'stopped' });
 });
 
-test('a reader that closes the pipe early causes no error', { timeout: 30_000 }, async () => {
+test('a reader that closes the pipe early causes no error', async () => {
   const reference = engram('config', 'reference');
   reference.child.stdout!.destroy();
   expect(await reference.exited).toEqual({ code: 0, signal: null });

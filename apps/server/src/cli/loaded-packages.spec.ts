@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { fromSource } from '../../test/source-program.js';
 
 const main = join(import.meta.dirname, '../main.ts');
 
@@ -25,7 +26,6 @@ const heavy = [
 
 test.each([['--version'], ['store', 'A grey cat'], ['spaces'], ['conflicts']])(
   '`engram %s` loads no package that only a node needs',
-  { timeout: 60_000 },
   (...argv) => {
     const loaded = packagesLoadedBy(argv);
     expect(loaded).toContain('commander');
@@ -37,7 +37,7 @@ test.each([['--version'], ['store', 'A grey cat'], ['spaces'], ['conflicts']])(
 function packagesLoadedBy(argv: readonly string[]): string[] {
   const reports = mkdtempSync(join(tmpdir(), 'engram-loaded-'));
   try {
-    spawnSync(process.execPath, ['--conditions=@engram/source', '--import', 'tsx', main, ...argv], {
+    spawnSync(process.execPath, [...fromSource, main, ...argv], {
       env: { ...process.env, NODE_V8_COVERAGE: reports, ENGRAM_URL: 'http://127.0.0.1:1' },
     });
     const files = readdirSync(reports).flatMap((name) => {

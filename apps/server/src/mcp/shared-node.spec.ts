@@ -6,15 +6,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
 import { isProcessRunning } from '@engram/kernel/node';
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { bundleProgram } from '../../test/source-program.js';
 import { createAuthority, issueCertificate } from '../certs/authority.js';
 import { run } from '../cli/fake-cli.js';
 import { runNode } from './node-process.js';
 import { readNote, writeNote } from './noted-models.js';
 import { SharedNode, type SharedNodeOptions } from './shared-node.js';
 
-/** The command line from source. */
-const args = ['--conditions=@engram/source', '--import', 'tsx', join(import.meta.dirname, '../main.ts')];
+const { main, remove } = await bundleProgram();
+afterAll(remove);
+const args = [main];
 let dataDirectory: string;
 const nodes: SharedNode[] = [];
 beforeEach(() => void (dataDirectory = mkdtempSync(join(tmpdir(), 'engram-shared-'))));
