@@ -11,6 +11,8 @@ export interface PlantedBug {
   readonly name: string;
   /** The first seed to try when looking for a trial that detects the bug. */
   readonly seed: number;
+  /** A later seed that is known to detect the bug, and is tried before the others. Any change of timing may outdate it. */
+  readonly likelySeed?: number;
   /** The violation that the trial reports. */
   readonly shows: RegExp;
   /** The habits that the bug needs to show. @default those that the seed draws */
@@ -42,6 +44,7 @@ export const plantedBugs = {
   'sure-copies': {
     name: 'a copy that may lack the latest writes says that something does not exist',
     seed: 1,
+    likelySeed: 3,
     shows: /does not exist; its write was acknowledged/,
     habits: ['reads'],
     plant: () =>
@@ -66,6 +69,7 @@ export const plantedBugs = {
   'full-disk-silences': {
     name: 'a voter whose disk was full for a moment stays silent',
     seed: 6,
+    likelySeed: 14,
     shows: /is not whole again|does not vote any more/,
     habits: ['full-disks'],
     ports: (ports) => ({ ...ports, files: brittleFileSystem(ports.files, 'data/cluster/') }),
@@ -73,6 +77,7 @@ export const plantedBugs = {
   'lost-pages': {
     name: 'a provisional write counts as replicated before its primary has it',
     seed: 1,
+    likelySeed: 2,
     shows: /diary.* does not exist|found and repaired/,
     habits: ['diary'],
     plant: forgetProvisionalWrites,

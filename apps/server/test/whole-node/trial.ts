@@ -1,4 +1,4 @@
-import { checkHistory, DriverContract, HistoryRecorder } from '@engram/cluster/testing';
+import { checkHistory, DriverContract, HistoryRecorder, type History } from '@engram/cluster/testing';
 import { Random } from '@engram/kernel';
 import { Clients } from './clients.js';
 import { SimulatedCluster } from './cluster.js';
@@ -20,6 +20,8 @@ export interface TrialOptions {
   readonly transcript?: number;
   /** A planted bug that the trial must detect. */
   readonly bug?: PlantedBug | undefined;
+  /** Ends the trial at the first violation that matches. @default the trial runs to its end */
+  readonly endsAt?: RegExp;
 }
 
 export interface TrialReport {
@@ -53,6 +55,7 @@ export async function runTrial({
   forMs = 15_000,
   transcript = 0,
   bug,
+  endsAt,
 }: TrialOptions): Promise<TrialReport> {
   const violations = new Set<string>();
   const facts = new Map<string, number>();
@@ -72,9 +75,11 @@ export async function runTrial({
   const violation = (what: string): void =>
     void (violations.size < 20 && violations.add(`${(world.nowMs / 1_000).toFixed(3)} s: ${what}`));
   const count = (what: string): void => void facts.set(what, (facts.get(what) ?? 0) + 1);
+  const hasEnded = (): boolean => endsAt !== undefined && [...violations].some((what) => endsAt.test(what));
+  const history = new HistoryRecorder(() => world.nowMs);
   const clients = new Clients({
     cluster,
-    history: new HistoryRecorder(() => world.nowMs),
+    history,
     habits: new Set(habits),
     random: world.random('clients'),
     violation,
@@ -99,18 +104,18 @@ export async function runTrial({
   try {
     if (habits.includes('early')) beginWork();
     if (
-      await cluster.run(
+      await run(
         formMs,
         () => cluster.running.length === cluster.machines.length && cluster.running.every(({ saysReady }) => saysReady),
         1,
       )
     )
       await finished(clients.holdToReadiness(cluster.running));
-    if (!(await cluster.run(formMs, () => cluster.isReady)))
+    if (!(await run(formMs, () => cluster.isReady)))
       violation(`no cluster after ${formMs / 1_000} s: ${described(cluster)}`);
     else await live();
   } catch (error) {
-    violation(`stopped: ${(error as Error).message}`);
+    if (!hasEnded()) violation(`stopped: ${(error as Error).message}`);
   } finally {
     for (const end of ends.reverse()) end?.();
   }
@@ -131,6 +136,13 @@ export async function runTrial({
     hash: world.hash(),
     lines: world.transcript.lines(),
   };
+
+  /** Lets the time pass like `cluster.run`. Throws once the violation that ends the trial has occurred. */
+  async function run(ms: number, until = (): boolean => false, everyMs?: number): Promise<boolean> {
+    const isOver = await cluster.run(ms, () => hasEnded() || until(), everyMs);
+    if (hasEnded()) throw new Error('the trial has ended');
+    return isOver;
+  }
 
   async function live(): Promise<void> {
     if (habits.includes('diary')) await finished(clients.openDiary());
@@ -154,7 +166,7 @@ export async function runTrial({
       untilMs,
       count,
     );
-    await cluster.run(forMs + 1);
+    await run(forMs + 1);
     world.network.heal();
     for (const machine of cluster.machines) {
       machine.isFull = false;
@@ -169,7 +181,7 @@ export async function runTrial({
   async function finished(work: Promise<unknown>): Promise<void> {
     let done = false;
     void work.then(() => (done = true));
-    if (!(await cluster.run(60_000, () => done))) violation('a client waits for ever');
+    if (!(await run(60_000, () => done))) violation('a client waits for ever');
   }
 
   /** Joins a node that ran alone until now and has stored nothing. A node with data cannot join. */
@@ -182,15 +194,18 @@ export async function runTrial({
 
   /** Every replica must contain the acknowledged writes, and every node must accept writes again. */
   async function judge(): Promise<void> {
+    // Replicas may catch up, but a wrong answer to a client stays wrong, so the trial can end at it without waiting.
+    const given = new Set(endsAt && violationsOf(history).filter((what) => endsAt.test(what)));
     let wrong: readonly string[] = [];
-    const isWell = await cluster.run(
-      healMs,
-      () =>
-        (wrong = cluster.isReady ? wrongAnswers() : [`the cluster is not whole again: ${described(cluster)}`])
-          .length === 0,
-      1_000,
-    );
-    if (!isWell) for (const what of wrong.slice(0, 6)) violation(what);
+    const isDecided = (): boolean => {
+      wrong = cluster.isReady ? wrongAnswers() : [`the cluster is not whole again: ${described(cluster)}`];
+      const final = wrong.filter((what) => given.has(what));
+      if (final.length === 0) return wrong.length === 0;
+      wrong = final;
+      return true;
+    };
+    await run(healMs, isDecided, 1_000);
+    for (const what of wrong.slice(0, 6)) violation(what);
     for (const { id, node } of cluster.running) {
       const { repaired = 0 } = node?.replicated?.comparisons() ?? {};
       // No disk of a trial loses single records, so a difference is a defect of replication.
@@ -201,15 +216,19 @@ export async function runTrial({
         violation(`${process.id} does not vote any more, although its disk never failed`);
       let served = false;
       void clients.storeThrough(process).then(() => (served = true));
-      if (!(await cluster.run(serveMs, () => served)))
+      if (!(await run(serveMs, () => served)))
         violation(`${process.id} takes no writes, ${serveMs / 1_000} s after everything was mended`);
     }
   }
 
   /** What the clients were answered must fit together, and to every replica. */
   function wrongAnswers(): readonly string[] {
-    return checkHistory(clients.historyWithReplicas()).checks.flatMap(({ violations: wrong }) => wrong);
+    return violationsOf(clients.historyWithReplicas());
   }
+}
+
+function violationsOf(history: History): readonly string[] {
+  return checkHistory(history).checks.flatMap(({ violations }) => violations);
 }
 
 function described(cluster: SimulatedCluster): string {

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
+import { fromSource } from '../source-program.js';
 import { plantedBugs, type PlantedBug } from './planted-bugs.js';
 import { runTrial } from './trial.js';
 
@@ -43,8 +44,11 @@ describe('the trial detects that', () => {
     '%s',
     async (_name, bug) => {
       const said: string[] = [];
-      for (let { seed } = bug; seed < bug.seed + trialsMax && !bug.shows.test(said.join('\n')); seed++)
-        said.push(...(await runTrial({ seed, bug })).violations);
+      const seeds = Array.from({ length: trialsMax }, (_, at) => bug.seed + at);
+      for (const seed of new Set([bug.likelySeed ?? bug.seed, ...seeds])) {
+        said.push(...(await runTrial({ seed, bug, endsAt: bug.shows })).violations);
+        if (bug.shows.test(said.join('\n'))) break;
+      }
       expect(said.join('\n')).toMatch(bug.shows);
     },
   );
@@ -52,10 +56,8 @@ describe('the trial detects that', () => {
 
 test('one seed produces the same history in every process', async () => {
   const { hash } = await runTrial({ seed: 3 });
-  const printed = execFileSync(
-    process.execPath,
-    ['--conditions=@engram/source', '--import', 'tsx', sweep, '--seeds', '3', '--verbose'],
-    { encoding: 'utf8' },
-  );
+  const printed = execFileSync(process.execPath, [...fromSource, sweep, '--seeds', '3', '--verbose'], {
+    encoding: 'utf8',
+  });
   expect(printed).toContain(`3 ${hash}`);
 });
