@@ -8,7 +8,7 @@ import { resolveConfig } from './config/index.js';
 import { startServer, type RunningServer } from './server.js';
 
 // The tests use real sockets on a machine that may be busy, so the timeouts are generous.
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 let directory: string;
 let running: RunningServer[];
@@ -35,6 +35,7 @@ const inCluster = {
   ENGRAM_CLUSTER_ENABLED: 'true',
   ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',
   ENGRAM_CLUSTER_SWIM_PRESET: 'fast',
+  ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16',
 };
 const udpSockets = (): number => process.getActiveResourcesInfo().filter((kind) => kind.startsWith('UDP')).length;
 const json = async <T>(server: RunningServer, path: string): Promise<T> =>

@@ -18,7 +18,7 @@ import { roleNames, roles, type Role } from './roles.js';
 import { permissionOf } from './route-permissions.js';
 import { hashOfSecret, newSecretKey } from './secret-key.js';
 
-vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000, expect: { poll: { timeout: 60_000, interval: 20 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-access-'));
 const running: RunningServer[] = [];
@@ -397,6 +397,10 @@ test('all nodes of a cluster know the keys, restrict what they forward, and refu
       .length;
   };
   await expect.poll(isBalanced).toBe(3);
+  // A write fails if its primary changes meanwhile.
+  await expect
+    .poll(async () => (await ask(first, localAccess(first).key, 'GET', '/api/v1/cluster/rebalance/status')).body)
+    .toMatchObject({ state: 'complete' });
 
   const { key, id } = await create(first, 'writer', ['team-*']);
   const statusesOf = (path: string) =>

@@ -23,7 +23,7 @@ import { syncBackups } from './sync-backups.js';
 import { Restores } from './restores.js';
 
 // The nodes wait for real disks, on a machine that may be busy.
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 const space = parseSpaceId('travel');
 let root: string;

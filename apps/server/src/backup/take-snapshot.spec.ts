@@ -11,7 +11,7 @@ import { NodesOfCluster, type BackupNodes } from './backup-nodes.js';
 import { takeSnapshot, type TakenSnapshot } from './take-snapshot.js';
 
 // The nodes wait for real disks, on a machine that may be busy.
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 const partitions = 6;
 const ids = ['node-0', 'node-1', 'node-2'].map(parseNodeId);

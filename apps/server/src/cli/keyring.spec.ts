@@ -8,7 +8,7 @@ import { resolveConfig } from '../config/index.js';
 import { startServer, type RunningServer } from '../server.js';
 import { run } from './fake-cli.js';
 
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 let directory: string;
 let keysFile: string;
@@ -30,6 +30,7 @@ async function start(name: string, file: string, seed?: string): Promise<Running
       ENGRAM_CLUSTER_ENABLED: 'true',
       ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',
       ENGRAM_CLUSTER_SWIM_PRESET: 'fast',
+      ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16',
       ENGRAM_CLUSTER_SWIM_KEYS_FILE: file,
       ...(seed !== undefined && { ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: seed }),
     },

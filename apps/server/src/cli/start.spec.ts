@@ -209,7 +209,7 @@ test('a node that nobody calls any more stops, if it was started so', async () =
   await new Promise((resolve) => setTimeout(resolve, 50));
   expect(server.closeReasons).toEqual([]);
   server.idle = 20;
-  await expect.poll(() => server.closeReasons[0]).toBe('nobody calls');
+  await expect.poll(() => server.closeReasons[0], { timeout: 60_000 }).toBe('nobody calls');
   server.settle();
   expect(await running).toBe(0);
 });

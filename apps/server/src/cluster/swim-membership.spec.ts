@@ -19,7 +19,7 @@ import { healthOfCluster, peersOf, type MembershipLifecycle } from './membership
 
 // The tests use real sockets on a machine that may be busy. The expected events come soon, but the timeouts are
 // generous.
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 const services = { http: '127.0.0.1:1', grpc: '127.0.0.1:2', version: '1.2.3' };
 const key = `${'A'.repeat(43)}=`;

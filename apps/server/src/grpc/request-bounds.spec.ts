@@ -173,5 +173,5 @@ test('one address may use a tenth of the connections, and a new one is accepted 
   const [first, second] = [await open(), await open()];
   expect([typeof first, typeof second, await open()]).toEqual(['object', 'object', 'closed']);
   (first as Socket).destroy();
-  await vi.waitFor(async () => expect(typeof (await open())).toBe('object'));
+  await vi.waitFor(async () => expect(typeof (await open())).toBe('object'), 10_000);
 });

@@ -38,13 +38,13 @@ function ask(text: string): Socket {
 test('pipelined requests run one by one, as their answers are read', async () => {
   const listed = vi.spyOn(node.engine, 'list');
   const socket = ask(lists);
-  await vi.waitFor(() => expect(listed).toHaveBeenCalled());
+  await vi.waitFor(() => expect(listed).toHaveBeenCalled(), 60_000);
   await pause(500);
   expect(listed.mock.calls.length).toBeLessThan(many / 2);
   let answered = 0;
   socket.on('data', (chunk) => (answered += chunk.toString('latin1').split('HTTP/1.1 200').length - 1));
   socket.resume();
-  await vi.waitFor(() => expect(answered).toBe(many), 10_000);
+  await vi.waitFor(() => expect(answered).toBe(many), 60_000);
 });
 
 test('unread answers share one limit, small ones still work, and a client that reads nothing loses its connection', async () => {

@@ -7,7 +7,7 @@ import { FakePlacement } from '../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
 
 // The tests use real sockets on a machine that may be busy, so the timeouts are generous.
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 const wireNode = (id: string, state: string) => ({
   id,

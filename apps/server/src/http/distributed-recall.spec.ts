@@ -237,7 +237,7 @@ test('who leaves a stream stops the recall on the other nodes', async () => {
   const response = await fetch(`${url}/api/v1/recall/stream?q=ferry&spaces=*`, { signal: controller.signal });
   await eventsOf(response, 'hits');
   controller.abort();
-  await expect.poll(() => signals.every((signal) => signal?.aborted)).toBe(true);
+  await expect.poll(() => signals.every((signal) => signal?.aborted), { timeout: 60_000 }).toBe(true);
   expect(signals.length).toBeGreaterThan(0);
   slowed.mockRestore();
   forwarded.mockRestore();

@@ -4,14 +4,12 @@
  */
 import { parseMemoryId } from '@engram/kernel';
 import { pino } from 'pino';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { contents, partition, ReplicatedNodes, space, until, type NodeOptions } from '@engram/engine/testing';
 import { run, type Ran } from '../cli/fake-cli.js';
 import type { Engine } from '@engram/engine/node';
 import { createHttpServer } from './index.js';
 import { ServerMetrics } from '../metrics/index.js';
-
-vi.setConfig({ testTimeout: 60_000 });
 
 let nodes: ReplicatedNodes;
 beforeEach(() => void (nodes = new ReplicatedNodes({ ackTimeoutMs: 300 })));

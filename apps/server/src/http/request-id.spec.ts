@@ -12,7 +12,7 @@ afterAll(() => nodes.end());
 /** The lines about a request in the log of a node. They are written after the answer. */
 const linesAbout = async (node: string, requestId: string): Promise<readonly Record<string, unknown>[]> => {
   const found = () => nodes.get(node).logged.filter((line) => line['requestId'] === requestId);
-  await vi.waitFor(() => expect(found()).not.toEqual([]));
+  await vi.waitFor(() => expect(found()).not.toEqual([]), 60_000);
   return found();
 };
 

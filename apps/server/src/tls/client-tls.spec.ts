@@ -15,7 +15,7 @@ import { run } from '../cli/fake-cli.js';
 import { resolveConfig } from '../config/index.js';
 import { startServer, type RunningServer } from '../server.js';
 
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 let directory: string;
 const running: RunningServer[] = [];

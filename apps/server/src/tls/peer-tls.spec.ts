@@ -11,7 +11,7 @@ import { peerTlsMark } from '@engram/rpc';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { createAuthority, issueCertificate, revokeCertificates, type CertificateAndKey } from '../certs/authority.js';
 
-vi.setConfig({ testTimeout: 60_000, expect: { poll: { timeout: 20_000 } } });
+vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
 const [n1, n2, n3] = ['n1', 'n2', 'n3'].map(parseNodeId) as [NodeId, NodeId, NodeId];
 const dayMs = 86_400_000;

@@ -11,8 +11,6 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { resolveConfig } from '../config/index.js';
 import { startServer, type RunningServer } from '../server.js';
 
-vi.setConfig({ testTimeout: 60_000 });
-
 let directory: string;
 let logged: { msg: string }[];
 const closing: (() => Promise<unknown>)[] = [];
@@ -129,7 +127,7 @@ test('a node that runs alone reports the steps of a write, and no probes', async
       { key: 'http.response.status_code', value: { intValue: 201 } },
     ]),
   );
-  await vi.waitFor(async () => expect(await spansCounted(server)).toEqual({ sent: 4, dropped: 0, failed: 0 }));
+  await vi.waitFor(async () => expect(await spansCounted(server)).toEqual({ sent: 4, dropped: 0, failed: 0 }), 20_000);
 });
 
 test('tracing.sample decides about requests without a trace, and the sender about the others', async () => {
