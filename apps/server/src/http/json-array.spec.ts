@@ -48,7 +48,10 @@ test('an error anywhere in an array is described as if the whole array had been 
     fc.asyncProperty(
       broken.filter((text) => Buffer.from(text).toString() === text),
       async (text) => {
-        expect(await messageOf(() => items(text))).toBe(await messageOf(() => parseJson(Buffer.from(text))));
+        // The noise may leave valid JSON with an integer that would be rounded, which fails only its own item.
+        const isJson = (await messageOf(() => JSON.parse(text))) === undefined;
+        const expected = isJson ? undefined : await messageOf(() => parseJson(Buffer.from(text)));
+        expect(await messageOf(() => items(text))).toBe(expected);
       },
     ),
     { numRuns: 2_000 },
