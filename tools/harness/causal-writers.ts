@@ -56,7 +56,7 @@ export class CausalWriters {
       for (let tries = 0; entry.acknowledgedAt === undefined; tries++) {
         const url = urls()[(writer + number + tries) % urls().length]!;
         if (await isStored(url, entry)) entry.acknowledgedAt = performance.now();
-        else await pause(20);
+        else await pause(Math.min(20 * 2 ** tries, 200));
       }
       await pause(pauseMs);
     }

@@ -106,7 +106,7 @@ async function ask<Answer>({ url }: Pick<ServerProcess, 'url'>, path: string): P
 }
 
 /**
- * Polls all nodes until their views are right.
+ * Waits until the views of all nodes are right at the same time.
  *
  * @throws Error with the views and the output of the nodes if that takes too long
  */
@@ -115,13 +115,17 @@ export async function whenAll(
   isRight: (view: ClusterView) => boolean,
   limitMs = 60_000,
 ): Promise<readonly ClusterView[]> {
-  for (const began = performance.now(); ; await pause(25)) {
+  for (const end = performance.now() + limitMs; ; ) {
     const views = await Promise.all(nodes.map(viewOf));
-    if (views.every(isRight)) return views;
-    if (performance.now() - began > limitMs)
+    const late = nodes[views.findIndex((view) => !isRight(view))];
+    if (late === undefined) return views;
+    if (performance.now() > end)
       throw new Error(
         `after ${limitMs} ms the nodes still report ${JSON.stringify(views)}\n${nodes.map(({ name, output }) => `── ${name}\n${output()}`).join('\n')}`,
       );
+    // Every request costs a node CPU, so only one that is known to be late is polled.
+    do await pause(75);
+    while (performance.now() < end && !isRight(await viewOf(late)));
   }
 }
 
@@ -132,30 +136,30 @@ export async function whenAll(
  * @throws Error with the views of the nodes if that takes too long
  */
 export async function whenSettled(nodes: readonly Pick<ServerProcess, 'url'>[], limitMs = 60_000): Promise<void> {
-  for (const began = performance.now(); ; await pause(50)) {
-    const views = await Promise.all(nodes.map((node) => viewOf(node).catch(String)));
+  for (const began = performance.now(); ; await pause(200)) {
     const statuses = await Promise.all(nodes.map((node) => replicationOf(node).catch(String)));
-    if (areSettled(views, statuses)) return;
-    if (performance.now() - began > limitMs)
+    const isLate = performance.now() - began > limitMs;
+    const areReplicasSettled = areSettled(statuses);
+    if (!areReplicasSettled && !isLate) continue;
+    const views = await Promise.all(nodes.map((node) => viewOf(node).catch(String)));
+    if (areReplicasSettled && views.every((view) => typeof view === 'object' && joinedWith(nodes.length)(view))) return;
+    if (isLate)
       throw new Error(`after ${limitMs} ms the cluster has not settled: ${JSON.stringify({ views, statuses })}`);
   }
 }
 
-function areSettled(
-  views: readonly (ClusterView | string)[],
-  statuses: readonly (ReplicationView | string)[],
-): boolean {
+function areSettled(statuses: readonly (ReplicationView | string)[]): boolean {
   const [first] = statuses;
   if (typeof first !== 'object' || first.partitions === 0) return false;
   let led = 0;
   for (const status of statuses) {
     if (typeof status !== 'object' || status.epoch !== first.epoch) return false;
     // No node votes if an engine outside of the cluster keeps the map.
-    if (status.voters.length > 0 && status.voters.length < Math.min(3, views.length)) return false;
+    if (status.voters.length > 0 && status.voters.length < Math.min(3, statuses.length)) return false;
     if (status.unshipped_entries > 0 || status.replicas.some(({ lag_entries }) => lag_entries > 0)) return false;
     led += status.leading;
   }
-  return led === first.partitions && views.every((view) => typeof view === 'object' && joinedWith(views.length)(view));
+  return led === first.partitions;
 }
 
 /** Whether the node belongs to a cluster and sees this many live nodes, itself included. */

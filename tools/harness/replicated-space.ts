@@ -128,7 +128,7 @@ export class ReplicatedSpace {
 
   /** Restarts stopped nodes, and waits until all vote and have their partitions and replicas, so that any may fail. */
   async settle(): Promise<void> {
-    for (const node of this.nodes) if (node.process.hasEnded()) await this.start(node);
+    await Promise.all(this.nodes.filter(({ process }) => process.hasEnded()).map((node) => this.start(node)));
     await whenSettled(this.nodes.map(({ process }) => process));
   }
 
@@ -159,7 +159,7 @@ export class ReplicatedSpace {
         throw new Error(
           `${content.slice(0, 100)} was not taken within ${limitMs} ms: ${JSON.stringify(answer)}\n${this.logs()}`,
         );
-      await pause(20);
+      await pause(Math.min(20 * (tries + 1), 100));
     }
   }
 
@@ -183,7 +183,7 @@ export class ReplicatedSpace {
    */
   async waitForReplicas(holders: readonly ReplicaNode[]): Promise<void> {
     for (const node of holders) {
-      for (const began = performance.now(); ; await pause(50)) {
+      for (const began = performance.now(); ; await pause(100)) {
         const held = await this.nodesWithMemory(node).catch(() => new Map<string, string>());
         const missing = [...this.acknowledged].filter(([id, content]) => held.get(id) !== content);
         const more = [...held].filter(([id]) => !this.acknowledged.has(id));
@@ -196,17 +196,19 @@ export class ReplicatedSpace {
     }
   }
 
-  /** The primary, according to the first node that answers. */
+  /** The primary, according to the first node that names one. A new space may not be listed yet, so this waits for it. */
   async primary(): Promise<ReplicaNode> {
-    for (const node of this.nodes) {
-      const answer = await this.get<{ spaces: { space_id: string; primary_node: string }[] }>(
-        node,
-        '/api/v1/cluster/spaces',
-      ).catch(() => undefined);
-      const name = answer?.spaces.find(({ space_id }) => space_id === this.space)?.primary_node;
-      if (name !== undefined) return this.node(name);
+    for (const began = performance.now(); performance.now() - began < limitMs; await pause(100)) {
+      for (const node of this.nodes) {
+        const answer = await this.get<{ spaces: { space_id: string; primary_node: string }[] }>(
+          node,
+          '/api/v1/cluster/spaces',
+        ).catch(() => undefined);
+        const name = answer?.spaces.find(({ space_id }) => space_id === this.space)?.primary_node;
+        if (name !== undefined) return this.node(name);
+      }
     }
-    throw new Error('no node knows the primary');
+    throw new Error(`no node knows the primary of ${this.space}\n${this.logs()}`);
   }
 
   async ask(

@@ -2,6 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
 import { endWithThisProcess } from './end-with-this-process.js';
 import { freePorts } from './free-ports.js';
@@ -73,6 +74,10 @@ export async function startServerProcess(options: ServerOptions): Promise<Server
   const url = `http://127.0.0.1:${httpPort}`;
   let gone = false;
   void exited.then(() => (gone = true));
+  // A server prints something before or when it listens. Until then, frequent requests only compete with it for CPU.
+  const printed = new Promise((settle) => {
+    for (const stream of [child.stdout, child.stderr]) stream.once('data', settle);
+  });
   for (;;) {
     if (gone) throw new Error(`the server ended before it was ready:\n${output()}`);
     if (performance.now() - began > startLimitMs) {
@@ -84,7 +89,7 @@ export async function startServerProcess(options: ServerOptions): Promise<Server
       () => false,
     );
     if (ready) break;
-    await new Promise((settle) => setTimeout(settle, 20));
+    await (output() === '' ? Promise.race([printed, exited, pause(500, undefined, { ref: false })]) : pause(20));
   }
   return {
     url,

@@ -1,2 +1,5 @@
+import { mergeConfig } from 'vitest/config';
+import config from '../vitest.config.js';
+
 /** Process tests that `npm test` has no time for: `npm run process:longer`, after a build. */
-export { default } from '../vitest.config.js';
+export default mergeConfig(config, { test: { isolate: true, env: { ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '64' } } });
