@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { HeadObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { freePorts } from '../harness/free-ports.js';
 import { missingS3, startS3, type S3Server } from '../harness/local-servers.js';
 import { engramCommand, startServerProcess, type ServerProcess } from '../harness/server-process.js';
 import { missingSmallDisk, SmallDisk } from '../harness/small-disk.js';
@@ -64,7 +65,7 @@ describe.runIf(missingS3 === undefined)('an S3-compatible store', { meta: { skip
       stdio: 'ignore',
     });
     const ended = once(exporting, 'exit');
-    await expect.poll(() => isThere('part-000001'), { interval: 2, timeout: 60_000 }).toBe(true);
+    await expect.poll(() => isThere('part-000001'), { interval: 5, timeout: 60_000 }).toBe(true);
     exporting.kill('SIGKILL');
     await ended;
     expect(await isThere('manifest.json')).toBe(false);
@@ -91,7 +92,7 @@ describe.runIf(missingS3 === undefined)('an S3-compatible store', { meta: { skip
     await target.kill('SIGTERM');
   });
 
-  test('that does not answer, or refuses the key, is named', () => {
+  test('that does not answer, or refuses the key, is named', async () => {
     const destination = [
       '--destination',
       's3://backups/other',
@@ -105,7 +106,12 @@ describe.runIf(missingS3 === undefined)('an S3-compatible store', { meta: { skip
       ...destination,
     );
     expect([refused.code, refused.err]).toEqual([1, expect.stringContaining('s3://backups/other')]);
-    const nowhere = { ...store.environment, AWS_ENDPOINT_URL_S3: 'http://127.0.0.1:1', AWS_MAX_ATTEMPTS: '1' };
+    const [unusedPort] = await freePorts(1);
+    const nowhere = {
+      ...store.environment,
+      AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${unusedPort}`,
+      AWS_MAX_ATTEMPTS: '1',
+    };
     expect(engram(nowhere, 'backup', 'export', ...destination).err).toContain('AWS_ENDPOINT_URL_S3');
   });
 });

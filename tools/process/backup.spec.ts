@@ -68,13 +68,14 @@ test('a backup under load shows one moment of the whole cluster, even if a node 
   await expect.poll(async () => (await status()).bytes, { interval: 10, timeout: 60_000 }).toBeGreaterThan(0);
   expect((await status()).status).toBe('running');
   await killed.process.kill('SIGKILL');
-  await expect.poll(async () => (await status()).status, { interval: 20, timeout: 60_000 }).not.toBe('running');
+  await expect.poll(async () => (await status()).status, { interval: 50, timeout: 60_000 }).not.toBe('running');
   const to = performance.now();
   expect(await status()).toMatchObject({ status: 'complete' });
   // The load goes on for a while, so that there are writes that must not be in the backup.
   const then = writers.acknowledged.length;
   await expect.poll(() => writers.acknowledged.length, { timeout: 60_000 }).toBeGreaterThan(then + 100);
   await writers.stop();
+  await cluster.close();
 
   const directory = join(backups, id);
   expect(engram('backup', 'verify', '--from', directory)).toMatchObject({
@@ -87,6 +88,8 @@ test('a backup under load shows one moment of the whole cluster, even if a node 
     environment: { ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '7', ENGRAM_CLUSTER_NAME: 'another' },
   });
   try {
+    for (const node of pair.nodes)
+      await expect.poll(async () => (await pair.ask(node, 'GET', '/readyz')).status).toBe(200);
     const targets: readonly ServerProcess[] = [alone, pair.nodes[1]!.process];
     const copies = [];
     for (const { url } of targets) {

@@ -49,16 +49,26 @@ async function whenRebuilt(copies: ReplicatedSpace, node: ReplicaNode): Promise<
   await copies.waitForReplicas(copies.nodes);
 }
 
-describe('one of three nodes', () => {
-  let copies: ReplicatedSpace;
-  beforeAll(async () => {
-    copies = await ReplicatedSpace.start('copied', { environment });
-    await copies.settle();
-    for (let at = 0; at < 40; at += 1) await copies.store(copies.nodes, `before anything ${at}`);
-  });
-  afterAll(() => copies?.close());
-  beforeEach(() => copies.settle());
+let copies: ReplicatedSpace;
+/** The disk of engram-3. */
+let disk: SmallDisk | undefined;
 
+beforeAll(async () => {
+  if (missingSmallDisk === undefined) disk = new SmallDisk(48);
+  copies = await ReplicatedSpace.start('copied', {
+    environment,
+    dataDirectories: disk ? { 'engram-3': join(disk.directory, 'data') } : {},
+  });
+  await copies.settle();
+  for (let at = 0; at < 40; at += 1) await copies.store(copies.nodes, `before anything ${at}`);
+});
+afterAll(async () => {
+  await copies?.close();
+  disk?.remove();
+});
+beforeEach(() => copies.settle());
+
+describe('one of three nodes', () => {
   test('keeps its id: a second process with the same id is refused and told which node has it, and nothing else is disturbed', async () => {
     const third = copies.node('engram-3');
     // With its own disk, as after copying a configuration to another machine.
@@ -141,21 +151,6 @@ describe.runIf(missingSmallDisk === undefined)(
   'a replica whose disk is full',
   { meta: { skipReason: missingSmallDisk } },
   () => {
-    let disk: SmallDisk;
-    let copies: ReplicatedSpace;
-    beforeAll(async () => {
-      disk = new SmallDisk(48);
-      copies = await ReplicatedSpace.start('space-0', {
-        environment,
-        dataDirectories: { 'engram-3': join(disk.directory, 'data') },
-      });
-      await copies.settle();
-    });
-    afterAll(async () => {
-      await copies?.close();
-      disk.remove();
-    });
-
     test('reports it and delays no other node; when there is space again, it catches up and votes', async () => {
       const full = copies.node('engram-3');
       // Finds a space whose primary is another node.
@@ -170,7 +165,7 @@ describe.runIf(missingSmallDisk === undefined)(
       const status = (node: ReplicaNode) =>
         copies.get<{ status: string; reasons: string[] }>(node, '/api/v1/system/status');
 
-      disk.fill();
+      disk!.fill();
       // The log has some space reserved, so the store reports the full disk before the log does.
       const isFull = async (): Promise<boolean> =>
         (await status(full)).reasons.some((reason) => reason.includes('writes resume when space returns'));
@@ -191,7 +186,7 @@ describe.runIf(missingSmallDisk === undefined)(
       for (const verb of ['pause', 'resume'])
         expect((await copies.ask(leading, 'POST', `/api/v1/cluster/rebalance/${verb}`)).status).toBe(202);
 
-      disk.empty();
+      disk!.empty();
       await copies.waitForReplicas(copies.nodes);
       await expect.poll(async () => (await status(full)).status, { timeout: limitMs }).toBe('healthy');
       await copies.store([full], 'through the one that was full');

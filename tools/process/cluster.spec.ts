@@ -52,10 +52,12 @@ function startProcess(name: string, swimPort: number, seedPorts: readonly number
   });
 }
 
-async function peersOf({ process }: Node): Promise<Peers> {
-  const { body } = await request(`${process.url}/api/v1/system/status`, { signal: AbortSignal.timeout(limitMs) });
-  return ((await body.json()) as { peers: Peers }).peers;
+async function statusOf({ url }: ServerProcess): Promise<{ status: string; peers: Peers }> {
+  const { body } = await request(`${url}/api/v1/system/status`, { signal: AbortSignal.timeout(limitMs) });
+  return (await body.json()) as { status: string; peers: Peers };
 }
+
+const peersOf = async ({ process }: Node): Promise<Peers> => (await statusOf(process)).peers;
 
 /** Waits until all observers see the expected state. Returns how long that took since `sinceMs`. */
 async function seenByAll(
@@ -71,7 +73,7 @@ async function seenByAll(
       throw new Error(
         `after ${Math.round(tookMs)} ms the nodes still see ${JSON.stringify(views)}\n${observers.map(({ name, process }) => `── ${name}\n${process.output()}`).join('\n')}`,
       );
-    await new Promise((settle) => setTimeout(settle, 10));
+    await new Promise((settle) => setTimeout(settle, 100));
   }
 }
 
@@ -84,6 +86,8 @@ function cli(...argv: string[]): { status: number | null; stdout: string } {
 async function expectStatus({ process }: Node, lines: string): Promise<void> {
   // The replicas of a failed node are missing, so the others report a degraded state.
   const status = lines.startsWith('alive: 2') ? 0 : 3;
+  // A command costs as much CPU as hundreds of requests, so it first runs when it is likely to succeed.
+  await expect.poll(() => statusOf(process)).toMatchObject({ status: status === 0 ? 'healthy' : 'degraded' });
   await expect.poll(() => ends(cli('status', '--url', process.url)), { timeout: limitMs }).toEqual({ status, lines });
 }
 

@@ -130,12 +130,13 @@ describe.concurrent('a cluster', () => {
         new RegExp(`belongs to cluster process-test \\(${view!.cluster_id}\\) already`),
       ) as string,
     });
+    await expect.poll(() => ask(second, '/api/v1/system/status')).toMatchObject({ body: { status: 'healthy' } });
     await expect
       .poll(() => cli(['status', '--url', second.url]), { timeout: 60_000 })
       .toMatchObject({ status: 0, output: expect.stringContaining('alive: 2') as string });
 
     // The data of a node belongs to that cluster permanently.
-    await second.kill('SIGKILL');
+    await cluster.close();
     const renamed = await cli(
       [
         'start',

@@ -8,6 +8,7 @@ import { callPeer, PeerKeys, type FrameChannel } from '@engram/rpc';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterKey, type ClusterView } from '../harness/cluster-processes.js';
+import { freePorts } from '../harness/free-ports.js';
 import { ReplicatedSpace, type ReplicaNode } from '../harness/replicated-space.js';
 
 const partitions = 16;
@@ -134,6 +135,7 @@ test('a caller with the key that is not a node of the cluster is refused', async
 
 test('no number, map or other claim of one node stops the others, not even after restarts', async () => {
   const liar = 'engram-3' as NodeId;
+  const [unusedPort] = await freePorts(1);
   const keys = new PeerKeys([clusterKey]);
   const number = fc.oneof(
     fc.constantFrom(0, 1, 2 ** 22, 2 ** 31, 2 ** 32 - 1, 2 ** 40, 2 ** 52, Number.MAX_SAFE_INTEGER),
@@ -157,7 +159,7 @@ test('no number, map or other claim of one node stops the others, not even after
             {
               id: owner,
               storageId: 'x',
-              addresses: { grpc: '127.0.0.1:1' },
+              addresses: { grpc: `127.0.0.1:${unusedPort}` },
               zone: '',
               rack: '',
               capacity: 1,

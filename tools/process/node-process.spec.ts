@@ -102,7 +102,7 @@ describe('stopping', () => {
         else stopped = true;
       }
     });
-    while (acknowledged.length < 200) await new Promise((settle) => setImmediate(settle));
+    await expect.poll(() => acknowledged.length, { interval: 10 }).toBeGreaterThanOrEqual(200);
     const began = performance.now();
     const code = await server.kill('SIGTERM');
     const tookMs = performance.now() - began;

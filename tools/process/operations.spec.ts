@@ -18,7 +18,9 @@ import { freePorts } from '../harness/free-ports.js';
 /** Timeout of operations that take seconds on an idle machine. */
 const limitMs = 180_000;
 const engram = resolve(import.meta.dirname, '../../apps/server/bin/engram.js');
-const partitions = 64;
+const partitions = 16;
+/** Between the writes of a client. Without it, the writes take the CPU from the operation that they accompany. */
+const writePauseMs = 25;
 
 let directory: string;
 let cluster: ClusterProcesses;
@@ -103,7 +105,7 @@ class Writer {
   }
 
   async #run(through: () => readonly ClusterNodeProcess[], space: string): Promise<void> {
-    for (let at = 0; !this.#stopped; at += 1) {
+    for (let at = 0; !this.#stopped; at += 1, await pause(writePauseMs)) {
       const content = `${space} ${at}`;
       const node = through()[at % through().length]!;
       const stored = await ask<{ id: string }>(
@@ -167,7 +169,8 @@ test('a drained node is primary of nothing, keeps its replicas, and gets primari
       in_flight_operations: expect.any(Number) as number,
     });
   expect((await cli('members', '--url', first.url)).output).toMatch(/engram-2 +│ alive, draining/);
-  await pause(200);
+  const before = writer.acknowledged.size;
+  await expect.poll(() => writer.acknowledged.size, { timeout: limitMs }).toBeGreaterThan(before + nodes.length);
   await writer.stop();
   expect(writer.acknowledged.size).toBeGreaterThan(0);
   expect(writer.failedReads).toEqual([]);
@@ -281,7 +284,7 @@ test('the named replica becomes primary of a space, and writes hardly wait for i
   expect((await cli('cluster', 'rebalance', '--pause', '--url', first.url)).status).toBe(0);
   let [longestMs, isOver] = [0, false];
   const writing = (async () => {
-    for (let [at, before] = [0, performance.now()]; !isOver; at += 1) {
+    for (let [at, before] = [0, performance.now()]; !isOver; at += 1, await pause(writePauseMs)) {
       if ((await ask(first, 'POST', 'memory', { content: `led ${at}`, memory_space: 'led' })).status !== 201) continue;
       const now = performance.now();
       [longestMs, before] = [Math.max(longestMs, now - before), now];

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { missingBrowser, startBrowser } from '../harness/browser.js';
 import { engramCommand, nodeOfAgents, startServerProcess, type ServerProcess } from '../harness/server-process.js';
@@ -12,6 +12,7 @@ const inBrowser = test.skipIf(missingBrowser !== undefined);
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-page-'));
 let browser: Browser;
+let context: BrowserContext;
 let open: ServerProcess;
 let keyed: ServerProcess;
 beforeAll(async () => {
@@ -21,6 +22,10 @@ beforeAll(async () => {
     startServerProcess({ dataDirectory: join(directory, 'open') }),
     startServerProcess({ dataDirectory: join(directory, 'keyed'), environment: { ENGRAM_SERVER_AUTH_MODE: 'keys' } }),
   ]);
+  context = await browser.newContext();
+  context.setDefaultTimeout(60_000);
+  // A window costs far more CPU than a tab. This tab keeps the window open between the tests.
+  await context.newPage();
 });
 afterAll(async () => {
   await browser?.close();
@@ -32,14 +37,19 @@ afterAll(async () => {
 const complaints: string[] = [];
 afterEach(() => expect(complaints.splice(0)).toEqual([]));
 
+interface Screen {
+  readonly colorScheme?: 'light' | 'dark';
+  readonly viewport?: { readonly width: number; readonly height: number };
+}
+
 async function visit(
   { url }: Pick<ServerProcess, 'url'>,
-  options: BrowserContextOptions = {},
+  { colorScheme, viewport }: Screen = {},
   path = '/',
 ): Promise<Page> {
-  const context = await browser.newContext(options);
-  context.setDefaultTimeout(60_000);
   const page = await context.newPage();
+  if (colorScheme) await page.emulateMedia({ colorScheme });
+  if (viewport) await page.setViewportSize(viewport);
   page.on('console', (message) => complaints.push(message.text()));
   page.on('pageerror', (error) => complaints.push(error.message));
   page.on('dialog', (dialog) => (complaints.push(`dialog: ${dialog.message()}`), void dialog.dismiss()));
@@ -93,7 +103,7 @@ inBrowser(
     await page.getByText('Forgotten.').waitFor();
     await page.getByText('No memory answers this.').waitFor();
     expect(await page.evaluate('document.activeElement.role')).toBe('status');
-    await page.context().close();
+    await page.close();
   },
 );
 
@@ -109,7 +119,7 @@ inBrowser(
     await page.getByText('words in common').waitFor();
     expect(await page.locator('.content').textContent()).toBe(content);
     expect(await page.locator('main img, main script, main b:not(.reason b), main i:not(.bar i)').count()).toBe(0);
-    await page.context().close();
+    await page.close();
   },
 );
 
@@ -130,7 +140,7 @@ inBrowser(
     await page.getByText('Earlier versions').click();
     await page.getByText('on Monday').waitFor();
     await page.getByText('by ada').waitFor();
-    await page.context().close();
+    await page.close();
   },
 );
 
@@ -144,7 +154,7 @@ inBrowser(
     );
     // The browser tells the console about it.
     expect(complaints.splice(0).join()).toContain('TrustedHTML');
-    await page.context().close();
+    await page.close();
   },
 );
 
@@ -161,7 +171,7 @@ inBrowser.each(['light', 'dark'] as const)(
       );
       // Black on white is 255, and the other way round -255.
       expect((ground! - text!) * (colorScheme === 'light' ? 1 : -1)).toBeGreaterThan(180);
-      await page.context().close();
+      await page.close();
     }
   },
 );
@@ -190,7 +200,7 @@ inBrowser(
     expect(await page.evaluate('localStorage.length + document.cookie.length')).toBe(0);
     await page.goto(`${keyed.url}/#cluster`);
     await page.getByText('monitor').first().waitFor();
-    await page.context().close();
+    await page.close();
     // Browsers report refused requests.
     expect(complaints.splice(0).filter((complaint) => !/status of 40[13]/.test(complaint))).toEqual([]);
   },
@@ -217,7 +227,7 @@ inBrowser(
     await page.getByRole('button', { name: 'Forget', exact: true }).click();
     await page.keyboard.press('Enter');
     await page.getByText('Forgotten.').waitFor();
-    await page.context().close();
+    await page.close();
     command.kill('SIGINT');
     expect(await once(command, 'exit')).toEqual(process.platform === 'win32' ? [null, 'SIGINT'] : [0, null]);
   },

@@ -1,6 +1,6 @@
 /** The answers of four real nodes with three replicas each, after the primary was isolated, died, and returned. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { ReplicatedSpace, type Answer, type ReplicaNode } from '../harness/replicated-space.js';
 
 const limitMs = 60_000;
@@ -15,6 +15,7 @@ beforeAll(async () => {
   await copies.store(copies.nodes, 'before anything');
 });
 afterAll(() => copies?.close());
+beforeEach(() => copies.settle());
 
 const memory = (content: string, more: object = {}): object => ({ content, memory_space: copies.space, ...more });
 const conflictsAt = async (node: ReplicaNode) =>
@@ -40,7 +41,7 @@ async function eventually(
   isRight: (answer: Answer) => boolean,
   mayBe: (answer: Answer) => boolean = () => true,
 ): Promise<Answer> {
-  for (const began = performance.now(); ; await pause(20)) {
+  for (const began = performance.now(); ; await pause(100)) {
     const answer = await ask().catch((): Answer => ({ status: 0, body: {} }));
     if (isRight(answer)) return answer;
     if (!mayBe(answer) || performance.now() - began > limitMs)
@@ -51,7 +52,8 @@ async function eventually(
 test('writes that only a dead primary had are distinguished from acknowledged ones, and are safe after a repetition', async () => {
   const primary = await copies.primary();
   const others = copies.others(primary);
-  await Promise.all(others.map(({ process }) => process.kill('SIGKILL')));
+  // The writes must arrive within the lease of the primary, and a busy machine takes long to remove killed processes.
+  const killed = Promise.all(others.map(({ process }) => process.kill('SIGKILL')));
   // No other node receives these two writes. One is acknowledged at level `local`, the other one is not acknowledged.
   const unanswered = copies
     .ask(primary, 'POST', '/api/v1/memory', memory('sent again'), { 'idempotency-key': 'sent again' })
@@ -59,7 +61,7 @@ test('writes that only a dead primary had are distinguished from acknowledged on
   expect(
     await copies.ask(primary, 'POST', '/api/v1/memory?ack=local', memory('of one disk', { id: 'contested' })),
   ).toMatchObject({ status: 201, body: { durability: { reached: 'local', copies: 1 } } });
-  await primary.process.kill('SIGKILL');
+  await Promise.all([killed, primary.process.kill('SIGKILL')]);
   expect((await unanswered)?.status).not.toBe(201);
 
   await Promise.all(others.map((node) => copies.start(node)));
@@ -107,7 +109,7 @@ test('a write that a majority acknowledged is never reported as missing, not eve
   await Promise.all([primary.process.kill('SIGKILL'), first.process.kill('SIGKILL')]);
   await copies.start(late);
   const read = (node: ReplicaNode) => copies.ask(node, 'GET', `/api/v1/memory/${id}?space=${copies.space}`);
-  for (const until = performance.now() + 5_000; performance.now() < until; await pause(20)) {
+  for (const until = performance.now() + 5_000; performance.now() < until; await pause(100)) {
     for (const node of [without, late]) expect(await read(node), node.name).toMatchObject({ status: 503 });
   }
 

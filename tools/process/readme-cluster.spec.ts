@@ -68,6 +68,12 @@ function startNode(line: string): Promise<void> {
   });
 }
 
+/** Waits with requests, which cost far less CPU than a command that is repeated. */
+async function whenFirstNodeIs(status: string): Promise<void> {
+  const asked = async (): Promise<unknown> => (await fetch(`${environment['ENGRAM_URL']}/api/v1/system/status`)).json();
+  await expect.poll(asked, { timeout: 120_000, interval: 250 }).toMatchObject({ status });
+}
+
 test('three nodes form one cluster and keep three replicas; without a majority, the last one reports that', async ({
   skip,
 }) => {
@@ -83,6 +89,7 @@ test('three nodes form one cluster and keep three replicas; without a majority, 
       spawnSync('sh', ['-c', here(line)], { cwd: root, env: environment, encoding: 'utf8', timeout: 60_000 }),
   );
   expect(init!()).toMatchObject({ status: 0, stdout: expect.stringContaining('formed cluster engram') as string });
+  await whenFirstNodeIs('healthy');
   await expect.poll(() => members!().stdout.match(/│ alive /g)?.length, { timeout: 60_000 }).toBe(3);
   const status = (): { code: number | null; stdout: string } => {
     const { status: code, stdout } = spawnSync('sh', ['-c', here('engram status')], {
@@ -97,6 +104,7 @@ test('three nodes form one cluster and keep three replicas; without a majority, 
     .poll(status, { timeout: 60_000 })
     .toEqual({ code: 0, stdout: expect.stringMatching(/ healthy .* quorum, 3 copies /) as string });
   for (const { pid } of started.slice(1)) process.kill(-pid!, 'SIGKILL');
+  await whenFirstNodeIs('no_quorum');
   await expect.poll(status, { timeout: 60_000 }).toEqual({
     code: 4,
     stdout: expect.stringMatching(/ no_quorum .* no new writes [^]*majority of the voters/) as string,

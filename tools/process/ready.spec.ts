@@ -6,10 +6,11 @@ import { ReplicatedSpace, type Answer } from '../harness/replicated-space.js';
 test('ready nodes accept writes: 300 at once through three nodes, into new spaces', async () => {
   const copies = await ReplicatedSpace.start('ready', { environment: { ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '1024' } });
   try {
-    const areReady = async (): Promise<boolean> =>
-      (await Promise.all(copies.nodes.map((node) => copies.ask(node, 'GET', '/readyz')))).every(
-        ({ status }) => status === 200,
-      );
+    // While one node is not ready, the others need not be asked.
+    const areReady = async (): Promise<boolean> => {
+      for (const node of copies.nodes) if ((await copies.ask(node, 'GET', '/readyz')).status !== 200) return false;
+      return true;
+    };
     for (const began = performance.now(); !(await areReady()); await pause(5)) {
       if (performance.now() - began > 60_000) throw new Error(`not ready within a minute\n${copies.logs()}`);
     }

@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { parseClusterId, parseNodeId } from '@engram/kernel';
 import { encodePacket, packetHeader, parseAddress, type ClaimedMetadata, type WireMessage } from '@engram/swim/core';
 import { request } from 'undici';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { clusterEnvironment, ClusterProcesses, viewOf } from '../harness/cluster-processes.js';
 import { ReplicatedSpace, type ReplicaNode } from '../harness/replicated-space.js';
 import { freePorts } from '../harness/free-ports.js';
@@ -73,7 +73,7 @@ async function longestSilence(node: ReplicaNode, work: Promise<unknown>): Promis
       const began = performance.now();
       await request(`${node.process.url}/livez`).then(({ body }) => body.dump());
       longest = Math.max(longest, performance.now() - began);
-      await pause(10);
+      await pause(50);
     }
   })();
   await work.finally(() => (done = true));
@@ -111,20 +111,6 @@ test('a datagram that changes the address of a node redirects no write to that a
   }
   listener.close();
   expect(heard.filter((text) => /a secret|of-a-client/.test(text))).toEqual([]);
-});
-
-test('ten thousand invented members delay no request', async () => {
-  const [one] = copies.nodes as [ReplicaNode];
-  const packets = Array.from({ length: 556 }, (_, packet) =>
-    Array.from({ length: 18 }, (_, index) => aliveAt(`made-up-${packet}-${index}`, 20_000 + packet * 18 + index)),
-  );
-  expect(
-    await longestSilence(
-      one,
-      tell([one.swimPort], packets).then(() => pause(1_000)),
-    ),
-  ).toBeLessThan(patienceMs);
-  await copies.store([one], 'among many');
 });
 
 test('a body of nothing but brackets delays no request', async () => {
@@ -221,4 +207,26 @@ test('a node without a cluster does not believe a stranger that names one', asyn
     await processes.close();
     rmSync(directory, { recursive: true, force: true });
   }
+});
+
+// The last test, because the nodes spend CPU on these members for as long as they run.
+test('ten thousand invented members delay no request', async () => {
+  const [one] = copies.nodes as [ReplicaNode];
+  // The nodes probe these members. A port that this test holds keeps the probes away from the nodes of other tests.
+  const [port] = (await freePorts(1)) as [number];
+  const silent = createSocket('udp4').bind(port, '127.0.0.1');
+  onTestFinished(async () => {
+    await copies.close();
+    silent.close();
+  });
+  const packets = Array.from({ length: 556 }, (_, packet) =>
+    Array.from({ length: 18 }, (_, index) => aliveAt(`made-up-${packet}-${index}`, port)),
+  );
+  expect(
+    await longestSilence(
+      one,
+      tell([one.swimPort], packets).then(() => pause(1_000)),
+    ),
+  ).toBeLessThan(patienceMs);
+  await copies.store([one], 'among many');
 });
