@@ -1,6 +1,7 @@
 /** Entry point of the `engram` command: connects the command line to the process. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
+import { fileURLToPath } from 'node:url';
 import { runCli } from './cli/program.js';
 import { exitCodes, Interrupted, type Cli } from './cli/cli.js';
 
@@ -18,6 +19,10 @@ const cli: Cli = {
   stdout: process.stdout,
   stderr: process.stderr,
   env: process.env,
+  // Found from both `src/` and `dist/`.
+  programFile: fileURLToPath(new URL('../bin/engram.js', import.meta.url)),
+  // Most commands need no node, and loading one takes a second.
+  startServer: async (loaded, log) => (await import('./server.js')).startServer(loaded, log),
   now: () => performance.now(),
   pause: (ms, signal) =>
     pause(ms, undefined, signal === undefined ? {} : { signal }).then(

@@ -3,8 +3,8 @@
  * configuration.
  */
 import { readFileSync } from 'node:fs';
-import { EngramError, type Clock, type NodeId, type Random } from '@engram/kernel';
-import { systemRandom, wallClockMs } from '@engram/kernel/node';
+import { EngramError, type Clock, type Log, type NodeId, type Random } from '@engram/kernel';
+import { systemRandom, wallClockMs, within } from '@engram/kernel/node';
 import type { StoreDatabase } from '@engram/memory';
 import type { LogFileSystem } from '@engram/replication';
 import { PeerKeys } from '@engram/rpc';
@@ -25,7 +25,6 @@ import {
   formationBlocker,
   removedFrom,
   type MembershipLifecycle,
-  type MembershipLog,
   type SwimMembershipOptions,
 } from './cluster/index.js';
 import type { Config } from './config/index.js';
@@ -43,7 +42,6 @@ import type { ServerMetrics } from './metrics/index.js';
 import { stopServing, type Serving } from './stop-serving.js';
 import type { Tracing } from './tracing/tracing.js';
 import { version } from './version.js';
-import { within } from './within.js';
 
 /** Everything that a node uses of its machine. A simulation provides a simulated machine. */
 export interface NodePorts {
@@ -63,7 +61,6 @@ export interface NodePorts {
   readonly swim: SwimMachine;
 }
 
-type NodeLog = MembershipLog;
 type NodeMetrics = Pick<ServerMetrics, 'walFsync'> & RoutingMetrics;
 
 export interface OpenedNode {
@@ -94,7 +91,7 @@ export interface OpenNodeOptions {
 export async function openNode(
   config: Config,
   metrics: NodeMetrics,
-  log: NodeLog,
+  log: Log,
   ports?: NodePorts,
   { tls, reloadEveryMs, tracing }: OpenNodeOptions = {},
 ): Promise<OpenedNode> {
@@ -185,7 +182,7 @@ async function openMembership(
   engine: Engine,
   replicated: ClusterDriver | undefined,
   secrets: Pick<SwimMembershipOptions, 'peerKeys' | 'keysEveryMs' | 'tls'>,
-  log: NodeLog,
+  log: Log,
   ports: NodePorts | undefined,
 ): Promise<MembershipLifecycle> {
   const { nodeId, dataDirectory } = engine;
@@ -245,7 +242,7 @@ function routedEngine(
 function replicatedOptions(
   { node, cluster, network }: Config,
   nodeId: NodeId,
-  log: NodeLog,
+  log: Log,
   membership: () => MembershipLifecycle | undefined,
   ports: NodePorts | undefined,
 ): ReplicatedNodeOptions {
@@ -339,7 +336,7 @@ function etcdOf({ name, coordination }: Config['cluster']): EtcdEngine {
 function engineOptions(
   config: Config,
   metrics: NodeMetrics,
-  log: NodeLog,
+  log: Log,
   ports: NodePorts | undefined,
   tls: PeerTls | undefined,
 ): EngineOptions {

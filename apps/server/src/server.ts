@@ -4,25 +4,17 @@
  */
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { EngramError } from '@engram/kernel';
+import type { RunningServer } from './cli/started-server.js';
+import { EngramError, formatAddress, isLoopback, isUnspecified, parseAddress, type Address } from '@engram/kernel';
 import { refuseToLeave } from '@engram/cluster/node';
+import { within } from '@engram/kernel/node';
 import type { Logger } from 'pino';
 import { forNodes } from './access/access.js';
 import { withdrawLocalAccess } from './access/local-key.js';
 import { openAccess, type OpenedAccess } from './access/open-access.js';
 import { readinessOf, type MembershipLifecycle } from './cluster/index.js';
 import { connectionLimit } from './connection-limit.js';
-import {
-  exposedKeys,
-  formatAddress,
-  isLoopback,
-  isUnspecified,
-  parseAddress,
-  printableConfig,
-  type Address,
-  type Config,
-  type LoadedConfig,
-} from './config/index.js';
+import { exposedKeys, printableConfig, type Config, type LoadedConfig } from './config/index.js';
 import { openBackups, type OpenedBackups } from './backup/open-backups.js';
 import { openModels, type Models } from './embedding/models.js';
 import { startGrpcServer, type GrpcServer } from './grpc/grpc-server.js';
@@ -37,28 +29,8 @@ import { NodeCertificates } from './tls/node-certificates.js';
 import { version } from './version.js';
 import { openTracing } from './tracing/open-tracing.js';
 import type { Tracing } from './tracing/tracing.js';
-import { within } from './within.js';
 
-export interface RunningServer {
-  readonly version: string;
-  readonly nodeId: string;
-  readonly dataDirectory: string;
-  /** `host:port` with the port that was actually bound. */
-  readonly httpAddress: string;
-  readonly grpcAddress: string;
-  /** Whether clients need TLS. */
-  readonly isHttps: boolean;
-  /** Whether clients need a key. */
-  readonly wantsKeys: boolean;
-  /** The address on which SWIM listens. Absent for a node that runs alone. */
-  readonly swimAddress?: string;
-  /** Refuses new requests, finishes those in flight, flushes the store. Takes at most `server.shutdown_timeout_ms`. */
-  close(reason: string): Promise<void>;
-  /** Milliseconds since the last request over HTTP, or since the start. */
-  idleMs(): number;
-  /** Settles once the server has stopped, for any reason. */
-  readonly closed: Promise<void>;
-}
+export type { RunningServer };
 
 /**
  * Starts a node. If the start fails, every component that was already started is stopped and its ports are released.

@@ -1,10 +1,9 @@
 import type { ClusterDriver } from '@engram/cluster/node';
 import { SpacePartitions } from '@engram/engine/node';
-import { backgroundClock, systemRandom, wallClockMs } from '@engram/kernel/node';
+import { backgroundClock, systemRandom, wallClockMs, within } from '@engram/kernel/node';
 import type { Config } from '../config/index.js';
 import type { OpenedNode } from '../node.js';
 import { version } from '../version.js';
-import { within } from '../within.js';
 import { NodesOfCluster } from './backup-nodes.js';
 import { Backups, type BackupCounters, type BackupsOptions } from './backups.js';
 import { LogArchive } from './log-archive.js';

@@ -1,11 +1,11 @@
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { RunningServer } from './started-server.js';
 import { EngramError } from '@engram/kernel';
 import { removePath } from '@engram/kernel/node';
 import type { BackupFiles } from '../backup/backup-files.js';
 import type { RestorePlan } from '../backup/restore-plan.js';
-import type { RunningServer } from '../server.js';
 import { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { everyMemory } from './every-memory.js';
@@ -37,7 +37,7 @@ export async function drill(cli: Cli, files: BackupFiles | undefined, options: D
   const nodes: RunningServer[] = [];
   const beganMs = cli.now();
   try {
-    await startNodes(directory, count, nodes);
+    await startNodes(cli, directory, count, nodes);
     const client = new ApiClient({
       url: `http://${nodes.at(-1)!.httpAddress}`,
       timeoutMs: timeout,
@@ -70,12 +70,13 @@ export async function drill(cli: Cli, files: BackupFiles | undefined, options: D
 }
 
 /** Starts nodes on free loopback ports. Several ones form a cluster. */
-async function startNodes(directory: string, count: number, nodes: RunningServer[]): Promise<void> {
-  const [{ loadConfig }, { createLog }, { startServer }] = await Promise.all([
-    import('../config/index.js'),
-    import('./log.js'),
-    import('../server.js'),
-  ]);
+async function startNodes(
+  { startServer }: Cli,
+  directory: string,
+  count: number,
+  nodes: RunningServer[],
+): Promise<void> {
+  const [{ loadConfig }, { createLog }] = await Promise.all([import('../config/index.js'), import('./log.js')]);
   for (let at = 1; at <= count; at++) {
     const seed = nodes[0]?.swimAddress;
     const env = {

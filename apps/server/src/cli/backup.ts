@@ -8,6 +8,7 @@ import { UsageError } from './failures.js';
 import { readCount, readDuration, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { oneLine, readableBytes, renderTable } from './tables.js';
 import type { BackupFields, BackupListFields } from './wire-types.js';
+import { verifyWithProgress } from './backup-verify.js';
 
 /** How often the progress of a backup is asked for. */
 const pollMs = 250;
@@ -239,25 +240,6 @@ async function verifyFiles(cli: Cli, files: BackupFiles, { json }: RemoteOptions
       ? jsonText({ snapshot_id: manifest.id, status: 'intact', taken_at: manifest.taken_at, ...operations })
       : `${manifest.id} is intact: ${operations.stored} memories and ${operations.forgotten} forgotten ids, as of ${manifest.taken_at}`,
   );
-}
-
-/** Checks a backup and shows how far that is. @throws EngramError `store_damaged` */
-export async function verifyWithProgress(cli: Cli, files: BackupFiles) {
-  const [{ Progress }, { verifyBackup }, { bytesOf }] = await Promise.all([
-    import('./progress.js'),
-    import('../backup/verify-backup.js'),
-    import('../backup/manifest.js'),
-  ]);
-  let progress: InstanceType<typeof Progress> | undefined;
-  try {
-    return await verifyBackup(files, (bytes, manifest) => {
-      cli.interrupted.throwIfAborted();
-      progress ??= new Progress(cli, { label: 'checking', total: bytesOf(manifest), format: readableBytes });
-      progress.update(bytes, readableBytes(bytes));
-    });
-  } finally {
-    progress?.stop();
-  }
 }
 
 async function prune(

@@ -1,11 +1,15 @@
+import type { StartServer } from './started-server.js';
+
 /** The environment of a command. Tests pass their own; `main.ts` passes the process. */
 export interface Cli {
   readonly stdin: AsyncIterable<Buffer | string>;
   readonly stdout: Stream;
   readonly stderr: Stream;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** The script that clients start to run this program. @default that of this package */
-  readonly programFile?: string | undefined;
+  /** The script that clients start to run this program. */
+  readonly programFile: string;
+  /** Starts a node in this process. */
+  readonly startServer: StartServer;
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number;
   /** Resolves after `ms`, or as soon as the signal aborts. */

@@ -19,13 +19,21 @@ export interface FakeCliOptions {
   readonly isTTY?: boolean;
   readonly env?: Readonly<Record<string, string>>;
   readonly programFile?: string;
+  readonly startServer?: Cli['startServer'];
   /** Called by each pause with the number of previous pauses. */
   readonly onPause?: (before: number, cli: FakeCli) => void;
   /** Receives the environment before the command runs. */
   readonly onStart?: (cli: FakeCli) => void;
 }
 
-export function fakeCli({ stdin = '', isTTY = false, env = {}, programFile, onPause }: FakeCliOptions = {}): FakeCli {
+export function fakeCli({
+  stdin = '',
+  isTTY = false,
+  env = {},
+  programFile = 'engram.js',
+  startServer = noServer,
+  onPause,
+}: FakeCliOptions = {}): FakeCli {
   const printed = { out: '', err: '' };
   const interruption = new AbortController();
   let nowMs = 0;
@@ -35,6 +43,7 @@ export function fakeCli({ stdin = '', isTTY = false, env = {}, programFile, onPa
     stderr: { isTTY, columns: 100, write: (text) => ((printed.err += text), true), once: () => undefined },
     env,
     programFile,
+    startServer,
     now: () => nowMs,
     pauses: [],
     pause: async (ms) => {
@@ -73,4 +82,8 @@ export async function run(argv: readonly string[], options: FakeCliOptions = {})
 
 async function* pieces(text: string): AsyncGenerator<Buffer> {
   if (text !== '') yield Buffer.from(text);
+}
+
+async function noServer(): Promise<never> {
+  throw new Error('This command starts a node: give it `startServer`, in a test of apps/server.');
 }

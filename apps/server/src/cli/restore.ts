@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import pRetry from 'p-retry';
 import type { RestorePlan } from '../backup/restore-plan.js';
 import type { ApiClient } from './api-client.js';
-import { verifyWithProgress } from './backup.js';
+import { verifyWithProgress } from './backup-verify.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { readableBytes } from './tables.js';

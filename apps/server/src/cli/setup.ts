@@ -3,7 +3,6 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { EngramError, parseSpaceId } from '@engram/kernel';
 import { Argument, type Command } from 'commander';
-import { programFile as ownProgramFile } from '../program-file.js';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '../embedding/model-names.js';
 import { merged, readNote, writeNote } from '../mcp/noted-models.js';
 import { isOfAgents } from '../mcp/own-certificate.js';
@@ -67,12 +66,12 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     import('../setup/own-copy.js'),
     import('../setup/start-command.js'),
   ]);
-  const programFile = cli.programFile ?? ownProgramFile;
+  const { programFile } = cli;
   const [{ describeChange }, { optionsIn }] = await Promise.all([
     import('../setup/describe-change.js'),
     import('../setup/part.js'),
   ]);
-  const { remove = false, install = options.npx ?? commands.runsUnderNpx() } = options;
+  const { remove = false, install = options.npx ?? commands.runsUnderNpx(programFile) } = options;
   if (!remove && !existsSync(resolve(programFile, '../../dist/main.js')))
     throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first.');
   const target = remove ? [] : targetOf(cli, options);

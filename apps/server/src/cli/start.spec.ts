@@ -2,9 +2,10 @@ import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
 import { resolveConfig } from '../config/index.js';
 import { fakeCli, FakeHost, type FakeCli } from './fake-cli.js';
-import { renderBanner, runServer, type Host, type StartedServer } from './start.js';
+import { renderBanner, runServer, type Host } from './start.js';
+import type { RunningServer } from './started-server.js';
 
-class FakeServer implements StartedServer {
+class FakeServer implements RunningServer {
   readonly version = '1.2.3';
   readonly nodeId = 'node-1';
   readonly httpAddress = '127.0.0.1:7432';

@@ -2,31 +2,14 @@ import { localShell, quoteCommand, stopSignals, type Shell, type StopSignal } fr
 import { Option, type Command } from 'commander';
 import type { Logger } from 'pino';
 import type { Flags, LoadedConfig } from '../config/index.js';
-import { programFile } from '../program-file.js';
 import { coloured, exitCodes, print, type Cli } from './cli.js';
 import { readDuration } from './remote.js';
 import { withStartFlags } from './start-flags.js';
+import type { RunningServer, StartServer } from './started-server.js';
 
 interface StartOptions extends Flags {
   readonly config?: string;
   readonly stopWhenIdle?: number;
-}
-
-/** The part of a running node that `start` needs (server.ts). */
-export interface StartedServer {
-  readonly httpAddress: string;
-  readonly grpcAddress: string;
-  readonly swimAddress?: string;
-  readonly nodeId: string;
-  readonly dataDirectory: string;
-  readonly version: string;
-  /** Whether clients need TLS. */
-  readonly isHttps: boolean;
-  /** Whether clients need a key. */
-  readonly wantsKeys: boolean;
-  idleMs(): number;
-  close(reason: string): Promise<void>;
-  readonly closed: Promise<void>;
 }
 
 /** The part of the process that `start` uses: signals, uncaught errors and the exit. */
@@ -59,8 +42,7 @@ export function startCommand(program: Command, cli: Cli, exit: (code: number) =>
         onTerminal: cli.stderr.isTTY === true,
         colours: coloured(cli.stderr, cli.env),
       });
-      const { startServer } = await import('../server.js');
-      exit(await runServer(cli, host, loaded, log, startServer, stopWhenIdle));
+      exit(await runServer(cli, host, loaded, log, cli.startServer, stopWhenIdle));
     });
 }
 
@@ -74,11 +56,11 @@ export async function runServer(
   host: Host,
   loaded: LoadedConfig,
   log: Logger,
-  startServer: (loaded: LoadedConfig, log: Logger) => Promise<StartedServer>,
+  startServer: StartServer,
   stopWhenIdleMs = Infinity,
 ): Promise<number> {
   for (const { key, message } of loaded.warnings) log.warn({ key }, message);
-  let server: StartedServer | undefined;
+  let server: RunningServer | undefined;
   let idle: NodeJS.Timeout | undefined;
   let stoppingSince: number | undefined;
   let stopAsked = (): void => undefined;
@@ -106,7 +88,7 @@ export async function runServer(
   host.on('unhandledRejection', crash);
   try {
     server = await startServer(loaded, log);
-    print(cli.stdout, renderBanner(server));
+    print(cli.stdout, renderBanner(server, localShell(), cli.programFile));
     const started = server;
     idle = setInterval(
       () => {
@@ -126,7 +108,7 @@ export async function runServer(
 /** Waits until the node has stopped. After a stop was requested, waits at most for the configured time. */
 async function closedInTime(
   cli: Cli,
-  server: StartedServer,
+  server: RunningServer,
   graceMs: number,
   stopping: Promise<number>,
   log: Logger,
@@ -157,11 +139,12 @@ async function closedInTime(
 
 /** The addresses and commands that a user needs first, ready to be copied. */
 export function renderBanner(
-  { version, nodeId, httpAddress, grpcAddress, swimAddress, dataDirectory, isHttps, wantsKeys }: StartedServer,
+  { version, nodeId, httpAddress, grpcAddress, swimAddress, dataDirectory, isHttps, wantsKeys }: RunningServer,
   shell: Shell = localShell(),
+  programFile = 'engram',
 ): string {
   const url = `${isHttps ? 'https' : 'http'}://${reachable(httpAddress)}`;
-  const engram = ownCommand(shell);
+  const engram = ownCommand(shell, programFile);
   const words = (...all: string[]): string => quoteCommand(all, shell);
   // On this machine, the data directory stands for the address and the key.
   const elsewhere = wantsKeys
@@ -204,7 +187,7 @@ export function renderBanner(
  * The command that started this program. A clone that was not built has only the npm script. Under npx the file is named,
  * because npx would fetch and run a stranger's package named `engram` wherever this one is not installed.
  */
-function ownCommand(shell: Shell): string {
+function ownCommand(shell: Shell, programFile: string): string {
   // For `npm`, PowerShell runs npm.ps1 and drops the `--`, so npm would take the options for its own.
   if (import.meta.url.endsWith('.ts')) return `${shell === 'sh' ? 'npm' : 'npm.cmd'} run --silent engram --`;
   return process.env['npm_command'] === 'exec' ? `node "${programFile}"` : 'engram';

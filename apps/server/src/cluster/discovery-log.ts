@@ -1,5 +1,5 @@
 import type { DiscoveryEvent } from '@engram/discovery';
-import type { MembershipLog } from './swim-membership.js';
+import type { Log } from '@engram/kernel';
 
 interface Told {
   readonly reason: string;
@@ -11,11 +11,11 @@ interface Told {
  * fails again and again, so the same failure is logged only the 1st, 2nd, 4th, 8th … time.
  */
 export class DiscoveryLog {
-  readonly #log: MembershipLog;
+  readonly #log: Log;
   /** Last failure by event kind and source. Each source has only a few. */
   readonly #told = new Map<string, Told>();
 
-  constructor(log: MembershipLog) {
+  constructor(log: Log) {
     this.#log = log;
   }
 

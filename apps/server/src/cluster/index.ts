@@ -13,7 +13,7 @@ export {
   type MembershipLifecycle,
   type Membership,
 } from './membership.js';
-export { openSwimMembership, type MembershipLog, type SwimMembershipOptions } from './swim-membership.js';
+export { openSwimMembership, type SwimMembershipOptions } from './swim-membership.js';
 export {
   clusterSummaryOf,
   durabilityOf,

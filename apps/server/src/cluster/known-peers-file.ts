@@ -3,12 +3,10 @@
  * of discovery answers.
  */
 import { join } from 'node:path';
-import { after, type Clock } from '@engram/kernel';
+import { after, parseAddress, type Clock, type Log } from '@engram/kernel';
 import { backgroundClock, sleep } from '@engram/kernel/node';
 import type { LogFileSystem } from '@engram/replication';
 import { readText, writeDurably } from '@engram/cluster/node';
-import { parseAddress } from '../config/index.js';
-import type { MembershipLog } from './swim-membership.js';
 
 const FORMAT_VERSION = 1;
 /** Maximum number of addresses in the file. A few that answer lead to all others. */
@@ -22,7 +20,7 @@ const writeAfterMs = 1_000;
  */
 export class KnownPeersFile {
   readonly #path: string;
-  readonly #log: MembershipLog;
+  readonly #log: Log;
   readonly #files: LogFileSystem | undefined;
   readonly #clock: Clock;
   #written = '';
@@ -33,7 +31,7 @@ export class KnownPeersFile {
   /** @param ports The file system that holds the file, and the clock. @default the machine's */
   constructor(
     dataDirectory: string,
-    log: MembershipLog,
+    log: Log,
     {
       files,
       clock = backgroundClock,

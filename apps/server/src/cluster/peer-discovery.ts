@@ -11,15 +11,14 @@ import {
   type Discovery,
   type DiscoverySource,
 } from '@engram/discovery';
-import { EngramError, type Clock, type Random } from '@engram/kernel';
-import { formatAddress, type Config } from '../config/index.js';
+import { EngramError, formatAddress, type Clock, type Log, type Random } from '@engram/kernel';
+import type { Config } from '../config/index.js';
 import { DiscoveryLog } from './discovery-log.js';
-import type { MembershipLog } from './swim-membership.js';
 
 /** Undefined if the configuration names no source. The node then waits until another node contacts it. */
 export function peerDiscovery(
   config: Config['cluster'],
-  log: MembershipLog,
+  log: Log,
   ports?: { readonly clock: Clock; readonly random: Random },
 ): Discovery | undefined {
   const sources = sourcesOf(config, ports?.clock);

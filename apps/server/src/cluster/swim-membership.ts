@@ -7,7 +7,15 @@
  */
 import { startupGraceMs, type FormationRecord, type FormationStatus, type JoinedHow } from '@engram/cluster';
 import type { Discovery, DiscoveryHealth, DiscoveryMetrics } from '@engram/discovery';
-import { EngramError, type Clock, type ClusterId, type NodeId, type Random } from '@engram/kernel';
+import {
+  EngramError,
+  formatAddress,
+  type Clock,
+  type ClusterId,
+  type Log,
+  type NodeId,
+  type Random,
+} from '@engram/kernel';
 import { abortAfter, backgroundClock, sleep } from '@engram/kernel/node';
 import { removedMax, rosterMax } from '@engram/placement';
 import type { LogFileSystem } from '@engram/replication';
@@ -35,7 +43,7 @@ import {
   type NodeServices,
   type PeerTls,
 } from '@engram/cluster/node';
-import { formatAddress, type Config } from '../config/index.js';
+import type { Config } from '../config/index.js';
 import { EventLog } from './event-log.js';
 import { IncompatibleNodes } from './incompatible-nodes.js';
 import { incompatibleReason } from './incompatible-release.js';
@@ -84,16 +92,9 @@ export interface SwimMembershipOptions {
   /** Whether this node serves HTTPS, for external health checks. @default false */
   readonly isHttps?: boolean;
   readonly wallClockMs: () => number;
-  readonly log: MembershipLog;
+  readonly log: Log;
   /** Clock, file system and network of the node. @default the machine's */
   readonly ports?: { readonly clock: Clock; readonly files: LogFileSystem; readonly swim: SwimMachine };
-}
-
-/** The part of a pino logger that membership uses. */
-export interface MembershipLog {
-  info(details: object, message: string): void;
-  warn(details: object, message: string): void;
-  error(details: object, message: string): void;
 }
 
 /**
@@ -168,7 +169,7 @@ class SwimMembership implements MembershipLifecycle {
   readonly #config: Config['cluster'];
   readonly #wallClockMs: () => number;
   readonly #clock: Clock;
-  readonly #log: MembershipLog;
+  readonly #log: Log;
   readonly #startedAtMs: number;
   readonly #isHttps: boolean;
   readonly #tls: PeerTls | undefined;

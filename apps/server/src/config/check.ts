@@ -1,4 +1,4 @@
-import { formatAddress, isLoopback, isUnspecified, type Address } from './address.js';
+import { formatAddress, isLoopback, isUnspecified, type Address } from '@engram/kernel';
 import type { Config } from './schema.js';
 
 /**

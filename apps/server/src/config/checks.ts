@@ -1,6 +1,6 @@
 /** Rules that involve several keys. */
 import { relative, resolve, sep } from 'node:path';
-import { isLoopback, isUnspecified, type Address } from './address.js';
+import { isLoopback, isUnspecified, type Address } from '@engram/kernel';
 import { overlap, type Check } from './check.js';
 import { clusterChecks } from './cluster-checks.js';
 import type { Config } from './schema.js';

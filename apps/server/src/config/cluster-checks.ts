@@ -2,7 +2,7 @@
  * Rules of `[cluster]` that involve several keys. Without an enabled cluster, only values that are invalid by
  * themselves are reported.
  */
-import { formatAddress, isLoopback, isUnspecified, type Address } from './address.js';
+import { formatAddress, isLoopback, isUnspecified, type Address } from '@engram/kernel';
 import { needsWhen, overlap, type Check, type Complaint } from './check.js';
 import { coordinationChecks } from './coordination-checks.js';
 import { discoveryChecks } from './discovery-checks.js';

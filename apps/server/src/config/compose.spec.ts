@@ -1,11 +1,11 @@
 /** The settings in `deployments/docker/cluster/compose.yaml` make one cluster of its nodes. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { parseDuration } from '@engram/kernel';
+import { formatAddress, parseDuration } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { imageEnvironment } from '../../test/image-environment.js';
-import { formatAddress, resolveConfig } from './index.js';
+import { resolveConfig } from './index.js';
 
 interface Service {
   readonly container_name?: string;

@@ -8,10 +8,9 @@
  */
 export { loadConfig, resolveConfig, type ConfigSources, type LoadedConfig } from './load.js';
 export type { Config } from './schema.js';
-export { formatAddress, isLoopback, isUnspecified, parseAddress, type Address } from './address.js';
 export { ConfigError, describeProblem, type ConfigWarning, type Problem } from './problems.js';
 export { describeSource, type Source } from './settings.js';
-export { printableConfig, type PrintableValue } from './printable.js';
+export { printableConfig } from './printable.js';
 export { keys, type Key } from './keys.js';
 export { formatValue } from './values.js';
 export { formatDuration, formatSize, parseSize } from './sizes.js';

@@ -2,10 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { formatAddress } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { imageEnvironment } from '../../test/image-environment.js';
-import { formatAddress, resolveConfig } from './index.js';
+import { resolveConfig } from './index.js';
 
 interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string; readonly scheme?: string };

@@ -1,4 +1,5 @@
-import { parseAddress, parsePort } from './address.js';
+import { parseAddress } from '@engram/kernel';
+import { parsePort } from './port.js';
 import type { Alias } from './aliases.js';
 import { keys } from './keys.js';
 import { isSecret, problemOf, showValue, type Problem } from './problems.js';

@@ -1,17 +1,9 @@
+import { formatAddress, parseAddress } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { aliases } from './aliases.js';
 import { variableOf } from './keys.js';
-import {
-  ConfigError,
-  formatAddress,
-  formatValue,
-  keys,
-  parseAddress,
-  printableConfig,
-  resolveConfig,
-  type LoadedConfig,
-} from './index.js';
+import { ConfigError, formatValue, keys, printableConfig, resolveConfig, type LoadedConfig } from './index.js';
 
 const spelled = fc.constantFrom(
   ...keys.keys(),

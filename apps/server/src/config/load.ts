@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { formatAddress, parseAddress, type Address } from '@engram/kernel';
 import { expandHome } from '@engram/kernel/node';
-import { formatAddress, parseAddress, parsePort, type Address } from './address.js';
+import { parsePort } from './port.js';
 import { checks } from './checks.js';
 import { isOfCluster } from './cluster-checks.js';
 import { sourceOfKey } from './discovery-checks.js';

@@ -1,17 +1,8 @@
+import type { PrintableValue } from '../http/context.js';
 import { keys } from './keys.js';
 import type { LoadedConfig } from './load.js';
 import { describeSource } from './settings.js';
 import { formatValue } from './values.js';
-
-export interface PrintableValue {
-  readonly path: string;
-  /** The value in the notation of the file, `(not set)`, or `(secret)` for a secret. */
-  readonly written: string;
-  /** The same as JSON. Absent when the key is not set. */
-  readonly value?: unknown;
-  /** Where the value was set. */
-  readonly source: string;
-}
 
 /** Every effective value without secrets. All code that prints or logs a configuration must use this function. */
 export function printableConfig({ config, provenance }: LoadedConfig): readonly PrintableValue[] {

@@ -1,19 +1,10 @@
 import { readFileSync } from 'node:fs';
+import { parseAddress, formatAddress, isLoopback } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
 import { aliases } from './aliases.js';
 import { checks } from './checks.js';
 import { variableOf } from './keys.js';
-import {
-  formatValue,
-  keys,
-  parseAddress,
-  formatAddress,
-  isLoopback,
-  parseSize,
-  formatSize,
-  formatDuration,
-  renderConfigReference,
-} from './index.js';
+import { formatValue, keys, parseSize, formatSize, formatDuration, renderConfigReference } from './index.js';
 import { tableTitles } from './schema.js';
 
 describe('the schema', () => {

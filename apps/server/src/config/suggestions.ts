@@ -1,6 +1,5 @@
 /** Corrections for invalid values, as sentences that end an error message. */
-import { nearest } from '@engram/kernel';
-import { isDnsName, parseAddress } from './address.js';
+import { isDnsName, nearest, parseAddress } from '@engram/kernel';
 
 /** Suggests a complete address: adds a missing port or brackets, or removes the scheme of a URL. */
 export function wholeAddress(written: unknown, like = '127.0.0.1:7432'): string | undefined {

@@ -2,9 +2,17 @@
  * The kinds of value that a key can have. Each is a zod schema for the TOML value, with its description, its
  * notation, and the way it is parsed from the text of a variable or a flag.
  */
-import { EngramError, parseClusterId, parseDuration, parseNodeId } from '@engram/kernel';
+import {
+  EngramError,
+  formatAddress,
+  isDnsName,
+  parseAddress,
+  parseClusterId,
+  parseDuration,
+  parseNodeId,
+  type Address,
+} from '@engram/kernel';
 import { z } from 'zod';
-import { formatAddress, isDnsName, parseAddress, type Address } from './address.js';
 import { formatDuration, formatSize, parseSize } from './sizes.js';
 import { bareName, firstOf, nearestOf, wholeAddress } from './suggestions.js';
 

@@ -1,10 +1,8 @@
 import type { Embedder } from '@engram/embedder';
 import type { BatchResult, MemoryOperations, OperationsFor } from '@engram/engine/node';
-import { EngramError } from '@engram/kernel';
-import { backgroundClock } from '@engram/kernel/node';
+import { EngramError, type Log } from '@engram/kernel';
+import { backgroundClock, within } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
-import type { FastifyBaseLogger } from 'fastify';
-import { within } from '../within.js';
 
 type Parameters1<Name extends keyof MemoryOperations> = Parameters<
   Extract<MemoryOperations[Name], (...given: never[]) => unknown>
@@ -24,7 +22,7 @@ const textMsMax = 3_000;
 export function withVectors(
   operationsFor: OperationsFor,
   embedder: Pick<Embedder, 'embed'>,
-  log: Pick<FastifyBaseLogger, 'warn'>,
+  log: Pick<Log, 'warn'>,
 ): OperationsFor {
   let toldAtMs = -Infinity;
   const embed: Embed = async (texts, role) => {

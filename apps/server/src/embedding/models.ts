@@ -3,12 +3,9 @@ import { basename, join } from 'node:path';
 import type * as ModelPackage from '@engram/embedder';
 import type { EmbedderOptions } from '@engram/embedder';
 import type { Engine, OperationsFor } from '@engram/engine/node';
-import { EngramError } from '@engram/kernel';
-import { removePath } from '@engram/kernel/node';
+import { EngramError, type Log } from '@engram/kernel';
+import { removePath, within } from '@engram/kernel/node';
 import type { LateVectors } from '@engram/memory';
-import type { FastifyBaseLogger } from 'fastify';
-import type { Config } from '../config/index.js';
-import { within } from '../within.js';
 import { withVectors } from './embedded-operations.js';
 import { LateModel, type Closable, type ModelState } from './late-model.js';
 import type { ModelRole } from './model-names.js';
@@ -33,10 +30,16 @@ export interface Models {
   close(): Promise<void>;
 }
 
-type Log = Pick<FastifyBaseLogger, 'info' | 'warn'>;
 type Node = Pick<Engine, 'dataDirectory' | 'lateVectors'>;
 
-type Settings = Pick<Config['memory'], ModelRole | 'embedder_wait_ms' | 'reranker_hits' | 'reranker_timeout_ms'>;
+/** Keys of the table `memory` of the configuration. */
+interface Settings {
+  readonly embedder?: string | undefined;
+  readonly embedder_wait_ms: number;
+  readonly reranker?: string | undefined;
+  readonly reranker_hits: number;
+  readonly reranker_timeout_ms: number;
+}
 
 const without: Readonly<Record<ModelRole, string>> = {
   embedder: 'new memories get no vectors, and recalls go by words',
@@ -50,7 +53,12 @@ const without: Readonly<Record<ModelRole, string>> = {
  * @param runsAlone Whether memories without a vector get one later. Replicas would then answer differently.
  * @throws EngramError `invalid_config` if the package is missing, `unavailable` if the files of a named folder are
  */
-export async function openModels(settings: Settings, node: Node, runsAlone: boolean, log: Log): Promise<Models> {
+export async function openModels(
+  settings: Settings,
+  node: Node,
+  runsAlone: boolean,
+  log: Pick<Log, 'info' | 'warn'>,
+): Promise<Models> {
   const all: { readonly role: ModelRole; readonly name: string; readonly model: LateModel<Closable> }[] = [];
   let stopFilling: (() => Promise<void>) | undefined;
   const close = async (): Promise<void> => {

@@ -1,8 +1,8 @@
 import type { Reranker } from '@engram/embedder';
 import type { Caller, MemoryOperations, OperationsFor, RecallAnswer } from '@engram/engine/node';
+import type { Log } from '@engram/kernel';
+import { within } from '@engram/kernel/node';
 import { reranked, rerankLimits, textsToRerank } from '@engram/memory/core';
-import type { FastifyBaseLogger } from 'fastify';
-import { within } from '../within.js';
 import { StillLoading } from './late-model.js';
 
 /** Failures are logged at most once in this interval. */
@@ -18,7 +18,7 @@ export function withReranker(
   operationsFor: OperationsFor,
   reranker: Pick<Reranker, 'relevance'>,
   { timeoutMs, hits }: { readonly timeoutMs: number; readonly hits: number },
-  log: Pick<FastifyBaseLogger, 'warn'>,
+  log: Pick<Log, 'warn'>,
 ): OperationsFor {
   let toldAtMs = -Infinity;
 

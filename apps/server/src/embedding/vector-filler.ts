@@ -6,10 +6,9 @@ import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { deserialize, serialize } from 'node:v8';
 import type { Embedder } from '@engram/embedder';
-import { every, type EngramError } from '@engram/kernel';
+import { every, type EngramError, type Log } from '@engram/kernel';
 import { backgroundClock, nextTurn, removePath, replaceFile } from '@engram/kernel/node';
 import type { LateVectors, Memory } from '@engram/memory';
-import type { FastifyBaseLogger } from 'fastify';
 import type { LateModel } from './late-model.js';
 
 export interface VectorFillerOptions {
@@ -34,7 +33,7 @@ const fillEveryMs = 10_000;
 export async function keepFilling(
   embedder: LateModel<Embedder>,
   options: Omit<VectorFillerOptions, 'embedder'>,
-  log: Pick<FastifyBaseLogger, 'warn'>,
+  log: Pick<Log, 'warn'>,
 ): Promise<() => Promise<void>> {
   let filler: VectorFiller | undefined;
   let running: Promise<void> | undefined;

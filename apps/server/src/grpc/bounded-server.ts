@@ -1,8 +1,8 @@
 import { lookup } from 'node:dns/promises';
 import { createServer, type AddressInfo, type Server as Listener, type Socket } from 'node:net';
+import { parseAddress } from '@engram/kernel';
 import { isPeerConnection } from '@engram/rpc';
 import { Server, type ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
-import { parseAddress } from '../config/index.js';
 import { OpenConnections } from '../open-connections.js';
 import type { ClientTls } from '../tls/client-tls.js';
 import { isTls, onFirstBytes } from '@engram/cluster/node';

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { after, EngramError, OptionsError, type Clock, type ErrorCode } from '@engram/kernel';
+import { after, EngramError, OptionsError, type Clock, type ErrorCode, type Log } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import {
   limitReadAhead,
@@ -95,10 +95,9 @@ export interface GrpcServerOptions {
 }
 
 /** The part of a pino logger that gRPC needs. */
-export interface GrpcLog {
+export interface GrpcLog extends Pick<Log, 'error'> {
   /** @default not `debug` */
   readonly level?: string;
-  error(details: object, message: string): void;
   debug?(details: object, message: string): void;
 }
 

@@ -12,7 +12,6 @@ import type {
 import type { Access } from '../access/access.js';
 import type { KeyAdmin } from '../access/key-admin.js';
 import type { Membership } from '../cluster/index.js';
-import type { PrintableValue } from '../config/index.js';
 import type { Engine, MemoryOperations, OperationName } from '@engram/engine/node';
 import type { ModelStatus } from '../embedding/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
@@ -20,6 +19,17 @@ import type { Backups } from '../backup/backups.js';
 import type { Restores } from '../backup/restores.js';
 import type { HttpLimits } from './limits.js';
 import type { RequestValidators } from './validation.js';
+
+/** A key of the configuration with its effective value. */
+export interface PrintableValue {
+  readonly path: string;
+  /** The value in the notation of the file, `(not set)`, or `(secret)` for a secret. */
+  readonly written: string;
+  /** The same as JSON. Absent when the key is not set. */
+  readonly value?: unknown;
+  /** Where the value was set. */
+  readonly source: string;
+}
 
 /** The Fastify server as the routes use it. The schemas determine the types of requests. */
 export type HttpServer = FastifyInstance<

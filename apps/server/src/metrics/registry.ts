@@ -1,5 +1,6 @@
 import type { StatsFs } from 'node:fs';
 import type { ErrorCode, NodeId } from '@engram/kernel';
+import { within } from '@engram/kernel/node';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import {
   operationNames,
@@ -15,7 +16,6 @@ import type { SpanCounts } from '../tracing/otlp-spans.js';
 import type { BackupCounters } from '../backup/backups.js';
 import { balanceOf, type PlacementView } from '@engram/cluster/node';
 import type { CertificateState } from '../tls/node-certificates.js';
-import { within } from '../within.js';
 import {
   metricDefinitions,
   operationBuckets,

@@ -1,5 +1,4 @@
 import { realpathSync } from 'node:fs';
-import { programFile } from '../program-file.js';
 
 export interface StartCommand {
   readonly command: string;
@@ -9,7 +8,7 @@ export interface StartCommand {
 /** npx runs packages from a cache with a directory of this name. A user may clear it at any time. */
 const keptByNpx = /[\\/]_npx[\\/]/;
 
-export function runsUnderNpx(): boolean {
+export function runsUnderNpx(programFile: string): boolean {
   return keptByNpx.test(programFile);
 }
 

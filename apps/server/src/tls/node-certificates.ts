@@ -1,6 +1,6 @@
 /** The certificates of a node: one for its clients, and one for the other nodes. */
 import { PeerTls, type CertificateLog } from '@engram/cluster/node';
-import type { Config } from '../config/index.js';
+import type { NodeId } from '@engram/kernel';
 import { ClientTls } from './client-tls.js';
 
 export interface CertificateState {
@@ -11,6 +11,19 @@ export interface CertificateState {
   readonly isRefused: boolean;
 }
 
+type Files<Name extends string> = { readonly [Key in `${Name}_file`]?: string | undefined };
+
+/** The keys of the configuration that certificates depend on. */
+interface Settings {
+  readonly node: { readonly id?: NodeId | undefined };
+  readonly server: { readonly tls: Files<'cert' | 'key'> };
+  readonly cluster: {
+    readonly enabled: boolean;
+    readonly name: string;
+    readonly tls: Files<'ca' | 'crl' | 'cert' | 'key'> & { readonly optional: boolean };
+  };
+}
+
 /** A certificate that expires within this time is reported. */
 const soonMs = 14 * 86_400_000;
 
@@ -19,7 +32,7 @@ export class NodeCertificates {
   readonly nodes: PeerTls | undefined;
 
   /** @throws EngramError `invalid_config` if a file cannot be used. */
-  constructor({ server, cluster, node }: Config, log: CertificateLog, reloadEveryMs?: number) {
+  constructor({ server, cluster, node }: Settings, log: CertificateLog, reloadEveryMs?: number) {
     const { cert_file: certFile, key_file: keyFile } = server.tls;
     if (certFile !== undefined && keyFile !== undefined)
       this.clients = new ClientTls({ certFile, keyFile }, log, reloadEveryMs);

@@ -1,12 +1,6 @@
 /** Decides whether a node traces its requests. Loads OpenTelemetry only then. */
-import type { Config } from '../config/index.js';
+import type { Log } from '@engram/kernel';
 import type { Tracing } from './tracing.js';
-
-/** The part of a pino logger that tracing needs. */
-export interface TracingLog {
-  info(details: object, message: string): void;
-  warn(details: object, message: string): void;
-}
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -17,9 +11,9 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * @param env The environment of this process.
  */
 export async function openTracing(
-  { endpoint, sample }: Config['tracing'],
+  { endpoint, sample }: { readonly endpoint?: string | undefined; readonly sample?: number | undefined },
   env: Environment,
-  log: TracingLog,
+  log: Pick<Log, 'info' | 'warn'>,
 ): Promise<Tracing | undefined> {
   const url = endpoint === undefined ? urlOfEnvironment(env, log) : tracesBelow(endpoint);
   if (url === undefined) return undefined;
@@ -37,7 +31,7 @@ export async function openTracing(
 }
 
 /** As OpenTelemetry reads them: the variable for traces names the whole URL, the other one only its beginning. */
-function urlOfEnvironment(env: Environment, log: TracingLog): string | undefined {
+function urlOfEnvironment(env: Environment, log: Pick<Log, 'info' | 'warn'>): string | undefined {
   for (const variable of ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT']) {
     const written = env[variable]?.trim();
     if (written === undefined || written === '') continue;

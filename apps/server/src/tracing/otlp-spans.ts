@@ -1,4 +1,6 @@
 /** Sends spans by OTLP over HTTP. What the collector does not take in time is dropped and counted. */
+import type { Log } from '@engram/kernel';
+import { within } from '@engram/kernel/node';
 import { diag, DiagLogLevel, type Tracer } from '@opentelemetry/api';
 import { ExportResultCode, getNumberFromEnv, type ExportResult } from '@opentelemetry/core';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
@@ -12,14 +14,12 @@ import {
   type SpanExporter,
   type SpanProcessor,
 } from '@opentelemetry/sdk-trace-base';
-import { within } from '../within.js';
-import type { TracingLog } from './open-tracing.js';
 
 export interface OtlpSpansOptions {
   readonly url: string;
   /** Share of the requests without a trace that get one. @default what `OTEL_TRACES_SAMPLER` says, else all */
   readonly sample?: number | undefined;
-  readonly log: TracingLog;
+  readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
 /** What became of the spans of this node. */

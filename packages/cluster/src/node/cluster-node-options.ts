@@ -1,4 +1,12 @@
-import { checkOptions, describeValue, OptionsError, parseClusterId, parseNodeId, type SpaceId } from '@engram/kernel';
+import {
+  checkOptions,
+  describeValue,
+  OptionsError,
+  parseClusterId,
+  parseNodeId,
+  type Log,
+  type SpaceId,
+} from '@engram/kernel';
 import { followersMax, partitionOf } from '@engram/placement';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
@@ -66,14 +74,7 @@ export interface NodeCertificateFiles {
 }
 
 /** Receives the log lines of a node, each with its details as an object. */
-export interface ClusterNodeLog {
-  /** Normal events, such as a replica that has caught up. */
-  info(details: object, message: string): void;
-  /** Problems that the node recovers from, such as a peer that cannot be reached. */
-  warn(details: object, message: string): void;
-  /** Failures that keep this node from taking part in the cluster. */
-  error(details: object, message: string): void;
-}
+export type ClusterNodeLog = Log;
 
 /** Few enough that a snapshot of every partition is cheap, and enough to spread over dozens of nodes. */
 const partitionsDefault = 64;

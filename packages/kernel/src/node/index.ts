@@ -9,6 +9,7 @@ export { backgroundClock, systemClock, systemRandom, wallClockMs } from './syste
 export { abortAfter } from './abort-after.js';
 export { unlessAborted } from './unless-aborted.js';
 export { sleep } from './sleep.js';
+export { within } from './within.js';
 export { runAsync } from './run-async.js';
 export { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { atFixedRate } from './fixed-rate.js';

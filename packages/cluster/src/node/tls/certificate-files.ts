@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import { EngramError, every, type Clock } from '@engram/kernel';
+import { EngramError, every, type Clock, type Log } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import { certifiedNode, serverNames, type CertifiedNode } from './node-name.js';
 import { revokedSerialsIn, serialOf } from './revocation-list.js';
@@ -35,12 +35,7 @@ export interface LoadedCertificate {
 }
 
 /** Receives what happens to the files. */
-export interface CertificateLog {
-  /** New files are in use. */
-  info(details: object, message: string): void;
-  /** Files or connections were refused. */
-  warn(details: object, message: string): void;
-}
+export type CertificateLog = Pick<Log, 'info' | 'warn'>;
 
 /** Options of `CertificateFiles`. */
 export interface CertificateFilesOptions {

@@ -1,5 +1,14 @@
 import { setMaxListeners } from 'node:events';
-import { beatMs, EngramError, inStep, OptionsError, type Clock, type ClusterId, type NodeId } from '@engram/kernel';
+import {
+  beatMs,
+  EngramError,
+  inStep,
+  OptionsError,
+  type Clock,
+  type ClusterId,
+  type Log,
+  type NodeId,
+} from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import {
   serveForwardedCalls,
@@ -21,12 +30,7 @@ import { PeerDialer } from './peer-dialer.js';
 import type { Connect } from './tcp.js';
 
 /** A pino logger, or anything with these methods. */
-export interface PeerLog {
-  /** Normal events, such as a peer that can be reached again. */
-  info(details: object, message: string): void;
-  /** Lost streams, refused calls, and peers that cannot be reached. */
-  warn(details: object, message: string): void;
-}
+export type PeerLog = Pick<Log, 'info' | 'warn'>;
 
 /** Timeouts and intervals, all in milliseconds. The defaults suit nodes that renew a lease of 2 s. */
 export interface PeerTimings {

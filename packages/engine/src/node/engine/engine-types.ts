@@ -1,5 +1,5 @@
 /** Parameters and results of the engine. */
-import type { Clock, EngramError, NodeId, Random } from '@engram/kernel';
+import type { Clock, EngramError, Log, NodeId, Random } from '@engram/kernel';
 import type {
   ListOptions,
   ackLevels,
@@ -100,14 +100,7 @@ export interface EngineOptions {
 }
 
 /** The part of a pino logger that the engine uses. */
-export interface EngineLog {
-  /** Normal events. */
-  info(details: object, message: string): void;
-  /** Problems that the engine recovers from. */
-  warn(details: object, message: string): void;
-  /** Failures after which no write is accepted. */
-  error(details: object, message: string): void;
-}
+export type EngineLog = Log;
 
 /** The state of the log, the store and the memories of a node. */
 export interface EngineStatus {

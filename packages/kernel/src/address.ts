@@ -1,5 +1,6 @@
 /** An address to listen on or to connect to: a host and a port, written `host:port` or `[IPv6]:port`. */
 export interface Address {
+  /** A name or an IP address, without brackets. */
   readonly host: string;
   /** 0 asks the operating system for any free port. */
   readonly port: number;
@@ -23,15 +24,9 @@ export function parseAddress(text: string): Address | undefined {
   return plain !== undefined && hostName.test(plain) ? { host: plain, port } : undefined;
 }
 
+/** Writes an address so that {@link parseAddress} reads it. */
 export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-}
-
-/** Parses a port given as a number or as digits. Undefined when it is not a port. */
-export function parsePort(written: unknown): number | undefined {
-  if (typeof written !== 'string' && typeof written !== 'number') return undefined;
-  const digits = String(written).trim();
-  return /^\d{1,5}$/.test(digits) && Number(digits) <= 65_535 ? Number(digits) : undefined;
 }
 
 /** Whether the name can be looked up in DNS: a host name, possibly with a trailing dot, but not an IPv4 address. */

@@ -1,5 +1,5 @@
-import { after, type Clock } from '@engram/kernel';
-import { systemClock } from '@engram/kernel/node';
+import { after, type Clock } from '../index.js';
+import { systemClock } from './system-clock.js';
 
 /** Whether a promise resolved within `ms`. A rejection is passed on. */
 export async function within(ms: number, promise: Promise<unknown>, clock: Clock = systemClock): Promise<boolean> {
