@@ -21,12 +21,11 @@ import {
 import {
   SingleNodeMembership,
   summarizeMapChanges,
-  openSwimMembership,
   formationBlocker,
-  removedFrom,
   type MembershipLifecycle,
-  type SwimMembershipOptions,
 } from './cluster/index.js';
+import { openSwimMembership, type SwimMembershipOptions } from './cluster/swim-membership.js';
+import { removedFrom } from './cluster/cluster-admin.js';
 import type { Config } from './config/index.js';
 import {
   clusterViewOf,

@@ -1,3 +1,4 @@
+/** What the server and its APIs use of membership. Not a public entry point: it may change in any release. */
 export { clusterHealth, type ClusterHealth, type ClusterHealthStatus } from './cluster-health.js';
 export type { MemberView } from './member-view.js';
 export { EventLog, type LoggedEvent, type Reading } from './event-log.js';
@@ -5,6 +6,8 @@ export {
   clusterEventTypes,
   healthOfCluster,
   isAliveIn,
+  isLostIn,
+  noNodes,
   SingleNodeMembership,
   peersOf,
   formationBlocker,
@@ -13,27 +16,8 @@ export {
   type MembershipLifecycle,
   type Membership,
 } from './membership.js';
-export { openSwimMembership, type SwimMembershipOptions } from './swim-membership.js';
-export {
-  clusterSummaryOf,
-  durabilityOf,
-  nodeHealthOf,
-  readinessOf,
-  type NodeDurability,
-  type NodeHealth,
-} from './node-health.js';
-export {
-  mapBlockers,
-  moveBlockers,
-  nodeRolesOf,
-  rosterStateOf,
-  movesLeft,
-  noClusterAdmin,
-  removedFrom,
-  drainBlockers,
-  decommissionBlockers,
-  type MovesLeft,
-  type NodeDuties,
-  type RosterState,
-} from './cluster-admin.js';
 export { summarizeMapChanges } from './map-change-summary.js';
+export { DiscoveryLog } from './discovery-log.js';
+export { IncompatibleNodes } from './incompatible-nodes.js';
+export { KeysFile } from './keys-file.js';
+export { KnownPeersFile, withKnownPeers } from './known-peers-file.js';

@@ -3,15 +3,9 @@ import type { Static } from 'typebox';
 import type { Conflict, SpaceSummary } from '@engram/memory';
 import type { DiscoveryHealth, SourceHealth } from '@engram/discovery';
 import { placementOf, type PlacementView } from '@engram/cluster/node';
-import {
-  clusterSummaryOf,
-  nodeRolesOf,
-  rosterStateOf,
-  type ClusterEvent,
-  type MemberView,
-  type Membership,
-  type RosterState,
-} from '../cluster/index.js';
+import { clusterSummaryOf } from '../cluster/node-health.js';
+import { nodeRolesOf, rosterStateOf, type RosterState } from '../cluster/cluster-admin.js';
+import type { ClusterEvent, MemberView, Membership } from '../cluster/index.js';
 import type { SpaceList } from '@engram/engine/node';
 import type * as schemas from './cluster-schemas.js';
 import type { ClusterSummary } from './schemas.js';

@@ -8,13 +8,12 @@ import {
   mapBlockers,
   moveBlockers,
   nodeRolesOf,
-  isAliveIn,
   movesLeft,
   drainBlockers,
   decommissionBlockers,
-  type Membership,
   type MovesLeft,
-} from '../cluster/index.js';
+} from '../cluster/cluster-admin.js';
+import { isAliveIn, type Membership } from '../cluster/index.js';
 import type * as schemas from './operation-schemas.js';
 
 /** Moves that make no progress for this long are reported as stuck. */

@@ -19,7 +19,8 @@ import {
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
 import type { Access } from '../access/access.js';
 import { KeyAdmin } from '../access/key-admin.js';
-import { SingleNodeMembership, noClusterAdmin, peersOf, type Membership } from '../cluster/index.js';
+import { SingleNodeMembership, peersOf, type Membership } from '../cluster/index.js';
+import { noClusterAdmin } from '../cluster/cluster-admin.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import { publishOpenApi } from '../openapi/openapi.js';
 import { operationsAlone, type OperationsFor } from '@engram/engine/node';

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { FakeMembership } from '../../test/fake-membership.js';
 import { FakePlacement } from '../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
-import { noClusterAdmin } from '../cluster/index.js';
+import { noClusterAdmin } from '../cluster/cluster-admin.js';
 
 const [one, two] = ['node-1', 'node-2'].map((id) => parseNodeId(id)) as [never, never];
 let placement: FakePlacement;

@@ -4,7 +4,8 @@ import type { Cue, Memory, MemoryFilter, SpacePolicy, SpaceSummary, Pattern } fr
 import { placementOf, type PlacementView } from '@engram/cluster/node';
 import type { Static, TSchema } from 'typebox';
 import { retiredScoreParts } from '../deprecated.js';
-import { durabilityOf, nodeHealthOf, peersOf, type Membership } from '../cluster/index.js';
+import { durabilityOf, nodeHealthOf } from '../cluster/node-health.js';
+import { peersOf, type Membership } from '../cluster/index.js';
 import {
   checkIdempotencyKey,
   coverageOf,

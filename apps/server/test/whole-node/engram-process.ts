@@ -2,7 +2,7 @@ import { Listeners, simulatedListen } from '@engram/cluster/testing';
 import type { Accept, Listen } from '@engram/cluster/node';
 import { EngramError, nowMs, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { SimEnv } from '@engram/kernel/sim';
-import { readinessOf } from '../../src/cluster/index.js';
+import { readinessOf } from '../../src/cluster/node-health.js';
 import { resolveConfig, type Config } from '../../src/config/index.js';
 import type { Engine } from '@engram/engine/node';
 import { startGrpcServer, type GrpcServer } from '../../src/grpc/grpc-server.js';

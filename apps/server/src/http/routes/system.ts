@@ -1,5 +1,5 @@
 import { Type } from 'typebox';
-import { readinessOf } from '../../cluster/index.js';
+import { readinessOf } from '../../cluster/node-health.js';
 import type { HttpServer, RouteContext } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import * as schemas from '../schemas.js';
