@@ -1,6 +1,6 @@
 import type { PluginBuild } from 'esbuild';
 import { application } from '../../tsup.library.mjs';
-import { bundlePage } from './src/page/bundle.js';
+import { bundlePage } from '@engram/api/page/bundle';
 
 export default {
   // typebox consists of hundreds of modules. Loading them one by one would take a fifth of the time of a start. preact is in the page.

@@ -23,10 +23,10 @@ import {
   summarizeMapChanges,
   formationBlocker,
   type MembershipLifecycle,
-} from './cluster/index.js';
-import { openSwimMembership, type SwimMembershipOptions } from './cluster/swim-membership.js';
-import { removedFrom } from './cluster/cluster-admin.js';
-import type { Config } from './config/index.js';
+} from '@engram/cluster/internal/membership';
+import { openSwimMembership, type SwimMembershipOptions } from './swim-membership.js';
+import { removedFrom } from '@engram/api/health/cluster-admin';
+import type { Config } from '@engram/cli/config';
 import {
   clusterViewOf,
   openEngine,
@@ -37,10 +37,10 @@ import {
   type EngineOptions,
   type RoutingMetrics,
 } from '@engram/engine/node';
-import type { ServerMetrics } from './metrics/index.js';
+import type { ServerMetrics } from '@engram/api/metrics';
 import { stopServing, type Serving } from './stop-serving.js';
-import type { Tracing } from './tracing/tracing.js';
-import { version } from './version.js';
+import type { Tracing } from '@engram/api/tracing/tracing';
+import { version } from '@engram/api/version';
 
 /** Everything that a node uses of its machine. A simulation provides a simulated machine. */
 export interface NodePorts {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { resolveConfig } from './config/index.js';
+import { resolveConfig } from '@engram/cli/config';
 import { startServer } from './server.js';
 
 test.each([

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { resolveConfig } from './config/index.js';
+import { resolveConfig } from '@engram/cli/config';
 import { startServer, type RunningServer } from './server.js';
 
 // The tests use real sockets on a machine that may be busy, so the timeouts are generous.

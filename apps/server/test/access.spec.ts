@@ -1,0 +1,479 @@
+/** Who may do what, on real servers: every route and every call of gRPC, with every kind of key. */
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Caller, MemoryOperations } from '@engram/engine/node';
+import { ManualClock, type EngramError } from '@engram/kernel';
+import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
+import { createMemoryClient, MemoryDefinition, type MemoryClient } from '@engram/rpc';
+import { pino } from 'pino';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { resolveConfig } from '@engram/cli/config';
+import { startServer, type RunningServer } from '../src/server.js';
+import { Access, forNodes, outdatedAfterMs } from '@engram/api/access/access';
+import { apiKeyOf, storedKey, type ApiKey } from '@engram/api/access/api-key';
+import type { AuditLog } from '@engram/api/access/audit-log';
+import type { LocalAccess } from '@engram/api/access/local-access';
+import { roleNames, roles, type Role } from '@engram/api/access/roles';
+import { permissionOf } from '@engram/api/access/route-permissions';
+import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
+
+vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });
+
+const directory = mkdtempSync(join(tmpdir(), 'engram-access-'));
+const running: RunningServer[] = [];
+afterAll(async () => {
+  await Promise.all(running.map((server) => server.close('the tests are done')));
+  rmSync(directory, { recursive: true, force: true });
+});
+
+async function start(name: string, env: Record<string, string> = {}): Promise<RunningServer> {
+  const loaded = resolveConfig({
+    env: { ENGRAM_NODE_DATA_DIR: join(directory, name), ENGRAM_NODE_ID: name, ENGRAM_SERVER_AUTH_MODE: 'keys', ...env },
+    flags: { httpPort: '0', grpcPort: '0' },
+  });
+  const server = await startServer(loaded, pino({ level: 'silent' }));
+  running.push(server);
+  return server;
+}
+
+const localAccess = ({ dataDirectory }: RunningServer): LocalAccess =>
+  JSON.parse(readFileSync(join(dataDirectory, 'local-access.json'), 'utf8')) as LocalAccess;
+
+interface Answer {
+  readonly status: number;
+  readonly body: {
+    readonly id: string;
+    readonly key: string;
+    readonly error?: { readonly code: string; readonly message: string };
+  };
+  readonly text: string;
+  readonly headers: Headers;
+}
+
+async function ask(
+  server: RunningServer,
+  key: string | undefined,
+  method: string,
+  path: string,
+  body?: object,
+  headers: Record<string, string> = {},
+): Promise<Answer> {
+  const response = await fetch(`http://${server.httpAddress}${path}`, {
+    method,
+    headers: {
+      ...(key !== undefined && { authorization: `Bearer ${key}` }),
+      ...(body && { 'content-type': 'application/json' }),
+      ...headers,
+    },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  const text = await response.text();
+  const isJson = response.headers.get('content-type')?.includes('json') === true;
+  return {
+    status: response.status,
+    text,
+    headers: response.headers,
+    body: (isJson ? JSON.parse(text) : undefined) as Answer['body'],
+  };
+}
+
+const create = async (server: RunningServer, role: Role, spaces?: readonly string[]): Promise<Answer['body']> => {
+  const request = { name: role, roles: [role], ...(spaces && { spaces }) };
+  const created = await ask(server, localAccess(server).key, 'POST', '/api/v1/keys', request);
+  expect(created.status, created.text).toBe(201);
+  return created.body;
+};
+
+test('an agent uses only the spaces of its key', async () => {
+  const server = await start('agents');
+  const agentWith = async (key: string): Promise<Client> => {
+    const client = new Client({ name: 'agent', version: '1' });
+    const requestInit = { headers: { authorization: `Bearer ${key}` } };
+    await client.connect(
+      new StreamableHTTPClientTransport(new URL(`http://${server.httpAddress}/mcp`), { requestInit }),
+    );
+    return client;
+  };
+  const call = (client: Client, name: string, given: Record<string, unknown>) =>
+    client.callTool({ name, arguments: given });
+  const writer = await agentWith((await create(server, 'writer', ['team'])).key);
+  expect((await call(writer, 'remember', { content: 'for the team', space: 'team' })).isError).toBeFalsy();
+  for (const given of [{}, { space: 'other' }]) {
+    const refused = await call(writer, 'remember', { content: 'elsewhere', ...given });
+    expect(refused).toMatchObject({ isError: true, content: [{ text: expect.stringMatching(/^forbidden: /) }] });
+  }
+  const reader = await agentWith((await create(server, 'reader', ['team'])).key);
+  expect(await call(reader, 'recall', { query: 'team', space: 'team' })).toMatchObject({
+    structuredContent: { memories: [{ content: 'for the team', written_by: 'writer' }] },
+  });
+  expect((await call(reader, 'forget', { id: 'any', space: 'team' })).isError).toBe(true);
+  await expect(agentWith('')).rejects.toThrow(/401|unauthenticated/i);
+  await Promise.all([writer.close(), reader.close()]);
+});
+
+describe('a node that runs alone', () => {
+  let alone: RunningServer;
+  /** A key with each role. */
+  const keys = new Map<Role, string>();
+  const invalid: Record<string, string | undefined> = { none: undefined, malformed: 'engram_abc', foreign: '' };
+
+  beforeAll(async () => {
+    const data = join(directory, 'alone');
+    const expired = newSecretKey();
+    // Written as an earlier run of the node would have left it.
+    const stored = storedKey({
+      id: expired.id,
+      name: 'old',
+      roles: ['admin', 'operator'],
+      spaces: ['*'],
+      createdAtMs: 0,
+      expiresAtMs: 1_000,
+      secrets: [{ sha256: hashOfSecret(expired.secret) }],
+    });
+    alone = await start('alone');
+    await alone.close('the keys are exchanged');
+    writeFileSync(join(data, 'keys.json'), JSON.stringify({ [expired.id]: stored }));
+    alone = await start('alone');
+    for (const role of roleNames) {
+      const isOfSpaces = ['reader', 'writer', 'admin'].includes(role);
+      keys.set(role, (await create(alone, role, isOfSpaces ? ['team-*', 'default'] : undefined)).key);
+    }
+    const revoked = await create(alone, 'operator');
+    expect((await ask(alone, localAccess(alone).key, 'DELETE', `/api/v1/keys/${revoked.id}`)).status).toBe(200);
+    Object.assign(invalid, { expired: expired.text, revoked: revoked.key, foreign: newSecretKey().text });
+  });
+
+  interface Route {
+    readonly method: string;
+    readonly path: string;
+    readonly operationId: string;
+  }
+  async function routes(): Promise<readonly Route[]> {
+    const { paths } = JSON.parse((await ask(alone, undefined, 'GET', '/openapi.json')).text) as {
+      paths: Record<string, Record<string, { operationId: string }>>;
+    };
+    return Object.entries(paths).flatMap(([path, methods]) =>
+      Object.entries(methods).map(([method, { operationId }]) => ({
+        method: method.toUpperCase(),
+        path: path.replaceAll(/\{\w+\}/g, 'unknown'),
+        operationId,
+      })),
+    );
+  }
+
+  test('every route refuses requests without a valid key, except those that say nothing', async () => {
+    const open: string[] = [];
+    for (const { method, path, operationId } of await routes())
+      for (const [kind, key] of Object.entries(invalid)) {
+        if (permissionOf(operationId) === 'nothing') {
+          open.push(path);
+          expect((await ask(alone, key, method, path)).status, `${method} ${path} with ${kind}`).toBe(200);
+          continue;
+        }
+        const { status, body, headers } = await ask(alone, key, method, path);
+        expect([status, body.error?.code], `${method} ${path} with ${kind}`).toEqual([401, 'unauthenticated']);
+        expect(headers.get('www-authenticate')).toBe('Bearer realm="engram"');
+      }
+    expect([...new Set(open)].sort()).toEqual(['/', '/api/v1/openapi.json', '/livez', '/openapi.json', '/readyz']);
+  });
+
+  test('every route refuses the roles that do not allow it, and no others', async () => {
+    for (const { method, path, operationId } of await routes()) {
+      const permission = permissionOf(operationId)!;
+      if (permission === 'nothing' || operationId.startsWith('shutdown')) continue;
+      for (const role of roleNames) {
+        const isAllowed = (roles[role] as readonly string[]).includes(permission);
+        const { status, body } = await ask(alone, keys.get(role), method, path);
+        const isRefused = status === 403 && body.error?.code === 'forbidden';
+        // Most requests fail, because they have no body. What counts is why.
+        expect([isRefused, status === 401], `${method} ${path} as ${role}`).toEqual([!isAllowed, false]);
+      }
+    }
+  });
+
+  test('every call of gRPC refuses invalid keys, and the roles that do not allow it', async () => {
+    const space = { memorySpace: 'team-a' };
+    const spaced = { ...space, id: 'unknown' };
+    const calls: Record<Exclude<keyof typeof MemoryDefinition.methods, 'storeStream'>, [string, object]> = {
+      store: ['write', { draft: { memorySpace: 'team-a', content: 'tea' } }],
+      recall: ['read', { cue: { text: 'tea' }, spaces: ['team-a'] }],
+      get: ['read', spaced],
+      forget: ['write', spaced],
+      list: ['read', space],
+      listSpaces: ['describe', {}],
+      getSpace: ['describe', space],
+      listPatterns: ['read', space],
+      setSpacePolicy: ['manage', { memorySpace: 'team-a', policy: {} }],
+      listConflicts: ['read', {}],
+      decideConflict: ['manage', { ...spaced, strategy: 1 }],
+    };
+    const codeOf = async (key: string | undefined, call: (client: MemoryClient) => Promise<unknown>) => {
+      const client = createMemoryClient({ address: alone.grpcAddress, ...(key !== undefined && { key }) });
+      try {
+        return await call(client).then(
+          () => 'done',
+          (error: EngramError) => error.code,
+        );
+      } finally {
+        client.close();
+      }
+    };
+    const stream = async (client: MemoryClient): Promise<void> => {
+      const batches = [{ drafts: [{ memorySpace: 'team-a', content: 'milk' }] }];
+      for await (const answer of client.storeStream(batches)) expect(answer.results).toHaveLength(1);
+    };
+    const all = [
+      ...Object.entries(calls).map(([name, [permission, request]]) => {
+        const call = (client: MemoryClient) =>
+          (client as unknown as Record<string, (request: object) => Promise<unknown>>)[name]!(request);
+        return { name, permission, call };
+      }),
+      { name: 'storeStream', permission: 'write', call: stream },
+    ];
+    expect(all.map(({ name }) => name).sort()).toEqual(Object.keys(MemoryDefinition.methods).sort());
+    for (const { name, permission, call } of all) {
+      for (const [kind, key] of Object.entries(invalid))
+        expect(await codeOf(key, call), `${name} with ${kind}`).toBe('unauthenticated');
+      for (const role of roleNames) {
+        const isAllowed = (roles[role] as readonly string[]).includes(permission);
+        expect((await codeOf(keys.get(role), call)) === 'forbidden', `${name} as ${role}`).toBe(!isAllowed);
+      }
+    }
+  });
+
+  test('a stream without a valid key, or without the right to write, is refused before it sends anything', async () => {
+    for (const key of [undefined, keys.get('reader')]) {
+      const client = createMemoryClient({ address: alone.grpcAddress, ...(key !== undefined && { key }) });
+      const silent = { [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => undefined) }) };
+      const refused = client.storeStream(silent)[Symbol.asyncIterator]().next();
+      await expect(refused).rejects.toMatchObject({ code: key === undefined ? 'unauthenticated' : 'forbidden' });
+      client.close();
+    }
+  });
+
+  test('a space that the key does not name looks like one that does not exist', async () => {
+    const local = localAccess(alone).key;
+    await ask(alone, local, 'POST', '/api/v1/memory', { content: 'secret tea', memory_space: 'other' });
+    await ask(alone, local, 'POST', '/api/v1/memory', { id: 'm1', content: 'open tea', memory_space: 'team-a' });
+    const reader = keys.get('reader');
+    for (const path of [
+      '/api/v1/memory?space=',
+      '/api/v1/memory/m1?space=',
+      '/api/v1/spaces/',
+      '/api/v1/recall?q=tea&space=',
+    ]) {
+      const [hidden, unknown] = await Promise.all([
+        ask(alone, reader, 'GET', `${path}other`),
+        ask(alone, reader, 'GET', `${path}team-unknown`),
+      ]);
+      const told = ({ status, body }: Answer) => [status, body.error?.code];
+      expect([path, ...told(hidden)]).toEqual([path, ...told(unknown)]);
+      expect(hidden.status).toBe(404);
+    }
+    const everywhere = await ask(alone, reader, 'POST', '/api/v1/recall', { cue: { text: 'tea' }, spaces: '*' });
+    expect(everywhere.status, everywhere.text).toBe(200);
+    expect(everywhere.text).toContain('open tea');
+    expect(everywhere.text).not.toContain('secret');
+    expect((await ask(alone, reader, 'GET', '/api/v1/spaces')).text).not.toContain('other');
+  });
+
+  test('a batch stores the memories that the key allows, and refuses each of the others', async () => {
+    const batch = ['team-a', 'other', 'team-b', 'other'].map((space, at) => ({
+      content: `item ${at}`,
+      memory_space: space,
+    }));
+    const send = () =>
+      ask(alone, keys.get('writer'), 'POST', '/api/v1/memory/batch', batch, { 'idempotency-key': 'once' });
+    const first = await send();
+    const outcomes = ({ body }: Answer) =>
+      (body as unknown as { outcome: string; error?: { code: string } }[]).map(
+        ({ outcome, error }) => error?.code ?? outcome,
+      );
+    expect(outcomes(first)).toEqual(['stored', 'forbidden', 'stored', 'forbidden']);
+    // The keys of the items did not move when some were refused.
+    expect(outcomes(await send())).toEqual(['already_stored', 'forbidden', 'already_stored', 'forbidden']);
+  });
+
+  test('a rotated key has two valid secrets for a while, and one when the overlap is zero', async () => {
+    const local = localAccess(alone).key;
+    const { id, key: first } = await create(alone, 'monitor');
+    const rotate = async (overlap: string) =>
+      (await ask(alone, local, 'POST', `/api/v1/keys/${id}/rotate`, { overlap })).body.key;
+    const statuses = (...all: readonly string[]) =>
+      Promise.all(all.map(async (key) => (await ask(alone, key, 'GET', '/health')).status));
+    const second = await rotate('1h');
+    expect(await statuses(first, second)).toEqual([200, 200]);
+    const third = await rotate('0s');
+    expect(await statuses(first, second, third)).toEqual([401, 401, 200]);
+  });
+
+  test('only the user of the node can read the files with keys, and they contain no secret of a client', ({ skip }) => {
+    skip(process.platform === 'win32', 'Windows has no file modes');
+    for (const name of ['keys.json', 'local-access.json'])
+      expect((statSync(join(alone.dataDirectory, name)).mode & 0o777).toString(8)).toBe('600');
+    const stored = readFileSync(join(alone.dataDirectory, 'keys.json'), 'utf8');
+    for (const key of keys.values()) expect(stored).not.toContain(key.split('_')[2]);
+  });
+
+  test('a node whose keys cannot be read does not start', async () => {
+    const broken = await start('broken');
+    await broken.close('its keys are damaged');
+    writeFileSync(join(directory, 'broken', 'keys.json'), '{"abc": 1}');
+    await expect(start('broken')).rejects.toMatchObject({ code: 'store_damaged' });
+    rmSync(join(directory, 'broken', 'keys.json'));
+    await start('broken');
+  });
+});
+
+test('where keys are optional, requests without one are answered, but cannot create keys', async () => {
+  const open = await start('optional', { ENGRAM_SERVER_AUTH_MODE: 'optional' });
+  expect((await ask(open, undefined, 'POST', '/api/v1/memory', { content: 'tea' })).status).toBe(201);
+  expect((await ask(open, newSecretKey().text, 'GET', '/api/v1/memory')).status).toBe(401);
+  const request = { name: 'me', roles: ['operator'] };
+  expect((await ask(open, undefined, 'POST', '/api/v1/keys', request)).status).toBe(403);
+  expect((await ask(open, localAccess(open).key, 'POST', '/api/v1/keys', request)).status).toBe(201);
+});
+
+test('what is administered, and who is refused, is recorded before it happens', async () => {
+  const node = await start('audited');
+  const local = localAccess(node).key;
+  const admin = await create(node, 'admin', ['team-*']);
+  await ask(node, admin.key, 'PUT', '/api/v1/spaces/team-a', { partition_policy: 'available' });
+  await ask(node, admin.key, 'POST', '/api/v1/cluster/rebalance');
+  await ask(node, undefined, 'GET', '/api/v1/recall?q=secret');
+  const { entries, problem } = JSON.parse((await ask(node, local, 'GET', '/api/v1/audit')).text) as {
+    entries: { name?: string; what: string; space?: string; result: string }[];
+    problem?: string;
+  };
+  expect(problem).toBeUndefined();
+  expect(entries.map(({ name, what, space, result }) => [name, what, space, result].join(' ')).slice(0, 6)).toEqual([
+    'local createKey  begun',
+    'local createKey  done',
+    'admin setSpacePolicy team-a begun',
+    'admin setSpacePolicy team-a done',
+    'admin rebalance  forbidden',
+    ' authenticate  missing',
+  ]);
+  expect(JSON.stringify(entries)).not.toMatch(/secret/);
+});
+
+test('a node that cannot record changes nothing, and still serves', async () => {
+  const node = await start('unrecorded');
+  rmSync(join(node.dataDirectory, 'audit'), { recursive: true });
+  writeFileSync(join(node.dataDirectory, 'audit'), 'not a directory');
+  const { key } = localAccess(node);
+  const refused = await ask(node, key, 'POST', '/api/v1/keys', { name: 'x', roles: ['monitor'] });
+  expect([refused.status, refused.body.error?.code]).toEqual([507, 'disk_full']);
+  expect((await ask(node, key, 'POST', '/api/v1/memory', { content: 'tea' })).status).toBe(201);
+});
+
+test('a node without keys says how to turn them on', async () => {
+  const open = await start('none', { ENGRAM_SERVER_AUTH_MODE: 'none' });
+  const { status, text } = await ask(open, undefined, 'GET', '/api/v1/keys');
+  expect(status).toBe(409);
+  expect(text).toContain('server.auth_mode');
+});
+
+test('a stored key with a role of a newer version allows only what this version knows', () => {
+  const stored = { n: 'new', r: ['reader', 'archivist'], s: ['*'], c: 1, h: [['abc']] };
+  expect(apiKeyOf('k1', stored).roles).toEqual(['reader']);
+});
+
+test('all nodes of a cluster know the keys, restrict what they forward, and refuse a revoked key within a second', async () => {
+  const inCluster = {
+    ENGRAM_CLUSTER_ENABLED: 'true',
+    ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',
+    ENGRAM_CLUSTER_SWIM_PRESET: 'fast',
+    ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16',
+    ENGRAM_CLUSTER_REPLICATION_FACTOR: '1',
+  };
+  const first = await start('c1', { ...inCluster, ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '1' });
+  const seeds = { ...inCluster, ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: first.swimAddress! };
+  const nodes = [first, await start('c2', seeds), await start('c3', seeds)];
+  const isBalanced = async () => {
+    const { text } = await ask(first, localAccess(first).key, 'GET', '/api/v1/cluster/balance');
+    return (JSON.parse(text) as { nodes: { primaries: number }[] }).nodes.filter(({ primaries }) => primaries > 0)
+      .length;
+  };
+  await expect.poll(isBalanced).toBe(3);
+  // A write fails if its primary changes meanwhile.
+  await expect
+    .poll(async () => (await ask(first, localAccess(first).key, 'GET', '/api/v1/cluster/rebalance/status')).body)
+    .toMatchObject({ state: 'complete' });
+
+  const { key, id } = await create(first, 'writer', ['team-*']);
+  const statusesOf = (path: string) =>
+    Promise.all(nodes.map(async (node) => (await ask(node, key, 'GET', path)).status));
+  await expect.poll(() => statusesOf('/api/v1/spaces')).toEqual([200, 200, 200]);
+
+  const local = localAccess(first).key;
+  for (let at = 0; at < 12; at++)
+    for (const space of [`team-${at}`, `other-${at}`]) {
+      const stored = await ask(first, local, 'POST', '/api/v1/memory', {
+        content: `tea of ${space}`,
+        memory_space: space,
+      });
+      expect(stored.status, stored.text).toBe(201);
+    }
+  for (const node of nodes) {
+    const everywhere = await ask(node, key, 'POST', '/api/v1/recall', {
+      cue: { text: 'tea' },
+      spaces: '*',
+      limit: 100,
+    });
+    expect(everywhere.text.match(/tea of team-/g), everywhere.text).toHaveLength(12);
+    expect(everywhere.text).not.toContain('other-');
+    const spaces = await ask(node, key, 'GET', '/api/v1/spaces');
+    expect(spaces.text).toContain('team-11');
+    expect(spaces.text).not.toContain('other-');
+  }
+
+  expect((await ask(nodes[1]!, localAccess(nodes[1]!).key, 'DELETE', `/api/v1/keys/${id}`)).status).toBe(200);
+  const revokedAtMs = performance.now();
+  await expect.poll(() => statusesOf('/api/v1/spaces')).toEqual([401, 401, 401]);
+  // The promise is a second on a machine that has time.
+  expect(performance.now() - revokedAtMs).toBeLessThan(5_000);
+});
+
+test('requests from a node that answers everybody are refused where keys are needed', () => {
+  const operations = {} as MemoryOperations;
+  const from = (headers: Record<string, string>): Caller => ({
+    header: (name) => headers[name],
+    remainingMs: () => Infinity,
+    requestId: 'r1',
+  });
+  const strict = forNodes(() => operations, { isOptional: false } as Access);
+  expect(() => strict(from({ 'x-engram-forwarded-by': 'n9' }))).toThrow(/n9 answers clients without a key/);
+  expect(strict(from({ 'x-engram-client': 'node' }))).toBe(operations);
+  expect(forNodes(() => operations)(from({}))).toBe(operations);
+});
+
+test('a node that is cut off for long still shows those who watch it how it is, and refuses the rest', () => {
+  const [watcher, reader] = [newSecretKey(), newSecretKey()];
+  const keyOf = ({ id, secret }: typeof watcher, role: Role): ApiKey => ({
+    id,
+    name: role,
+    roles: [role],
+    spaces: ['*'],
+    createdAtMs: 0,
+    secrets: [{ sha256: hashOfSecret(secret) }],
+  });
+  const known = new Map([watcher, reader].map((key, at) => [key.id, keyOf(key, at === 0 ? 'operator' : 'reader')]));
+  const clock = new ManualClock();
+  const access = new Access({
+    store: { keys: () => known, change: async () => undefined },
+    localKey: keyOf(newSecretKey(), 'admin'),
+    isOptional: false,
+    isCurrent: () => clock.now() === 0,
+    wallClockMs: () => 0,
+    clock,
+    audit: { refused: () => undefined } as unknown as AuditLog,
+  });
+  const rolesOf = ({ text }: typeof watcher) => access.clientOf(`Bearer ${text}`).roles;
+  expect([rolesOf(watcher), rolesOf(reader)]).toEqual([['operator'], ['reader']]);
+  clock.advance(outdatedAfterMs + 1);
+  expect(rolesOf(watcher)).toEqual(['monitor']);
+  expect(() => rolesOf(reader)).toThrow(expect.objectContaining({ code: 'unavailable' }));
+  access.close();
+});

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { resolveConfig } from '@engram/cli/config';
+import { peerDiscovery } from '../src/peer-discovery.js';
+
+const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
+
+function discoveryFrom(env: Record<string, string>) {
+  return peerDiscovery(
+    resolveConfig({ env: { ENGRAM_CLUSTER_ENABLED: 'true', ...env }, flags: {} }).config.cluster,
+    log,
+  );
+}
+
+test('without sources in the configuration there is no discovery', () => {
+  expect(discoveryFrom({})).toBeUndefined();
+});
+
+test('static seeds are used in addition to the listed sources', async () => {
+  await using discovery = discoveryFrom({
+    ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'multicast',
+    ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: '10.0.0.5:7946',
+  });
+  expect(
+    discovery
+      ?.health()
+      .sources.map(({ source }) => source)
+      .sort(),
+  ).toEqual(['multicast', 'static']);
+});
+
+test('a source that does not work on this machine is refused, and the error names its configuration key', () => {
+  const asked = {
+    ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'multicast',
+    ENGRAM_CLUSTER_DISCOVERY_MULTICAST_INTERFACE: 'no-such-interface',
+  };
+  expect(() => discoveryFrom(asked)).toThrow(
+    expect.objectContaining({
+      code: 'invalid_config',
+      message: expect.stringMatching(/^cluster\.discovery\.multicast cannot be used: .*no-such-interface/) as string,
+      hint: expect.stringContaining('engram config check') as string,
+    }) as Error,
+  );
+});

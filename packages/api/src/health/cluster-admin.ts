@@ -1,0 +1,144 @@
+/** Admin commands for the cluster, and how far the cluster has carried them out. */
+import { withoutLost } from '@engram/cluster';
+import { EngramError, type NodeId } from '@engram/kernel';
+import {
+  replicasOf,
+  planPlacement,
+  previewMoves,
+  type ClusterMap,
+  type MovePreview,
+  type NodeState,
+  type PlacementPlan,
+  type PlacementStrategy,
+} from '@engram/placement';
+import { MoveProgress, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
+import { isAliveIn, isLostIn, type Membership } from '@engram/cluster/internal/membership';
+
+/** The admin interface of a node that runs alone: there is no cluster to change. */
+export const noClusterAdmin: ClusterAdmin = {
+  strategy: 'zone_aware',
+  moves: new MoveProgress(),
+  execute: runsAlone,
+  setMinorityMode: runsAlone,
+  compareReplicas: async () => new Map(),
+  writesInFlight: () => 0,
+  batchEntries: 0,
+};
+
+async function runsAlone(): Promise<never> {
+  throw new EngramError('runs_alone', 'this node runs alone, so there is no cluster to change', {
+    hint: 'Ask a node of a cluster, or start this one with --cluster-mode distributed or cluster.enabled = true.',
+  });
+}
+
+/** Difference between the current map and the table that the planner would choose. */
+export interface MovesLeft {
+  readonly plan: PlacementPlan;
+  readonly preview: MovePreview;
+  /** Replicas that are being filled. */
+  readonly underWay: number;
+  /**
+   * Replicas to send, primaries to hand over and replicas being filled. 0 if every replica and every primary is in
+   * its planned place.
+   */
+  readonly left: number;
+}
+
+/**
+ * Plans like the controller does, which takes some milliseconds for a thousand partitions. Handovers to a node that
+ * is down are not counted: that node becomes primary again after its return, and nothing can be done until then.
+ */
+export function movesLeft(map: ClusterMap, strategy: PlacementStrategy, membership: Membership): MovesLeft {
+  const isAlive = isAliveIn(membership);
+  const plan = planPlacement(withoutLost(map, isLostIn(membership)), undefined, { strategy });
+  const planned = previewMoves(map.table, plan.table);
+  const preview = { ...planned, primaries: planned.primaries.filter(({ to }) => isAlive(to)) };
+  const underWay = map.table.filter(({ moving }) => moving).length;
+  const copied = new Set(preview.replicas.map(({ partition }) => partition));
+  const marked = map.table.filter(({ moving }, partition) => moving && !copied.has(partition)).length;
+  return { plan, preview, underWay, left: preview.replicas.length + preview.primaries.length + marked };
+}
+
+/** Why the map cannot be changed now. An external coordinator is named, because that is what an operator has to repair. */
+export function mapBlockers(placement: PlacementView): string[] {
+  const { name = 'builtin', problem } = placement.coordinator ?? {};
+  if (problem === undefined && placement.hasQuorum()) return [];
+  if (name === 'builtin') return ['this node does not reach a majority of the voters, and without one nothing moves'];
+  const why = problem ?? `${name} grants this node no lease`;
+  return [`${why}; repair ${name} or the connection to it, and moves go on by themselves`];
+}
+
+/** Reasons why moves make no progress, as sentences. Empty if nothing blocks them. */
+export function moveBlockers(
+  map: ClusterMap,
+  { preview }: MovesLeft,
+  placement: PlacementView,
+  isAlive: (node: NodeId) => boolean,
+): string[] {
+  const blocked: string[] = [];
+  if (map.movesPaused) blocked.push('moves are paused; POST /api/v1/cluster/rebalance/resume lets them go on');
+  blocked.push(...mapBlockers(placement));
+  const away = [...new Set(preview.replicas.flatMap(({ partition, to }) => [to, map.table[partition]!.primary]))]
+    .filter((id) => !isAlive(id))
+    .sort();
+  for (const id of away) blocked.push(`node ${id} is not alive, and a copy would come from or go to it`);
+  const led = map.table.filter(({ primary }) => !isAlive(primary)).length;
+  if (led > 0)
+    blocked.push(
+      `${led} partitions have no primary that is alive; when too few of their copies are left to choose one, partition_policy available lets the best of them lead: POST /api/v1/cluster/replication/config`,
+    );
+  return blocked;
+}
+
+/** Why a node that is being decommissioned keeps replicas: drained nodes accept none until they are undrained. */
+export function decommissionBlockers({ roster }: ClusterMap): string[] {
+  const drained = roster.filter(({ state }) => state === 'draining').map(({ id }) => id);
+  return drained.length === 0 ? [] : [`drained nodes take no copies: ${drained.join(', ')}; undrain them`];
+}
+
+/** Why a drained node is still primary of partitions: no other replica can become primary. */
+export function drainBlockers(
+  { roster, table }: ClusterMap,
+  node: NodeId,
+  isAlive: (node: NodeId) => boolean,
+): string[] {
+  const takers = new Set(roster.filter(({ id, state }) => state === 'active' && isAlive(id)).map(({ id }) => id));
+  const alone = table.filter(
+    ({ primary, followers: replicas }) => primary === node && !replicas.some((id) => takers.has(id)),
+  ).length;
+  return alone === 0 ? [] : [`${alone} partitions have no other copy on a node that is alive and takes primaries`];
+}
+
+/** Nodes that were permanently removed from the roster and have not rejoined with another disk. */
+export function removedFrom(map: ClusterMap | undefined): ReadonlySet<NodeId> {
+  const removed = new Set(map?.removed?.map(({ id }) => id));
+  for (const { id } of map?.roster ?? []) removed.delete(id);
+  return removed;
+}
+
+/** `removed`: decommissioned, and no longer in the roster. */
+export type RosterState = NodeState | 'removed';
+
+/** State of a node in the cluster map. Undefined for a node that the map has never had. */
+export function rosterStateOf({ roster, removed = [] }: ClusterMap, node: NodeId): RosterState | undefined {
+  const known = roster.find(({ id }) => id === node);
+  return known?.state ?? (removed.some(({ id }) => id === node) ? 'removed' : undefined);
+}
+
+/** Roles that a node still has in the cluster. */
+export interface NodeDuties {
+  readonly state: RosterState | undefined;
+  readonly primaries: number;
+  readonly copies: number;
+  readonly votes: boolean;
+}
+
+export function nodeRolesOf(map: ClusterMap, node: NodeId): NodeDuties {
+  const { table, voters } = map;
+  return {
+    state: rosterStateOf(map, node),
+    primaries: table.filter(({ primary }) => primary === node).length,
+    copies: table.filter((placement) => replicasOf(placement).includes(node)).length,
+    votes: voters.some(({ id }) => id === node),
+  };
+}

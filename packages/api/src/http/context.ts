@@ -1,0 +1,107 @@
+import type { ErrorCode } from '@engram/kernel';
+import type { ClusterAdmin, PlacementView } from '@engram/cluster/node';
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
+import type {
+  FastifyBaseLogger,
+  FastifyInstance,
+  FastifyRequest,
+  RawReplyDefaultExpression,
+  RawRequestDefaultExpression,
+  RawServerDefault,
+} from 'fastify';
+import type { Access } from '../access/access.js';
+import type { KeyAdmin } from '../access/key-admin.js';
+import type { Membership } from '@engram/cluster/internal/membership';
+import type { Engine, MemoryOperations, OperationName } from '@engram/engine/node';
+import type { ModelStatus } from '../models/models.js';
+import type { ServerMetrics } from '../metrics/index.js';
+import type { Backups } from '@engram/backup/backups';
+import type { Restores } from '@engram/backup/restores';
+import type { HttpLimits } from './limits.js';
+import type { RequestValidators } from './validation.js';
+
+/** A key of the configuration with its effective value. */
+export interface PrintableValue {
+  readonly path: string;
+  /** The value in the notation of the file, `(not set)`, or `(secret)` for a secret. */
+  readonly written: string;
+  /** The same as JSON. Absent when the key is not set. */
+  readonly value?: unknown;
+  /** Where the value was set. */
+  readonly source: string;
+}
+
+/** The Fastify server as the routes use it. The schemas determine the types of requests. */
+export type HttpServer = FastifyInstance<
+  RawServerDefault,
+  RawRequestDefaultExpression,
+  RawReplyDefaultExpression,
+  FastifyBaseLogger,
+  TypeBoxTypeProvider
+>;
+
+/** The part of the engine that HTTP needs. */
+export type HttpEngine = Pick<
+  Engine,
+  | 'nodeId'
+  | 'version'
+  | 'store'
+  | 'storeBatch'
+  | 'get'
+  | 'list'
+  | 'forget'
+  | 'recall'
+  | 'spaces'
+  | 'listSpaces'
+  | 'space'
+  | 'patterns'
+  | 'setSpacePolicy'
+  | 'listConflicts'
+  | 'decideConflict'
+  | 'health'
+  | 'ready'
+  | 'status'
+>;
+
+/** What every route receives. */
+export interface RouteContext {
+  /** The engine of this node, for its identity and health. */
+  readonly engine: HttpEngine;
+  /** The operations on memories for one request: those of this node, or of the whole cluster. */
+  readonly memoryFor: (request: FastifyRequest, signal?: AbortSignal) => MemoryOperations;
+  readonly membership: Membership;
+  readonly placement: PlacementView;
+  /** Executes admin commands of the cluster. */
+  readonly operator: ClusterAdmin;
+  /** Undefined where a test needs none. */
+  readonly backups: Backups | undefined;
+  readonly restores: Restores | undefined;
+  readonly metrics: ServerMetrics;
+  readonly log: FastifyBaseLogger;
+  readonly limits: Required<HttpLimits>;
+  readonly validators: RequestValidators;
+  /** Every effective configuration value, without secrets. */
+  readonly effectiveConfig: () => readonly PrintableValue[];
+  /** What an operator should look at although the node works. */
+  readonly warnings: () => readonly string[];
+  readonly models: () => readonly ModelStatus[];
+  readonly onShutdownRequested: () => void;
+  /** Manages the keys of clients. Undefined where everybody may do everything. */
+  readonly keys: KeyAdmin | undefined;
+  readonly access: Access | undefined;
+  /** Milliseconds since 1970. */
+  readonly wallClockMs: () => number;
+}
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** The name of this route in the metrics. Routes without a name are not counted. */
+    readonly operation?: OperationName;
+    /** A POST that changes nothing if its answer is not read. */
+    readonly answersReads?: boolean;
+    /** Traced although it has no `operation`. */
+    readonly isTraced?: boolean;
+    /** Errors of this route in addition to those of every route, for the OpenAPI document. */
+    readonly errors?: readonly ErrorCode[];
+  }
+}

@@ -1,0 +1,135 @@
+import { Type } from 'typebox';
+import { readinessOf } from '../../health/node-health.js';
+import type { HttpServer, RouteContext } from '../context.js';
+import { rejectCrossOrigin } from '../cross-origin.js';
+import * as schemas from '../schemas.js';
+import { healthFields, statusFields } from '../wire.js';
+
+const { ref } = schemas;
+const tags = ['System'];
+
+export function systemRoutes(
+  server: HttpServer,
+  { engine, membership, placement, metrics, warnings, models, onShutdownRequested, keys }: RouteContext,
+): void {
+  server.get(
+    '/livez',
+    {
+      schema: {
+        operationId: 'livez',
+        tags,
+        summary: 'Check liveness',
+        response: { 200: Type.Object({ alive: Type.Boolean() }, { description: 'It runs.' }) },
+      },
+    },
+    () => ({ alive: true }),
+  );
+
+  server.get(
+    '/readyz',
+    {
+      schema: {
+        operationId: 'readyz',
+        tags,
+        summary: 'Check readiness',
+        description:
+          'Ready means that writes sent now are taken. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, and whenever it does not reach a majority of it.',
+        response: { 200: ref(schemas.Readiness), 503: ref(schemas.Readiness) },
+      },
+    },
+    (_request, reply) => {
+      const { ready, reasons } = readinessOf(engine.ready(), membership, placement);
+      reply.code(ready ? 200 : 503);
+      // Everybody may ask this, and where keys are wanted the reasons are nobody's business.
+      return { ready, reasons: keys ? [] : reasons };
+    },
+  );
+
+  for (const [url, operationId] of [
+    ['/health', 'health'],
+    ['/api/v1/system/health', 'systemHealth'],
+  ] as const) {
+    server.get(
+      url,
+      {
+        schema: {
+          operationId,
+          tags,
+          summary: 'Get node health',
+          description:
+            '200 while it serves, degraded or not; 503 once it has failed, and while it does not reach a majority of its cluster.',
+          response: { 200: ref(schemas.Health), 503: ref(schemas.Health) },
+        },
+      },
+      (_request, reply) => {
+        const health = healthFields(engine.status(), membership, placement);
+        reply.code(health.status === 'failed' || health.status === 'no_quorum' ? 503 : 200);
+        return { ...health, warnings: [...warnings()] };
+      },
+    );
+  }
+
+  server.get(
+    '/api/v1/system/status',
+    {
+      schema: {
+        operationId: 'systemStatus',
+        tags,
+        summary: 'What `engram status` shows',
+        response: { 200: ref(schemas.SystemStatus) },
+      },
+    },
+    () => ({
+      ...statusFields(engine.status(), membership, placement),
+      warnings: [...warnings()],
+      models: [...models()],
+    }),
+  );
+
+  server.get(
+    '/metrics',
+    {
+      schema: {
+        operationId: 'metrics',
+        tags,
+        summary: 'Metrics in the Prometheus text format',
+        response: {
+          200: {
+            description: 'The metrics; docs/metrics.md explains each.',
+            content: { 'text/plain': { schema: Type.String() } },
+          },
+        },
+      },
+    },
+    async (_request, reply) => {
+      const text = await metrics.render();
+      // The text is sent unchanged, without a schema.
+      return reply.type(metrics.contentType).serializer(String).send(text);
+    },
+  );
+
+  server.post(
+    '/api/v1/shutdown',
+    {
+      schema: {
+        operationId: 'shutdown',
+        tags,
+        summary: 'Stop the node',
+        description:
+          'Answers first; then requests under way are finished, the store is made durable and the process ends.',
+        response: {
+          202: Type.Object(
+            { status: Type.Literal('shutting_down'), node: Type.String() },
+            { description: 'It will stop.' },
+          ),
+        },
+      },
+    },
+    (request, reply) => {
+      rejectCrossOrigin(request);
+      reply.raw.once('close', onShutdownRequested);
+      reply.code(202);
+      return { status: 'shutting_down' as const, node: engine.nodeId };
+    },
+  );
+}

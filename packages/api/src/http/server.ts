@@ -1,0 +1,358 @@
+/**
+ * The HTTP server of a node. Routes declare the schemas of their requests and answers. This file contains what all
+ * routes share: reading bodies, validating requests, answering errors, and limiting the work in progress.
+ */
+import { OpenConnections } from '../open-connections.js';
+import { randomBytes } from 'node:crypto';
+import { EngramError } from '@engram/kernel';
+import { DEFAULT_PARTITIONS, partitionOf } from '@engram/placement';
+import { unsplit, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
+import {
+  fastify,
+  LogController,
+  type FastifyBaseLogger,
+  type FastifyError,
+  type FastifyReply,
+  type FastifyRequest,
+  type RawServerDefault,
+} from 'fastify';
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
+import type { Access } from '../access/access.js';
+import { KeyAdmin } from '../access/key-admin.js';
+import { SingleNodeMembership, peersOf, type Membership } from '@engram/cluster/internal/membership';
+import { noClusterAdmin } from '../health/cluster-admin.js';
+import type { ServerMetrics } from '../metrics/index.js';
+import { publishOpenApi } from '../openapi/openapi.js';
+import { operationsAlone, type OperationsFor } from '@engram/engine/node';
+import { wallClockMs } from '@engram/kernel/node';
+import { givenRequestId, requestIdHeader } from '@engram/rpc/headers';
+import { Admission } from './admission.js';
+import { boundAnswers } from './answers.js';
+import { authorize } from './authorize.js';
+import { admitBodies, readBodies } from './bodies.js';
+import { callerOf } from './caller.js';
+import { clusterSchemas } from './cluster-schemas.js';
+import { comparisonSchemas } from './comparison-schemas.js';
+import { splitSchemas } from './split-schemas.js';
+import { operationSchemas } from './operation-schemas.js';
+import { placementSchemas } from './placement-schemas.js';
+import type { HttpEngine, HttpServer, PrintableValue, RouteContext } from './context.js';
+import { answerClientError, errorResponse, toEngramError } from './errors.js';
+import { httpsServer } from './https.js';
+import { KnownHosts } from './known-hosts.js';
+import { faultOfEmbedding, faultOfMcpOrigin } from './cross-origin.js';
+import { resolveHttpLimits, type HttpLimits } from './limits.js';
+import { keySchemas } from './key-schemas.js';
+import { lingerOnClose } from './linger.js';
+import { isVerbose } from '../verbose.js';
+import { wellFormedJson } from '../well-formed-json.js';
+import type { Backups } from '@engram/backup/backups';
+import type { Restores } from '@engram/backup/restores';
+import { backupSchemas } from './backup-schemas.js';
+import { backupRoutes } from './routes/backup.js';
+import { batchRoutes } from './routes/batch.js';
+import { clusterRoutes } from './routes/cluster.js';
+import { conflictRoutes } from './routes/conflicts.js';
+import { keyRoutes } from './routes/keys.js';
+import { mcpRoutes } from './routes/mcp.js';
+import { memoryRoutes } from './routes/memory.js';
+import { comparisonRoutes } from './routes/comparison.js';
+import { splitRoutes } from './routes/split.js';
+import { operationRoutes } from './routes/operations.js';
+import { pageRoutes } from './routes/page.js';
+import { placementRoutes } from './routes/placement.js';
+import { recallRoutes } from './routes/recall.js';
+import { rootRoutes } from './routes/root.js';
+import { spaceRoutes } from './routes/spaces.js';
+import { systemRoutes } from './routes/system.js';
+import { sharedSchemas } from './schemas.js';
+import type { ClientTls } from '../tls/client-tls.js';
+import type { Tracing } from '../tracing/tracing.js';
+import { answerUnknownRoutes } from './unknown-routes.js';
+import { requestValidators, validationError } from './validation.js';
+
+export interface HttpServerOptions {
+  readonly engine: HttpEngine;
+  /** Executes requests about memories. @default the engine */
+  readonly operationsFor?: OperationsFor;
+  /** Checks the keys of clients. `operationsFor` must check them as well. @default everybody may do everything */
+  readonly access?: Access | undefined;
+  /** @default a node that runs alone */
+  readonly membership?: Membership;
+  /** A pino logger, or an object with its methods. Only failures of the server are logged, not each request. */
+  readonly log: FastifyBaseLogger;
+  readonly metrics: ServerMetrics;
+  /** @default nothing is traced */
+  readonly tracing?: Tracing | undefined;
+  readonly limits?: HttpLimits;
+  /** Limits the requests in progress, possibly shared with gRPC. @default a separate one with the limits above */
+  readonly admission?: Admission;
+  /**
+   * Limits the bytes of answers that clients have not read yet, possibly shared with gRPC. @default a separate one
+   * with the same limit as for bodies
+   */
+  readonly answers?: Admission;
+  /**
+   * Host names of this node in addition to IP addresses and private names, which no stranger can register. `*`
+   * allows every name.
+   * @default none
+   */
+  readonly allowedHosts?: readonly string[];
+  /** Whether only this machine can reach the node. Its only private name is then `localhost`. @default false */
+  readonly isLocal?: boolean;
+  /** Serves HTTPS instead of HTTP. The names of the certificate are host names of this node. @default HTTP */
+  readonly tls?: ClientTls | undefined;
+  /** What an operator should look at although the node works. @default nothing */
+  readonly warnings?: () => readonly string[];
+  /** The local models of this node. @default none */
+  readonly models?: RouteContext['models'];
+  /** Which node has which partitions. @default this node has all of them */
+  readonly placement?: PlacementView;
+  /** @default refuses every admin command, because the node runs alone */
+  readonly operator?: ClusterAdmin;
+  /** Makes backups, and restores them. @default the routes for it answer that this node cannot */
+  readonly backups?: Backups;
+  readonly restores?: Restores;
+  /** Every effective configuration value, without secrets. @default none */
+  readonly effectiveConfig?: () => readonly PrintableValue[];
+  /** Called after the answer to `POST /api/v1/shutdown` was written. */
+  readonly onShutdownRequested: () => void;
+}
+
+/** Node.js refuses a request line with headers above 16 KiB, so no path parameter can be longer. */
+const HEADER_BYTES_MAX = 16_384;
+
+/** How often timeouts are checked. A late request can exceed its time by as much. The default of Node.js is 30 s. */
+const LATE_CHECK_MS = 5_000;
+
+/** The schemas that the routes refer to. */
+export const allSchemas = [
+  ...sharedSchemas,
+  ...clusterSchemas,
+  ...comparisonSchemas,
+  ...placementSchemas,
+  ...operationSchemas,
+  ...splitSchemas,
+  ...keySchemas,
+  ...backupSchemas,
+];
+
+/** Validators depend only on the schemas, so all servers of a process share them. */
+const validators = requestValidators(allSchemas);
+
+/** The placement of a node that runs alone: it has every partition. */
+export const unplaced: PlacementView = {
+  map: () => undefined,
+  replication: () => undefined,
+  partitionOf: (space) => partitionOf(space, DEFAULT_PARTITIONS),
+  steward: () => undefined,
+  hasQuorum: () => true,
+  coordinator: undefined,
+  isAlive: () => true,
+  problemWith: () => undefined,
+  isInMinorityMode: false,
+  formats: undefined,
+  split: () => unsplit,
+  failure: undefined,
+  isRemoved: false,
+  hasLostVote: false,
+  refusals: () => ({ calls: 0, claims: 0 }),
+  comparisons: () => undefined,
+};
+
+/** Builds the server. `listen` starts it. `close` lets requests in flight finish and then stops. */
+export function createHttpServer(options: HttpServerOptions): HttpServer {
+  const {
+    engine,
+    operationsFor = operationsAlone(engine),
+    log,
+    metrics,
+    effectiveConfig = () => [],
+    placement = unplaced,
+    operator = noClusterAdmin,
+    onShutdownRequested,
+    access,
+  } = options;
+  const membership = options.membership ?? new SingleNodeMembership(engine.nodeId, engine.status().startedAtMs);
+  const limits = resolveHttpLimits(options.limits);
+  const admission = options.admission ?? new Admission(limits.storesInFlightMax, limits.requestBytesInFlightMax);
+  const hosts = new KnownHosts({
+    allowed: options.allowedHosts ?? [],
+    certified: () => options.tls?.files.current.names ?? [],
+    isLocal: options.isLocal ?? false,
+    log,
+    metrics,
+  });
+  const nextRequestId = requestIds();
+
+  const server: HttpServer = fastify<RawServerDefault>({
+    loggerInstance: log,
+    logController: new LogController({ disableRequestLogging: true }),
+    childLoggerFactory: (logger) => logger,
+    genReqId: ({ headers }) => givenRequestId(headers[requestIdHeader]) ?? nextRequestId(),
+    bodyLimit: limits.bodyBytesMax,
+    requestTimeout: limits.requestTimeoutMs,
+    keepAliveTimeout: limits.keepAliveTimeoutMs,
+    http: {
+      headersTimeout: limits.headersTimeoutMs,
+      maxHeaderSize: HEADER_BYTES_MAX,
+      connectionsCheckingInterval: Math.min(LATE_CHECK_MS, limits.headersTimeoutMs),
+      // Node.js would answer without a body. The `onRequest` hook below answers in the common error format.
+      requireHostHeader: false,
+    },
+    ...(options.tls && { serverFactory: httpsServer(options.tls, limits.headersTimeoutMs, nextRequestId) }),
+    // During shutdown, requests on open connections still get the answer of the engine.
+    return503OnClosing: false,
+    routerOptions: { maxParamLength: HEADER_BYTES_MAX },
+    schemaController: {
+      compilersFactory: {
+        // The framework passes a collection of schemas for each scope. Here the schemas are the same in all scopes.
+        buildValidator: (() =>
+          ({ schema, httpPart }: { schema: object; httpPart?: string }) =>
+            validators.validate(schema, httpPart)) as never,
+        // Compiled serializers would save a microsecond per request but cost half a second at every start.
+        buildSerializer: () => () => (value) => wellFormedJson(JSON.stringify(value)),
+      },
+    },
+    schemaErrorFormatter: (errors, part) => validationError(errors, part),
+    frameworkErrors: (error, request, reply) => answerError(error, request, reply),
+    clientErrorHandler: (error, socket) => answerClientError(error, socket, nextRequestId()),
+  }).withTypeProvider<TypeBoxTypeProvider>();
+
+  server.server.maxConnections = limits.connectionsMax;
+  const open = new OpenConnections();
+  // One address leaves room for others, such as whoever checks whether the node is alive.
+  server.server.on('connection', (socket) => {
+    if (!open.admit(socket, Infinity, Math.ceil(limits.connectionsMax * 0.9))) socket.destroy();
+  });
+  server.server.maxRequestsPerSocket = 0;
+  // Expectations other than 100-continue are ignored, as RFC 9110 allows. By default Node.js answers a 417 without a
+  // body.
+  server.server.on('checkExpectation', (request, response) => server.routing(request, response));
+  metrics.observe({
+    status: () => engine.status(),
+    pendingStores: () => admission.stores,
+    swim: () => membership.metrics(),
+    peers: () => peersOf(membership),
+    discovery: () => membership.discoveryMetrics(),
+    joined: () => membership.formation()?.state === 'joined',
+    placement: () => placement,
+    hasLeft: (node) => membership.stateOf(node) === 'left',
+  });
+
+  const answerError = (error: unknown, request: FastifyRequest, reply: FastifyReply): void => {
+    const known = toEngramError(error, request.routeOptions?.schema?.consumes) ?? unforeseen(error);
+    const { operation } = request.routeOptions?.config ?? {};
+    if (operation) metrics.failed(operation, known.code);
+    const { status, headers, body } = errorResponse(known, request.id);
+    // The query is not logged, because it may contain private text.
+    const about = {
+      requestId: request.id,
+      method: request.method,
+      path: request.url.split('?', 1)[0],
+      code: known.code,
+    };
+    // Retryable errors are normal, for example while a cluster elects a primary, so they are not logged as errors.
+    if (status >= 500 && !known.retryable)
+      log.error({ err: error, ...about }, 'a request failed with an internal error');
+    else log[status >= 500 ? 'warn' : 'debug'](about, known.message);
+    // The rest of an unread body must not be parsed as the next request, so the connection closes after the client
+    // has read the answer. The framework closes the connection after every bad body, which is unnecessary when the
+    // body was read completely.
+    if (request.raw.complete) void reply.removeHeader('connection');
+    else lingerOnClose(request.raw, reply.raw);
+    void reply
+      .code(status)
+      .headers(headers)
+      .type('application/json; charset=utf-8')
+      .serializer(JSON.stringify)
+      .send(body);
+  };
+  server.setErrorHandler<FastifyError>((error, request, reply) => answerError(error, request, reply));
+
+  for (const schema of allSchemas) server.addSchema(schema);
+  boundAnswers(
+    server,
+    options.answers ?? new Admission(Infinity, limits.requestBytesInFlightMax),
+    limits.bodyTimeoutMs,
+  );
+  options.tracing?.followHttp(server);
+  server.addHook('onRequest', (request, reply, done) => {
+    void reply.header(requestIdHeader, request.id);
+    done(hosts.fault(request) ?? faultOfMcpOrigin(request) ?? faultOfEmbedding(request));
+  });
+  if (isVerbose(log)) logAnswers(server, log);
+  answerUnknownRoutes(server);
+  authorize(server, access);
+  admitBodies(server, admission, limits);
+  readBodies(server);
+  publishOpenApi(server, engine.version);
+  const memoryFor: RouteContext['memoryFor'] = (request, signal) => operationsFor(callerOf(request, signal));
+  const context: RouteContext = {
+    engine,
+    memoryFor,
+    membership,
+    placement,
+    operator,
+    backups: options.backups,
+    restores: options.restores,
+    metrics,
+    log,
+    limits,
+    validators,
+    effectiveConfig,
+    warnings: options.warnings ?? (() => []),
+    models: options.models ?? (() => []),
+    onShutdownRequested,
+    access,
+    keys: access && new KeyAdmin(access.store, wallClockMs),
+    wallClockMs,
+  };
+  // Registered as a plugin, so that the routes are added once the OpenAPI plugin can collect them.
+  server.register(async (scope: HttpServer) => {
+    for (const routes of [
+      memoryRoutes,
+      batchRoutes,
+      recallRoutes,
+      spaceRoutes,
+      clusterRoutes,
+      conflictRoutes,
+      placementRoutes,
+      operationRoutes,
+      comparisonRoutes,
+      splitRoutes,
+      keyRoutes,
+      backupRoutes,
+      systemRoutes,
+      mcpRoutes,
+      rootRoutes,
+      pageRoutes,
+    ])
+      routes(scope, context);
+  });
+  return server;
+}
+
+/** Writes a line for each request. Only added where somebody wants to read them. */
+function logAnswers(server: HttpServer, log: FastifyBaseLogger): void {
+  server.addHook('onResponse', (request, reply, done) => {
+    const { id: requestId, method, url } = request;
+    const about = { requestId, method, path: url.split('?', 1)[0], status: reply.statusCode };
+    log.debug({ ...about, ms: Math.round(reply.elapsedTime) }, 'answered a request');
+    done();
+  });
+}
+
+/** Generates request ids. The random prefix makes them unique across restarts. */
+function requestIds(): () => string {
+  const prefix = randomBytes(4).toString('hex');
+  let count = 0;
+  return () => `${prefix}-${(count++).toString(36)}`;
+}
+
+function unforeseen(cause: unknown): EngramError {
+  return new EngramError('internal', 'The server failed while it worked on this request.', {
+    hint: 'The request id leads to the cause in the log of the server.',
+    cause,
+  });
+}

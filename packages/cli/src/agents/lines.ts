@@ -1,0 +1,107 @@
+import { isUtf8 } from 'node:buffer';
+import { once } from 'node:events';
+import { Readable } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { RequestId } from '@modelcontextprotocol/server';
+import { StdioServerTransport } from '@modelcontextprotocol/server/stdio';
+import { parseKeepingIntegers } from '@engram/api/exact-json';
+import { splitLines } from '../split-lines.js';
+import { wellFormedJson } from '@engram/api/well-formed-json';
+import { noBatches, withObjectArguments } from '@engram/api/mcp/messages';
+
+/** What a node accepts by default. */
+const messageBytesMax = 4 * 1_048_576;
+const finishMsMax = 10_000;
+const lookEveryMs = 10;
+
+/**
+ * The messages on standard input and output. Left to itself, the SDK ends the connection at a message of 10 MiB, and drops the answers that
+ * are missing when the input ends, although their memories are stored.
+ */
+export class Lines {
+  readonly transport: StdioServerTransport;
+  readonly #input: Readable;
+  /** The ids of requests without an answer. */
+  readonly #open = new Set<unknown>();
+
+  constructor(warn: (message: string) => void) {
+    this.#input = Readable.from(this.#read(warn));
+    this.transport = new StdioServerTransport(this.#input);
+    const send = this.transport.send.bind(this.transport);
+    this.transport.send = async (message) => {
+      await send(JSON.parse(wellFormedJson(JSON.stringify(message))) as typeof message);
+      if (!('method' in message)) this.#open.delete(message.id);
+    };
+  }
+
+  /** Resolves after the end of the input or the signal, when the calls that have begun are answered or have had their time. */
+  async ended(signal: AbortSignal): Promise<void> {
+    await once(this.#input, 'close', { signal }).catch(() => this.#answered());
+  }
+
+  async *#read(warn: (message: string) => void): AsyncGenerator<Buffer> {
+    const refuse = (message: string, id?: RequestId): Promise<void> => {
+      warn(message);
+      return this.transport.send({
+        jsonrpc: '2.0',
+        ...(id !== undefined && { id }),
+        error: { code: -32_600, message },
+      });
+    };
+    for await (const { bytes } of splitLines(process.stdin, messageBytesMax)) {
+      if (bytes === undefined) {
+        await refuse(`a message of more than ${messageBytesMax} bytes was refused; send a shorter text`);
+        continue;
+      }
+      const message = parsed(bytes);
+      if (message === undefined) continue;
+      if (Array.isArray(message)) await refuse(`${noBatches.message}. ${noBatches.hint}`);
+      else if (!isUtf8(bytes)) await refuse('the message is not UTF-8; encode it as UTF-8', idOf(message));
+      else {
+        const read = await withObjectArguments(message);
+        const line = lineOf(read);
+        if (line === undefined) await refuse('the message is nested too deeply', idOf(message));
+        else {
+          this.#note(read);
+          yield line;
+        }
+      }
+    }
+    await this.#answered();
+  }
+
+  #note(message: unknown): void {
+    const { method, params } = Object(message) as { method?: unknown; params?: { requestId?: unknown } | null };
+    const id = idOf(message);
+    if (method === 'notifications/cancelled') this.#open.delete(params?.requestId);
+    else if (typeof method === 'string' && /^(initialize|tools\/)/.test(method) && id !== undefined) this.#open.add(id);
+  }
+
+  async #answered(): Promise<void> {
+    for (let waitedMs = 0; this.#open.size > 0 && waitedMs < finishMsMax; waitedMs += lookEveryMs)
+      await pause(lookEveryMs);
+  }
+}
+
+/** Undefined for a line that is not JSON, which the SDK would skip as well. */
+function parsed(bytes: Buffer): unknown {
+  try {
+    return parseKeepingIntegers(bytes.toString());
+  } catch {
+    return undefined;
+  }
+}
+
+/** Undefined for a message that overflows the stack of `JSON.stringify`. */
+function lineOf(message: unknown): Buffer | undefined {
+  try {
+    return Buffer.from(`${JSON.stringify(message)}\n`);
+  } catch {
+    return undefined;
+  }
+}
+
+function idOf(message: unknown): RequestId | undefined {
+  const { id } = Object(message) as { id?: unknown };
+  return typeof id === 'string' || typeof id === 'number' ? id : undefined;
+}

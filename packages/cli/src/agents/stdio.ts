@@ -1,0 +1,71 @@
+import { shorten } from '@engram/kernel';
+import { EngramClient } from '@engram/client';
+import { serveStdio } from '@modelcontextprotocol/server/stdio';
+import type { Logger } from 'pino';
+import { modelRoles, type ModelNames } from '@engram/api/models/model-names';
+import { Lines } from './lines.js';
+import { memoryTools } from '@engram/api/mcp/memory-tools';
+import { thisProgram } from './node-process.js';
+import type { Settings } from './noted-models.js';
+import { remoteFetch } from './pinned-fetch.js';
+import { SharedNode } from './shared-node.js';
+
+export interface StdioOptions {
+  /** A running node; without it, the node of the data directory. */
+  readonly remote?:
+    | { readonly url: string; readonly key: string | undefined; readonly ca?: string | undefined }
+    | undefined;
+  readonly dataDirectory: string;
+  readonly space: string | undefined;
+  /** The models of a node that is started here. */
+  readonly models: ModelNames;
+  /** Further variables of its configuration. */
+  readonly settings?: Settings;
+  readonly log: Logger;
+  /** Ends the connection. */
+  readonly signal: AbortSignal;
+}
+
+/** Agents wait a minute or less. It is longer than the search for a shared node, which knows better what went wrong. */
+const timeoutMs = 25_000;
+
+/**
+ * Serves the tools on standard input and output, until the client closes them. Answers the first message before a node is there.
+ */
+export async function serveAgent({
+  remote,
+  dataDirectory,
+  space,
+  models,
+  settings,
+  log,
+  signal,
+}: StdioOptions): Promise<void> {
+  const warn = (message: string): void => log.warn({}, message);
+  const shared =
+    remote === undefined
+      ? new SharedNode({ dataDirectory, models, settings, warn, program: thisProgram() })
+      : undefined;
+  for (const role of modelRoles)
+    if (remote && models[role] !== undefined)
+      warn(`--${role} is ignored: the node at ${remote.url} has its own models.`);
+  const tls = remote?.url.startsWith('https:') ? remoteFetch(remote.ca) : undefined;
+  const client = new EngramClient({
+    timeoutMs,
+    ...(remote && { url: remote.url, key: remote.key }),
+    ...(tls && { fetch: tls.fetch }),
+    ...(shared && { fetch: shared.fetch }),
+    ...(space !== undefined && { space }),
+  });
+  const lines = new Lines(warn);
+  const connection = serveStdio(() => memoryTools(client), {
+    transport: lines.transport,
+    onerror: ({ message }) => log.warn({}, `a message was ignored: ${shorten(message, 300)}`),
+  });
+  // The node is ready by the time of the first call.
+  if (shared) void client.spaces().catch(({ message }: Error) => warn(message));
+  await lines.ended(signal);
+  await connection.close();
+  tls?.close();
+  await shared?.close();
+}

@@ -1,0 +1,22 @@
+import type { BackupFiles } from '@engram/backup/backup-files';
+import type { Cli } from './cli.js';
+import { readableBytes } from './tables.js';
+
+/** Checks a backup and shows how far that is. @throws EngramError `store_damaged` */
+export async function verifyWithProgress(cli: Cli, files: BackupFiles) {
+  const [{ Progress }, { verifyBackup }, { bytesOf }] = await Promise.all([
+    import('./progress.js'),
+    import('@engram/backup/verify-backup'),
+    import('@engram/backup/manifest'),
+  ]);
+  let progress: InstanceType<typeof Progress> | undefined;
+  try {
+    return await verifyBackup(files, (bytes, manifest) => {
+      cli.interrupted.throwIfAborted();
+      progress ??= new Progress(cli, { label: 'checking', total: bytesOf(manifest), format: readableBytes });
+      progress.update(bytes, readableBytes(bytes));
+    });
+  } finally {
+    progress?.stop();
+  }
+}

@@ -1,0 +1,209 @@
+/** `engram backup` and `engram restore` against real nodes. */
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseSpaceId } from '@engram/kernel';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { backupServices, type BackupServicesOptions } from '@engram/api/test/backup-services';
+import { httpNode, type HttpNode } from '@engram/api/test/http-node';
+import { manifestText, readManifest } from '@engram/backup/manifest';
+import { ApiClient } from './api-client.js';
+import { fakeCli, run, type Ran } from '../../test/fake-cli.js';
+import { restore } from './restore.js';
+
+let root: string;
+let nodes: HttpNode[];
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'engram-backup-'));
+  nodes = [];
+});
+afterEach(async () => {
+  for (const node of nodes) await node.close();
+  rmSync(root, { recursive: true, force: true });
+});
+
+interface Listening extends HttpNode {
+  readonly url: string;
+}
+
+async function start(options: BackupServicesOptions = {}): Promise<Listening> {
+  const node = await httpNode({}, {}, backupServices({ directory: join(root, 'backups'), ...options }));
+  nodes.push(node);
+  await node.server.listen({ host: '127.0.0.1', port: 0 });
+  return { ...node, url: `http://127.0.0.1:${(node.server.server.address() as AddressInfo).port}` };
+}
+
+const engram = (node: Listening, ...argv: string[]): Promise<Ran> => run(argv, { env: { ENGRAM_URL: node.url } });
+
+async function fill({ engine }: HttpNode, memories: number): Promise<void> {
+  await engine.storeBatch(
+    Array.from({ length: memories }, (_, at) => ({
+      space: parseSpaceId(`space-${at % 5}`),
+      content: `${at} ${'x'.repeat(200)}`,
+      tags: [],
+    })),
+  );
+}
+
+const memoriesOf = ({ engine }: HttpNode): number => engine.status().memories;
+
+/** A node with a backup of several parts. */
+async function withBackup(): Promise<{ readonly node: Listening; readonly id: string; readonly directory: string }> {
+  const node = await start({ partBytesMax: 4_096 });
+  await fill(node, 100);
+  const { code, out } = await engram(node, 'backup', 'create', '--description', 'nightly');
+  expect([code, out]).toEqual([0, expect.stringMatching(/^\d{8}T\d{6}Z-\w{6}: everything acknowledged before 2/)]);
+  const id = out.split(':')[0]!;
+  const directory = join(root, 'backups', id);
+  expect(readdirSync(directory).length).toBeGreaterThan(4);
+  return { node, id, directory };
+}
+
+test('a backup is made, listed, verified and pruned', async () => {
+  const { node, id } = await withBackup();
+  expect((await engram(node, 'backup', 'list')).out).toMatch(new RegExp(`${id} │ complete │ .* │ nightly`));
+  expect(await engram(node, 'backup', 'status')).toMatchObject({ code: 0 });
+  expect((await engram(node, 'backup', 'verify')).out).toMatch(/is intact: 100 memories and 0 forgotten ids/);
+  const second = JSON.parse((await engram(node, 'backup', 'create', '--json')).out) as { snapshot_id: string };
+  expect(await engram(node, 'backup', 'prune', '--keep', '0')).toMatchObject({ code: 2, out: '' });
+  const pruned = await engram(node, 'backup', 'prune', '--keep', '1', '--older-than', '1h');
+  expect(pruned.out).toMatch(/^0 backups, 0 B free again; 2 kept/);
+  expect((await engram(node, 'backup', 'prune', '--keep', '1')).out).toMatch(`removed ${id}\n1 backups, `);
+  expect(readdirSync(join(root, 'backups'))).toEqual([second.snapshot_id]);
+});
+
+test('a restore that is interrupted continues after its last complete part', async () => {
+  const { directory } = await withBackup();
+  const target = await start();
+  class Interrupted extends ApiClient {
+    left = 3;
+    override restoreOperations(id: string, frames: Buffer): Promise<void> {
+      if (this.left-- === 0) throw new Error('killed');
+      return super.restoreOperations(id, frames);
+    }
+  }
+  const client = new Interrupted({ url: target.url });
+  const cli = fakeCli();
+  await expect(restore(cli, client, { from: directory, timeout: 10_000 })).rejects.toThrow('killed');
+  client.close();
+  expect(cli.printed.err).toContain('run the same command again');
+  expect(memoriesOf(target)).toBeGreaterThan(0);
+  expect(memoriesOf(target)).toBeLessThan(100);
+  const { code, err } = await engram(target, 'restore', '--from', directory);
+  expect([code, err]).toEqual([0, expect.stringContaining('continues after part 3 of ')]);
+  expect(memoriesOf(target)).toBe(100);
+});
+
+test('a damaged backup is refused before anything is written, and the file is named', async () => {
+  const { directory } = await withBackup();
+  const target = await start();
+  const refused = async (message: string): Promise<void> => {
+    const { code, err } = await engram(target, 'restore', '--from', directory);
+    expect([code, err]).toEqual([expect.any(Number), expect.stringContaining(message)]);
+    expect([code === 0, memoriesOf(target)]).toEqual([false, 0]);
+  };
+  for (const name of readdirSync(directory)) {
+    const path = join(directory, name);
+    const bytes = readFileSync(path);
+    for (const at of [0, Math.floor(bytes.length / 2), bytes.length - 1]) {
+      const flipped = Buffer.from(bytes);
+      flipped[at] = flipped[at]! ^ 1;
+      writeFileSync(path, flipped);
+      await refused(name === 'manifest.json' ? 'The manifest' : name);
+    }
+    truncateSync(path, bytes.length - 1);
+    await refused(name === 'manifest.json' ? 'cut short' : name);
+    renameSync(path, `${path}.away`);
+    await refused(name === 'manifest.json' ? 'There is no complete backup' : `${name} of the backup`);
+    writeFileSync(path, bytes);
+  }
+  const manifest = readManifest(readFileSync(join(directory, 'manifest.json'), 'utf8'), directory);
+  writeFileSync(join(directory, 'manifest.json'), manifestText({ ...manifest, format: 99, version: '9.0.0' }));
+  await refused('written by Engram 9.0.0');
+});
+
+describe('an export', () => {
+  let key: string;
+  beforeEach(() => {
+    key = join(root, 'backup.key');
+    writeFileSync(key, `${Buffer.alloc(32, 7).toString('base64')}\n`);
+  });
+
+  test('to a directory is a backup like the first, and sends nothing twice', async () => {
+    const { node, id, directory } = await withBackup();
+    const destination = join(root, 'elsewhere');
+    const { code, out } = await engram(node, 'backup', 'export', '--destination', destination);
+    expect([code, out]).toEqual([0, expect.stringContaining(`exported ${id} to ${join(destination, id)}`)]);
+    for (const name of readdirSync(directory))
+      expect(readFileSync(join(destination, id, name))).toEqual(readFileSync(join(directory, name)));
+    const parts = readdirSync(directory).length - 1;
+    rmSync(join(destination, id, 'manifest.json'));
+    rmSync(join(destination, id, 'part-000002'));
+    const again = await engram(node, 'backup', 'export', id, '--destination', destination);
+    expect(again.err).toContain(`${parts - 1} of ${parts} parts were there already`);
+    const target = await start();
+    expect((await engram(target, 'restore', '--from', join(destination, id))).code).toBe(0);
+    expect(memoriesOf(target)).toBe(100);
+  });
+
+  test('with a key can be read with that key only, and no file can take the place of another', async () => {
+    const { node, id } = await withBackup();
+    const copy = join(root, 'safe', id);
+    const exported = await engram(node, 'backup', 'export', '--destination', join(root, 'safe'), '--key-file', key);
+    expect([exported.code, exported.out]).toEqual([0, expect.stringContaining('encrypted, and read it back')]);
+    for (const name of readdirSync(copy)) expect(readFileSync(join(copy, name)).includes('xxxx')).toBe(false);
+    const verified = (...more: string[]): Promise<Ran> => run(['backup', 'verify', '--from', copy, ...more]);
+    expect(await verified('--key-file', key)).toMatchObject({ code: 0 });
+    expect((await verified()).err).toContain('is encrypted');
+    const other = join(root, 'other.key');
+    writeFileSync(other, Buffer.alloc(32, 8).toString('base64'));
+    expect((await verified('--key-file', other)).err).toContain('the key is another one');
+    writeFileSync(other, 'too short');
+    expect((await verified('--key-file', other)).err).toContain('32 bytes in Base64');
+    const target = await start();
+    expect((await engram(target, 'restore', '--from', copy, '--key-file', key)).code).toBe(0);
+    expect(memoriesOf(target)).toBe(100);
+    const [one, two] = ['part-000001', 'part-000002'].map((name) => join(copy, name)) as [string, string];
+    const first = readFileSync(one);
+    writeFileSync(one, readFileSync(two));
+    writeFileSync(two, first);
+    expect((await verified('--key-file', key)).err).toContain('part-000001');
+  });
+
+  test('of a damaged backup is refused', async () => {
+    const { node, directory } = await withBackup();
+    const part = readFileSync(join(directory, 'part-000002'));
+    part[100] = part[100]! ^ 1;
+    writeFileSync(join(directory, 'part-000002'), part);
+    const { code, err } = await engram(node, 'backup', 'export', '--destination', join(root, 'elsewhere'));
+    expect([code, err]).toEqual([1, expect.stringContaining('part-000002')]);
+  });
+});
+
+test('a backup that its node did not finish is interrupted, useless, and removed by the next one', async () => {
+  const node = await start();
+  const id = '20261224T141500Z-4f2a1b';
+  const { directory } = await withBackup();
+  const unfinished = join(root, 'backups', id);
+  renameSync(directory, unfinished);
+  rmSync(join(unfinished, 'manifest.json'));
+  expect(await engram(node, 'backup', 'status', id)).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('interrupted') as string,
+  });
+  expect(await engram(node, 'backup', 'verify', id)).toMatchObject({ code: 2 });
+  expect(await engram(node, 'restore', '--from', unfinished)).toMatchObject({ code: 2 });
+  expect((await engram(node, 'backup', 'create')).code).toBe(0);
+  expect(existsSync(unfinished)).toBe(false);
+});

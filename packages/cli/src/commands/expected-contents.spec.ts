@@ -1,0 +1,54 @@
+import { createHash } from 'node:crypto';
+import { parseMemoryId, parseSpaceId } from '@engram/kernel';
+import { encodeChunk } from '@engram/engine/node';
+import type { Memory, Operation } from '@engram/memory';
+import { expect, test } from 'vitest';
+import { memoryFields } from '@engram/api/http/wire';
+import { ExpectedContents } from './expected-contents.js';
+import type { BackupManifest } from '@engram/backup/manifest';
+import type { RestorePlan } from '@engram/backup/restore-plan';
+
+const space = parseSpaceId('travel');
+
+function memory(id: string, content = `about ${id}`): Memory {
+  return { id: parseMemoryId(id), space, content, tags: [], confidence: 0.7, whenMs: 5, storedAtMs: 7 };
+}
+
+const store = (id: string): Operation => ({ kind: 'store', memory: memory(id) });
+const forget = (id: string): Operation => ({ kind: 'forget', space, id: parseMemoryId(id), atMs: 9 });
+
+/** A backup with one chunk for each list of operations. */
+function planOf(...chunks: readonly (readonly Operation[])[]): Pick<RestorePlan, 'sources'> {
+  const bytes = Buffer.concat(
+    chunks.flatMap((operations) => {
+      const chunk = encodeChunk(operations);
+      const length = Buffer.alloc(4);
+      length.writeUInt32LE(chunk.length);
+      return [length, chunk];
+    }),
+  );
+  const part = { name: 'part-000001', bytes: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') };
+  const files = { where: 'memory', read: async (_file: string, from: number) => bytes.subarray(from) };
+  return { sources: [{ files, manifest: { parts: [part] } as unknown as BackupManifest }] };
+}
+
+const found = (expected: ExpectedContents, ...memories: readonly Memory[]): boolean[] =>
+  memories.map((each) => expected.found(memoryFields(each, 'embedding')));
+
+test('a restored cluster must have each memory once, unchanged, and no other', async () => {
+  const expected = await ExpectedContents.of(planOf([store('a'), store('b')], [store('b'), store('c')]));
+  expect([expected.memories, expected.forgotten]).toEqual([3, 0]);
+  expect(found(expected, memory('a'), memory('a'), memory('b', 'altered'), memory('x'))).toEqual([
+    true,
+    false,
+    false,
+    false,
+  ]);
+  expect(expected.missing(10)).toEqual(['travel b', 'travel c']);
+});
+
+test('a forgotten memory must not be there, also if the log has it again', async () => {
+  const expected = await ExpectedContents.of(planOf([forget('a')], [store('a'), store('b'), forget('b')]));
+  expect([expected.memories, expected.forgotten, expected.missing(10)]).toEqual([0, 2, []]);
+  expect(found(expected, memory('a'), memory('b'))).toEqual([false, false]);
+});

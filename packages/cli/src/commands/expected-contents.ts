@@ -1,0 +1,57 @@
+import { crc32 } from 'node:zlib';
+import { operationsOfChunk } from '@engram/engine/node';
+import type { Memory } from '@engram/memory';
+import { memoryFields } from '@engram/api/http/wire';
+import { readPart } from '@engram/backup/backup-files';
+import { framesOf } from '@engram/backup/frames';
+import { neededFrames } from '@engram/backup/needed-frames';
+import type { RestorePlan } from '@engram/backup/restore-plan';
+
+const groupBytes = 2 ** 20;
+
+/** What a cluster must have after a restore. About 100 bytes for each memory. */
+export class ExpectedContents {
+  /** The checksum of each memory by space and id. Undefined for a forgotten id. */
+  readonly #records = new Map<string, number | undefined>();
+
+  /** Reads the backup again, apart from the code that restores it. */
+  static async of({ sources }: Pick<RestorePlan, 'sources'>): Promise<ExpectedContents> {
+    const expected = new ExpectedContents();
+    for (const { files, manifest, needs } of sources)
+      for (const part of manifest.parts)
+        for await (const frames of readPart(files, part, groupBytes))
+          for (const chunk of framesOf(needs ? neededFrames(frames, needs) : frames))
+            for (const operation of operationsOfChunk(chunk)) {
+              if (operation.kind === 'store' || operation.kind === 'conflict') expected.#store(operation.memory);
+              if (operation.kind === 'forget') expected.#records.set(`${operation.space} ${operation.id}`, undefined);
+            }
+    return expected;
+  }
+
+  get memories(): number {
+    return [...this.#records.values()].filter((checksum) => checksum !== undefined).length;
+  }
+
+  get forgotten(): number {
+    return this.#records.size - this.memories;
+  }
+
+  /** Removes a memory that was found. Returns false if it is another one than expected, or none was. */
+  found(memory: { readonly memory_space: string; readonly id: string }): boolean {
+    const key = `${memory.memory_space} ${memory.id}`;
+    if (this.#records.get(key) !== crc32(JSON.stringify(memory))) return false;
+    return this.#records.delete(key);
+  }
+
+  /** Some of the memories that were not found, as `space id`. */
+  missing(limit: number): readonly string[] {
+    return [...this.#records].flatMap(([key, checksum]) => (checksum === undefined ? [] : [key])).slice(0, limit);
+  }
+
+  /** A forgotten id stays forgotten. */
+  #store(memory: Memory): void {
+    const key = `${memory.space} ${memory.id}`;
+    if (this.#records.has(key) && this.#records.get(key) === undefined) return;
+    this.#records.set(key, crc32(JSON.stringify(memoryFields(memory, 'embedding'))));
+  }
+}

@@ -1,0 +1,137 @@
+/** Takes the place of the node in a dry run: it applies the node's checks to each line, and stores nothing. */
+import { createHash } from 'node:crypto';
+import { EngramError, parseMemoryId, parseSpaceId } from '@engram/kernel';
+import { checkMemory, type Memory } from '@engram/memory/core';
+import { readJson } from '@engram/api/http/json-body';
+import { parseTimestamp } from '@engram/api/http/rfc3339';
+import { MemoryDraft } from '@engram/api/http/schemas';
+import { requestValidators, validationError } from '@engram/api/http/validation';
+import type { ApiClient } from '../api-client.js';
+import type { BatchLine, SpaceSummary, WireMemory } from '../wire-types.js';
+import { remark, type Remark } from './entries.js';
+import { defaultConfidence, recordIdOf } from './ids.js';
+
+/** A line that has passed the schema. */
+type Body = Partial<WireMemory> & Pick<WireMemory, 'id' | 'content'>;
+
+/** What a second memory with the same id is compared with. A line without a time matches any time. */
+interface Fingerprint {
+  readonly rest: string;
+  readonly whenMs: number | undefined;
+  readonly vector: string | undefined;
+}
+
+/** Repetitions are found among this many memories. */
+const trackedMax = 250_000;
+
+export class DryRun {
+  /** Undefined when no node answers. */
+  readonly #node: ApiClient | undefined;
+  readonly #remark: (remark: Remark) => void;
+  readonly #isDraft = requestValidators([]).validate(MemoryDraft, 'body');
+  readonly #spaces = new Map<string, { readonly exists: boolean; dimension: number | undefined }>();
+  readonly #planned = new Map<string, Fingerprint>();
+
+  constructor(node: ApiClient | undefined, onRemark: (remark: Remark) => void) {
+    this.#node = node;
+    this.#remark = onRemark;
+  }
+
+  /** The results that `ApiClient.storeLines` would return. */
+  async storeLines(lines: readonly string[]): Promise<BatchLine[]> {
+    const results: BatchLine[] = [];
+    for (const text of lines) {
+      const line = results.length + 1;
+      try {
+        results.push({ line, outcome: await this.#plan(await this.#check(text)) });
+      } catch (error) {
+        if (!(error instanceof EngramError)) throw error;
+        const { code, message, retryable } = error;
+        results.push({ line, outcome: 'refused', error: { code, message, retryable } });
+      }
+    }
+    return results;
+  }
+
+  async #check(text: string): Promise<Memory & { readonly body: Body }> {
+    const value = await readJson(Buffer.from(text));
+    if (!this.#isDraft(value)) throw validationError(this.#isDraft.errors, 'body');
+    const body = value as Body;
+    const { content, tags = [], confidence = defaultConfidence, embedding, when, metadata } = body;
+    const memory = {
+      space: parseSpaceId(body.memory_space ?? 'default'),
+      id: parseMemoryId(body.id),
+      content,
+      tags,
+      confidence,
+      whenMs: when === undefined ? 0 : parseTimestamp('when', when),
+      storedAtMs: 0,
+      ...(embedding !== undefined && { embedding: Float32Array.from(embedding) }),
+      ...(metadata !== undefined && { metadata: metadata as NonNullable<Memory['metadata']> }),
+    };
+    checkMemory(memory);
+    return { ...memory, body };
+  }
+
+  async #plan({ space, id, embedding, body }: Memory & { readonly body: Body }): Promise<'stored' | 'already_stored'> {
+    const state = this.#spaces.get(space) ?? (await this.#look(space));
+    const key = `${space}/${id}`;
+    const given = fingerprintOf(body);
+    const earlier = this.#planned.get(key) ?? (state.exists ? await this.#stored(space, body) : undefined);
+    if (earlier !== undefined) {
+      const isSame =
+        given.rest === earlier.rest &&
+        given.vector === earlier.vector &&
+        (given.whenMs === undefined || given.whenMs === earlier.whenMs);
+      if (isSame) return 'already_stored';
+      throw new EngramError('id_conflict', `Space ${space} already holds another memory under the id ${id}.`);
+    }
+    state.dimension ??= embedding?.length;
+    if (embedding !== undefined && embedding.length !== state.dimension)
+      throw new EngramError(
+        'embedding_dimension_mismatch',
+        `the embedding has ${embedding.length} dimensions, those of space ${space} have ${state.dimension}`,
+      );
+    if (this.#planned.size < trackedMax) this.#planned.set(key, given);
+    else this.#remark(remark(`repetitions were only looked for among the first ${trackedMax} memories`));
+    return 'stored';
+  }
+
+  async #look(space: string): Promise<{ readonly exists: boolean; dimension: number | undefined }> {
+    const summary = await this.#ask<SpaceSummary>(`spaces/${space}`);
+    if (summary !== undefined && summary.forgotten > 0)
+      this.#remark(
+        remark(`space ${space} has forgotten memories; a dry run counts them as to store, the import refuses them`),
+      );
+    const state = { exists: summary !== undefined, dimension: summary?.dimension };
+    this.#spaces.set(space, state);
+    return state;
+  }
+
+  /** The node may have added the vector of a line that has none. */
+  async #stored(space: string, { id, embedding }: Body): Promise<Fingerprint | undefined> {
+    const include = embedding === undefined ? '' : '&include=embedding';
+    const memory = await this.#ask<WireMemory>(`memory/${encodeURIComponent(id)}?space=${space}${include}`);
+    return memory && fingerprintOf(memory);
+  }
+
+  async #ask<T>(path: string): Promise<T | undefined> {
+    try {
+      return (await this.#node?.document(path)) as T | undefined;
+    } catch (error) {
+      if (!(error instanceof EngramError)) throw error;
+      if (error.code === 'forbidden')
+        this.#remark(remark('the key may not read, so stored memories count as to store'));
+      else if (error.code !== 'space_not_found' && error.code !== 'memory_not_found') throw error;
+      return undefined;
+    }
+  }
+}
+
+function fingerprintOf({ content, tags = [], confidence, metadata, when, embedding }: Body): Fingerprint {
+  return {
+    rest: recordIdOf({ content, tags: [...new Set(tags)].sort(), confidence, metadata }),
+    whenMs: when === undefined ? undefined : parseTimestamp('when', when),
+    vector: embedding && createHash('sha256').update(Float32Array.from(embedding)).digest('base64'),
+  };
+}

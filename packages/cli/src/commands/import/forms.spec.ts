@@ -1,0 +1,465 @@
+/** What each form of file becomes, before any node is involved. */
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, describe, expect, test } from 'vitest';
+import { fakeCli } from '../../../test/fake-cli.js';
+import type { ImportForm } from '../import.js';
+import type { Draft } from './entries.js';
+import { openInput } from './input.js';
+
+const directory = realpathSync(mkdtempSync(join(tmpdir(), 'engram-forms-')));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function file(name: string, content: string | Buffer): string {
+  const path = join(directory, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+  return path;
+}
+
+async function readPath(path: string, from?: ImportForm, encoding?: string) {
+  const { form, entries } = await openInput(fakeCli(), path, from, encoding);
+  const [drafts, failures, remarks]: [Draft[], string[], string[]] = [[], [], []];
+  let expired = 0;
+  for await (const entry of entries)
+    if (entry.kind === 'draft') drafts.push(entry);
+    else if (entry.kind === 'notes-file') drafts.push(...entry.drafts);
+    else if (entry.kind === 'failure') failures.push(`${entry.place}: ${entry.reason}`);
+    else if (entry.kind === 'remark') remarks.push(entry.text);
+    else expired += 1;
+  const fields = drafts.map((draft) => draft.fields);
+  return {
+    form,
+    fields,
+    texts: fields.map(({ content }) => content),
+    ids: drafts.map(({ id }) => id),
+    failures,
+    remarks,
+    expired,
+  };
+}
+
+const read = (content: string | Buffer, name = 'input', from?: ImportForm) => readPath(file(name, content), from);
+const lines = (...values: unknown[]) => values.map((value) => `${JSON.stringify(value)}\n`).join('');
+const entity = (name: string) => ({ type: 'entity', name, entityType: 'person', observations: ['rows'] });
+
+describe('text', () => {
+  const utf16 = (text: string) => Buffer.from(text, 'utf16le');
+  const savings: Record<string, (text: string) => Buffer | string> = {
+    'a byte order mark': (text) => `\uFEFF${text}`,
+    CRLF: (text) => text.replaceAll('\n', '\r\n'),
+    CR: (text) => text.replaceAll('\n', '\r'),
+    'UTF-16 and CRLF': (text) => utf16(`\uFEFF${text.replaceAll('\n', '\r\n')}`),
+    'UTF-16 without a mark': utf16,
+    'big-endian UTF-16': (text) => utf16(`\uFEFF${text}`).swap16(),
+    'big-endian UTF-16 without a mark': (text) => utf16(text).swap16(),
+    'Windows-1252': (text) => Buffer.from(text.replaceAll('€', '\x80'), 'latin1'),
+  };
+  const records = [{ content: 'Zoë pays 5 €' }, { content: 'Bo rows' }];
+  const samples = [
+    lines(...records),
+    JSON.stringify(records, null, 2),
+    'content,tags\nZoë pays 5 €,\nBo rows,\n',
+    '- Zoë pays 5 €\n- Bo rows\n',
+  ];
+
+  test.each(Object.entries(savings))('with %s gives the same memories in every form', async (_name, save) => {
+    for (const sample of samples) {
+      const { form, ids } = await read(sample);
+      expect(await read(save(sample))).toMatchObject({ form, ids, texts: ['Zoë pays 5 €', 'Bo rows'], failures: [] });
+    }
+  });
+
+  const table = (...rows: string[]) => file('saved.csv', Buffer.from(`text;n\n${rows.join(';1\n')};1\n`, 'latin1'));
+
+  test.each([
+    ['windows-1250', 'By\xb3 w domu', 'Był w domu'],
+    ['cp1250', 'Nov\xe9 m\xecsto', 'Nové město'],
+    ['windows-1254', 'Kap\xfd a\xe7\xfdk', 'Kapı açık'],
+    ['windows-1251', '\xc4\xee\xec 5', 'Дом 5'],
+    ['shift_jis', '\x83\x5c\x83\x74\x83\x67', 'ソフト'],
+  ])('in %s is refused with its line, and read with --encoding', async (encoding, saved, text) => {
+    expect((await readPath(table(saved))).failures).toEqual([
+      expect.stringMatching(/^line 2: .*--encoding.*CSV UTF-8/),
+    ]);
+    await expect(readPath(table('caf\xe9', saved))).rejects.toMatchObject({
+      message: expect.stringContaining('(line 3)'),
+      hint: expect.stringMatching(/--encoding.*CSV UTF-8/),
+    });
+    expect(await readPath(table(saved), undefined, encoding)).toMatchObject({ texts: [text], remarks: [] });
+    expect((await readPath(file('utf8.md', text), undefined, encoding)).texts).toEqual([text]);
+  });
+
+  test.each([
+    'Größe: 5 m³ à 3 £',
+    '¿Qué año? ¡Sí! nº 1',
+    'Informações não',
+    'Où est-il ? « Déjà créé »',
+    'Blåbær på øya',
+    'Það er þýðing á því',
+    'Così è, 20 °C, 5 µm',
+  ])('such as %j is taken for Windows-1252', async (text) => {
+    expect(await readPath(table(text))).toMatchObject({
+      texts: [text],
+      remarks: [expect.stringContaining('--encoding')],
+    });
+  });
+
+  test('with --encoding loses only a broken line, and needs a known name', async () => {
+    expect(await readPath(table('a', '\x83'), undefined, 'sjis')).toMatchObject({
+      texts: ['a'],
+      failures: ['line 3: is not SHIFT_JIS'],
+    });
+    expect((await readPath(table('5 \x80'), undefined, 'cp1252')).texts).toEqual(['5 €']);
+    await expect(readPath(table('a'), undefined, 'ansi')).rejects.toThrow('"ansi" is not a known encoding');
+  });
+
+  test('with a broken character loses that line only', async () => {
+    const bytes = Buffer.concat([Buffer.from(lines(records[0])), Buffer.from('{"content":"\xff"}\n', 'latin1')]);
+    expect(await read(bytes)).toMatchObject({ texts: ['Zoë pays 5 €'], failures: ['line 2: is not UTF-8'] });
+  });
+
+  test.each<[string | Buffer, string]>([
+    [gzipSync('{"content":"a"}'), 'is compressed with gzip'],
+    ['PK\x03\x04\0\0memories.json', 'is a zip archive'],
+    ['PK\x03\x04\0\0xl/workbook.xml', 'is a spreadsheet'],
+    ['SQLite format 3\0', 'is an SQLite database'],
+    [Buffer.from(Array.from({ length: 999 }, (_, i) => (i * 37) % 256)), 'is binary data'],
+    [Buffer.from('- \xcf\xf0\xe8\xe2\xe5\xf2\n- \xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'), 'is neither UTF-8'],
+    ["{'results': [{'memory': 'Rows'}]}", 'as Python prints it'],
+    ['{\n"a": 1\n}', 'has no list of memories'],
+    ['connection refused\n', 'is text, but neither JSON'],
+  ])('that cannot be read gets one message (%#)', async (content, cause) => {
+    await expect(read(content)).rejects.toThrow(cause);
+  });
+
+  test('of JSON Lines is read as it arrives', async () => {
+    let pieces = 0;
+    async function* endless() {
+      for (; ; pieces++) yield lines({ content: 'a'.repeat(10_000) });
+    }
+    const { entries } = await openInput(fakeCli({ stdin: endless() }), '-', undefined);
+    for await (const entry of entries) if (entry.kind === 'draft') break;
+    expect(pieces).toBeLessThan(100);
+  });
+});
+
+describe('JSON', () => {
+  test('objects that are glued together, or follow a torn one, are recovered', async () => {
+    const [ada, bo, kai] = ['Ada', 'Bo', 'Kai'].map((name) => JSON.stringify(entity(name)));
+    expect(await read(`{"type":"ent\n${ada}${bo}\n{"type":"entity","name":"To${kai}\n`)).toMatchObject({
+      form: 'server-memory',
+      texts: ['Ada: rows', 'Bo: rows', 'Kai: rows'],
+      failures: [expect.stringMatching(/^line 1: is not JSON/), expect.stringMatching(/^line 3: is not JSON/)],
+    });
+  });
+
+  test('a damaged record of a document costs that record, and its metadata is no memory', async () => {
+    const results = [{ memory: 'a' }, { memory: 'oops', metadata: { content: 'inner' } }, { memory: 'c' }];
+    expect(await read(JSON.stringify({ results }, null, 2).replace('"oops"', 'oops'))).toMatchObject({
+      texts: ['a', 'c'],
+      failures: [expect.stringMatching(/^line 6: is not JSON/)],
+    });
+  });
+
+  test('a document that is cut off between two records says so', async () => {
+    expect(await read('[\n{"content":"a"},\n{"content":"b"},\n')).toMatchObject({
+      texts: ['a', 'b'],
+      remarks: [expect.stringContaining('cut off')],
+    });
+  });
+
+  test('values that jq has printed one after another are read', async () => {
+    const printed = ['a', 'b'].map((content) => JSON.stringify({ content, tags: ['t'] }, null, 2)).join('\n');
+    expect(await read(printed)).toMatchObject({ texts: ['a', 'b'], failures: [], remarks: [] });
+  });
+
+  test('a valid document with unusual line breaks, and a copy with its code fence, are read whole', async () => {
+    for (const text of [
+      '{"results":[{"memory":"a"},\n{"memory":"b"}]}',
+      '```json\n{"memory":"a"}\n{"memory":"b"}\n```',
+    ])
+      expect(await read(text, 'm.json')).toMatchObject({ texts: ['a', 'b'], failures: [], remarks: [] });
+  });
+
+  test('a record without content is not taken for a document because of its metadata', async () => {
+    expect((await read(lines({ contnet: 'a', metadata: { items: [] } }))).fields).toHaveLength(1);
+  });
+
+  test('an integer that would be rounded is kept as a string, with a remark', async () => {
+    expect(await read('{"content":"a","metadata":{"chat":9007199254740993,"n":3}}')).toMatchObject({
+      fields: [{ metadata: { chat: '9007199254740993', n: 3 } }],
+      remarks: [expect.stringContaining('kept as a string')],
+    });
+  });
+
+  test('a graph is the same as lines, with a marker, without types, and as a document', async () => {
+    const { type: _type, ...ada } = entity('Ada');
+    const relation = { from: 'Ada', to: 'Mill', relationType: 'buys_at' };
+    const { ids, texts } = await read(lines(entity('Ada'), { type: 'relation', ...relation }));
+    expect(texts).toEqual(['Ada: rows', 'Ada buys at Mill']);
+    const document = { entities: [ada], relations: [relation] };
+    for (const other of [lines({ type: '_aim' }, ada, relation), lines(document), JSON.stringify(document, null, 1)])
+      expect(await read(other)).toMatchObject({ form: 'server-memory', ids, failures: [], remarks: [] });
+  });
+
+  test('an empty observation is no memory', async () => {
+    const graph = lines(
+      { ...entity('Ada'), observations: ['rows', ' ', { text: '' }] },
+      { ...entity('Bo'), observations: [''] },
+    );
+    expect((await read(graph)).texts).toEqual(['Ada: rows', 'Bo (person)']);
+  });
+
+  test('a record with created_at is not taken for mem0, and says how it was read', async () => {
+    const { form, fields, remarks } = await read(
+      lines({ id: 7, content: 'a', created_at: '2020-01-02', user_id: 'bo' }),
+    );
+    expect([form, remarks]).toEqual(['engram', [expect.stringContaining('created_at became its time')]]);
+    expect(fields).toEqual([
+      { content: 'a', tags: [], when: '2020-01-02T00:00:00.000Z', metadata: { id: 7, user_id: 'bo' } },
+    ]);
+  });
+
+  test('the fields of an entity that have no place are named', async () => {
+    expect((await read(lines({ ...entity('Ada'), weight: 2 }))).remarks).toEqual([
+      'the field "weight" of an entity was left out',
+    ]);
+  });
+});
+
+describe('mem0', () => {
+  const time = '2024-03-05T10:00:00.000Z';
+  test.each<[string, object]>([
+    [
+      'Python',
+      {
+        results: [
+          { id: 'm', memory: 'Rows', user_id: 'bo', categories: ['sport'], created_at: '2024-03-05T02:00:00-08:00' },
+        ],
+      },
+    ],
+    ['TypeScript', [{ id: 'm', memory: 'Rows', userId: 'bo', categories: ['sport'], metadata: null, createdAt: time }]],
+    [
+      'its command line',
+      {
+        scope: { user_id: 'bo' },
+        data: [{ id: 'm', memory: 'Rows', categories: ['sport'], created_at: '2024-03-05 10:00:00' }],
+      },
+    ],
+    [
+      'the API of OpenMemory',
+      { items: [{ id: 'm', content: 'Rows', user_id: 'bo', categories: ['sport'], created_at: 1_709_632_800 }] },
+    ],
+    [
+      'a backup of OpenMemory',
+      {
+        user: { id: 'u1', user_id: 'bo' },
+        categories: [{ id: 'c1', name: 'sport' }],
+        memories: [
+          { id: 'm', user_id: 'u1', content: 'Rows', created_at: time, state: 'active', category_ids: ['c1'] },
+          { id: 'n', user_id: 'u1', content: 'Smokes', created_at: time, state: 'deleted' },
+        ],
+      },
+    ],
+  ])('from %s gives the same memory', async (_from, document) => {
+    expect(await read(JSON.stringify(document, null, 2))).toMatchObject({
+      form: 'mem0',
+      fields: [{ content: 'Rows', tags: ['bo', 'sport'], when: time }],
+      ids: (await read(lines({ id: 'm', memory: 'Rows' }))).ids,
+      failures: [],
+    });
+  });
+
+  test('keeps a memory until the end of its last day, and counts one whose day is over', async () => {
+    const memories = lines(
+      { memory: 'a', expirationDate: '2099-01-31' },
+      { memory: 'b', expiration_date: '2001-01-31' },
+    );
+    expect(await read(memories)).toMatchObject({
+      fields: [{ metadata: { 'engram.expires_at': '2099-01-31T23:59:59.999Z' } }],
+      expired: 1,
+    });
+  });
+
+  test('has relations and agents, and says that a page is not everything', async () => {
+    const relations = [{ source: 'bo', relationship: 'works_at', destination: 'mill' }];
+    expect(await read(lines({ count: 9, results: [{ memory: 'a', agentId: 'coach' }], relations }))).toMatchObject({
+      fields: [{ tags: ['coach'] }, { content: 'bo works at mill' }],
+      remarks: ['this is one page of 9 memories; import the other pages too'],
+    });
+  });
+});
+
+describe('Markdown', () => {
+  const notes = async (...text: string[]) => (await read(text.join('\n'), 'notes.md')).texts;
+
+  test('has a memory for each item, paragraph and row, below its headings', async () => {
+    expect(
+      await notes(
+        ...['# Mill', 'It is old.', '## People', '- Ada', '  - likes tea', '- Bo rows', '  on Sundays', ''],
+        ...['Build', '-----', 'Steps:', '1. Run', '   ```sh', '   # not a heading', '   ```', ''],
+        ...['| Port | Use |', '|---|---|', '| 80 | web |', '| 81 | `a|b` |', '', '## Never push to main'],
+      ),
+    ).toEqual([
+      'Mill: It is old.',
+      'Mill > People > Ada: likes tea',
+      'Mill > People: Bo rows\non Sundays',
+      'Mill > Build > Steps: 1. Run\n\n```sh\n# not a heading\n```',
+      'Mill > Build: Port: 80; Use: web',
+      'Mill > Build: | 81 | `a|b` |',
+      'Mill: Never push to main',
+    ]);
+  });
+
+  test('takes tags, time and title from front matter, and names its file', async () => {
+    const { fields } = await read(
+      '---\ntitle: Kiln\ntags: [a, b]\ndate: 2024-05-01\nbatch: 007\n---\nIt is hot.',
+      'k.md',
+    );
+    expect(fields).toEqual([
+      {
+        content: 'Kiln: It is hot.',
+        tags: ['a', 'b'],
+        when: '2024-05-01T00:00:00.000Z',
+        metadata: expect.objectContaining({ batch: '007', source: join(directory, 'k.md') }),
+      },
+    ]);
+  });
+
+  test('with front matter that is not quite YAML, or with rules instead, loses no text', async () => {
+    expect(await notes('---', 'description: Rule: be brief', 'globs: *.ts', '---', 'Text')).toEqual([
+      'Rule: be brief',
+      'Text',
+    ]);
+    expect(await notes('---', '- one', '', '---', '- two')).toEqual(['one', 'two']);
+  });
+
+  test('knows the markers of other editors', async () => {
+    expect(await notes('#\u00a0A', '-\u00a0one', '•\ttwo', '', 'three', '§', 'four')).toEqual([
+      'A: one',
+      'A: two',
+      'A: three',
+      'A: four',
+    ]);
+  });
+
+  test('says what it leaves out', async () => {
+    expect((await read('<!-- draft -->\n\n# Empty\n', 'n.md')).remarks).toEqual([
+      'an HTML comment was left out',
+      'a heading without text below it was left out',
+    ]);
+  });
+
+  test('splits a long paragraph between words', async () => {
+    const words = Array.from({ length: 4_000 }, (_, i) => `w${i}`).join(' ');
+    const parts = await notes(words);
+    expect([parts.length, parts.join(' ')]).toEqual([3, words]);
+  });
+
+  test('is not taken for the JSON that it quotes, nor for a table', async () => {
+    expect((await read('# A\n```\n{"content":"a"}\n{"content":"b"}\n{"content":"c"}\n```\n')).form).toBe('markdown');
+    expect((await read('# A\n\n| note | by |\n|---|---|\n| a | b |\n')).form).toBe('markdown');
+  });
+
+  test('of a folder leaves out packages, other files and links to elsewhere, and goes on after a bad file', async () => {
+    file('vault/ada.md', '- likes tea');
+    file('vault/bad.md', gzipSync('a'));
+    file('vault/deep/MEMORY.md', '- Bo rows');
+    file('vault/node_modules/x/README.md', '- no');
+    file('vault/photo.png', '');
+    symlinkSync(dirname(file('elsewhere/secret.md', '- no')), join(directory, 'vault/link'), 'junction');
+    const { texts, failures, remarks } = await readPath(join(directory, 'vault'));
+    expect(texts).toEqual(['ada: likes tea', 'Bo rows']);
+    expect(failures).toEqual(['bad.md: the file is compressed with gzip']);
+    expect(remarks).toHaveLength(3);
+  });
+});
+
+describe('CSV', () => {
+  test.each([',', ';', '\t', '|'])(
+    'with %j is read below titles, with empty rows and quoted line breaks',
+    async (separator) => {
+      const rows = [
+        ['Notes', '', ''],
+        [],
+        ['Zip', ' TEXT ', 'Labels'],
+        ['00123', '"a, ""b""\nc"', '"x; y"'],
+        ['', '', ''],
+      ];
+      const table = rows.map((row) => row.join(separator)).join('\n');
+      for (const text of [table, `sep=${separator}\n${table}`])
+        expect(await read(text)).toMatchObject({
+          fields: [{ content: 'a, "b"\nc', tags: ['x', 'y'], metadata: { Zip: '00123' } }],
+          failures: [],
+          remarks: ['a row above the header was left out'],
+        });
+    },
+  );
+
+  test('loses only the row that has a stray quote or too many cells', async () => {
+    expect(await read('content,n\n"open,1\na 5" disk,2\nx,y,3\n"last",4\n')).toMatchObject({
+      texts: ['a 5" disk', 'last'],
+      failures: ['line 2: has a quote that is not closed', expect.stringMatching(/^line 4: has 3 cells/)],
+    });
+  });
+
+  test('makes no memory of a code fence or of totals', async () => {
+    expect(await read('```csv\ncontent,n\na,1\nTotal,1\n```\n', 't.csv')).toMatchObject({
+      texts: ['a'],
+      remarks: ['a row of totals was left out'],
+    });
+  });
+
+  test('has its title in front of the text', async () => {
+    expect((await read('Title,Body\nKiln,It is hot\n,It is cold\n')).texts).toEqual(['Kiln: It is hot', 'It is cold']);
+  });
+
+  test('has a tag for each hashtag', async () => {
+    expect((await read('content,tags\na,#x #y; C# code; #12\n')).fields).toMatchObject([
+      { tags: ['x', 'y', 'C# code', '#12'] },
+    ]);
+  });
+
+  test('counts a row whose time is over as expired, unless it is pinned', async () => {
+    const rows = 'content,expires,tags\na,2001-01-01,\nb,2001-01-01,pinned\nc,2999-01-01,\n';
+    expect(await read(rows)).toMatchObject({ texts: ['b', 'c'], expired: 1 });
+  });
+
+  test('with one column keeps the commas of its text', async () => {
+    expect((await read('content\nred, green\n"a, b"\n', 't.csv')).texts).toEqual(['red, green', 'a, b']);
+  });
+
+  test.each([
+    [['01/02/2024', '13/02/2024'], '2024-02-01T00:00:00.000Z'],
+    [['1/2/24 3:04 PM', '2/13/24'], '2024-01-02T15:04:00.000Z'],
+    [['1-Feb-24'], '2024-02-01T00:00:00.000Z'],
+    [['01.02.2024 12:30'], '2024-02-01T12:30:00.000Z'],
+    [['"Feb 1, 2024"'], '2024-02-01T00:00:00.000Z'],
+    [['2024-02-01 10:00:00+02'], '2024-02-01T08:00:00.000Z'],
+  ])('reads the dates %j', async (dates, when) => {
+    const { fields } = await read(`content,date\n${dates.map((date) => `a,${date}\n`).join('')}`);
+    expect(fields[0]).toMatchObject({ when });
+  });
+
+  test('does not guess a date', async () => {
+    expect((await read('content,date\na,01/02/2024\nb,45000\nc,2024-02-30\n')).failures).toEqual([
+      expect.stringMatching(/^line 2: date "01\/02\/2024" has no clear order .* 2024-01-31/),
+      expect.stringMatching(/^line 3: .* is not a date/),
+      expect.stringMatching(/^line 4: .* is not a date/),
+    ]);
+  });
+
+  test('gives a row the same id in any order of columns, whenever it was updated', async () => {
+    const { ids } = await read('content,Zip,updated_at\na,1,2024-01-01\n');
+    expect((await read('Updated At;zip;Content\n2025-01-01;1;a\n')).ids).toEqual(ids);
+  });
+
+  test('without a column of content says what to do', async () => {
+    await expect(read('name,age\nAda,3\n', 't.csv')).rejects.toThrow(
+      'has no column of content; its first row is "name,age"',
+    );
+  });
+});
