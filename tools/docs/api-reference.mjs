@@ -22,7 +22,7 @@ function entriesOf(directory) {
   const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
   if (manifest.private) return [];
   return Object.entries(manifest.exports ?? {}).flatMap(([path, conditions]) =>
-    typeof conditions === 'object' && source in conditions
+    typeof conditions === 'object' && source in conditions && !path.startsWith('./internal/')
       ? [[join(directory, conditions[source]), manifest.name + path.slice(1)]]
       : [],
   );

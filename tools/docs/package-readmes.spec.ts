@@ -6,9 +6,10 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 const packages = fileURLToPath(new URL('../../packages', import.meta.url));
+const isPublished = (name: string) => !JSON.parse(readFileSync(join(packages, name, 'package.json'), 'utf8')).private;
 
 /** Strict package managers, unlike npm, let a program import only the packages that its own project has installed. */
-test.each(readdirSync(packages))(
+test.each(readdirSync(packages).filter(isPublished))(
   'the README of %s starts with the packages to install, and its first example needs no others',
   (name) => {
     const readme = readFileSync(join(packages, name, 'README.md'), 'utf8');
@@ -28,16 +29,19 @@ test.each(readdirSync(packages))(
   },
 );
 
-test.each(readdirSync(packages))('the first example of %s is valid JavaScript as printed', (name) => {
-  const directory = mkdtempSync(join(tmpdir(), 'engram-example-'));
-  try {
-    const file = join(directory, 'example.mjs');
-    writeFileSync(
-      file,
-      /```(?:ts|js)\n([\s\S]*?)```/.exec(readFileSync(join(packages, name, 'README.md'), 'utf8'))?.[1] ?? '',
-    );
-    expect(() => execFileSync(process.execPath, ['--check', file], { stdio: 'pipe' })).not.toThrow();
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-});
+test.each(readdirSync(packages).filter(isPublished))(
+  'the first example of %s is valid JavaScript as printed',
+  (name) => {
+    const directory = mkdtempSync(join(tmpdir(), 'engram-example-'));
+    try {
+      const file = join(directory, 'example.mjs');
+      writeFileSync(
+        file,
+        /```(?:ts|js)\n([\s\S]*?)```/.exec(readFileSync(join(packages, name, 'README.md'), 'utf8'))?.[1] ?? '',
+      );
+      expect(() => execFileSync(process.execPath, ['--check', file], { stdio: 'pipe' })).not.toThrow();
+    } finally {
+      rmSync(directory, { recursive: true });
+    }
+  },
+);

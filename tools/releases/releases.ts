@@ -50,7 +50,7 @@ export function entryPointsOf(checkout: string): EntryPoint[] {
     const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
     if (manifest.private === true) return [];
     return Object.entries(manifest.exports ?? {}).flatMap(([path, files]) =>
-      typeof files === 'string'
+      typeof files === 'string' || path.startsWith('./internal/')
         ? []
         : {
             name: manifest.name + path.slice(1),

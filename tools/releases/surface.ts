@@ -88,7 +88,7 @@ function flagsOf(command: Command, path: string): string[] {
 }
 
 async function keysOf(checkout: string): Promise<string[]> {
-  const config = <Module>(file: string): Promise<Module> => load(checkout, `apps/server/src/config/${file}.ts`);
+  const config = <Module>(file: string): Promise<Module> => load(checkout, `packages/cli/src/config/${file}.ts`);
   const { keys } = await config<{ keys: ReadonlyMap<string, unknown> }>('keys');
   const { aliases } = await config<{ aliases: ReadonlyMap<string, unknown> }>('aliases');
   const { otherVariables } = await config<{ otherVariables: object }>('environment');
@@ -102,7 +102,7 @@ async function keysOf(checkout: string): Promise<string[]> {
 async function metricsOf(checkout: string): Promise<string[]> {
   const { metricDefinitions } = await load<{ metricDefinitions: Record<string, { type: string; labels?: object }> }>(
     checkout,
-    'apps/server/src/metrics/definitions.ts',
+    'packages/api/src/metrics/definitions.ts',
   );
   const defined = Object.entries(metricDefinitions).flatMap(([name, { type, labels = {} }]) => [
     `metric ${name} ${type}`,

@@ -17,17 +17,19 @@ const readJson = (file) => JSON.parse(readFileSync(file, 'utf8'));
 export const lock = readJson(join(root, 'package-lock.json'));
 
 /** All published packages, libraries first. `application`: it is installed to be run, not to be imported. */
-export const published = ['packages', 'apps'].flatMap((folder) =>
-  readdirSync(join(root, folder)).map((name) => {
-    const directory = join(root, folder, name);
-    return {
-      directory,
-      folder: `${folder}/${name}`,
-      application: folder === 'apps',
-      manifest: readJson(join(directory, 'package.json')),
-    };
-  }),
-);
+export const published = ['packages', 'apps']
+  .flatMap((folder) =>
+    readdirSync(join(root, folder)).map((name) => {
+      const directory = join(root, folder, name);
+      return {
+        directory,
+        folder: `${folder}/${name}`,
+        application: folder === 'apps',
+        manifest: readJson(join(directory, 'package.json')),
+      };
+    }),
+  )
+  .filter(({ manifest }) => !manifest.private);
 
 /**
  * @param {string} destination a directory that exists

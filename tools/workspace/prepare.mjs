@@ -18,7 +18,7 @@ if (isAbsolute(process.env.npm_package_resolved ?? '')) {
   npm('run build');
 
   const { tsImport } = await import('tsx/esm/api');
-  const copier = pathToFileURL(join(root, 'apps/server/src/setup/copy-program.ts'));
+  const copier = pathToFileURL(join(root, 'packages/cli/src/setup/copy-program.ts'));
   const { copyPackages, programPackages } = await tsImport(copier.href, import.meta.url);
   rmSync(join(root, 'dist'), { recursive: true, force: true });
   await copyPackages(programPackages(join(root, 'apps/server')), join(root, 'dist'));

@@ -31,8 +31,8 @@ export function requireBuild(directory) {
 function digestOfSources(directory) {
   const digest = createHash('sha256');
   // The page of the server is built from a folder of its own, because it runs in browsers.
-  const sources = ['src', 'page']
-    .map((folder) => join(directory, folder))
+  const sources = [directory, ...bundledPackages(directory)]
+    .flatMap((each) => [join(each, 'src'), join(each, 'page')])
     .filter((folder) => existsSync(folder))
     .flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !/\.(spec|laws)\.ts$/.test(entry.name))
@@ -43,6 +43,15 @@ function digestOfSources(directory) {
       .update(readFileSync(file))
       .update('\0');
   return digest.digest('hex');
+}
+
+/** The directories of the private packages that are part of a build. */
+function bundledPackages(directory) {
+  const manifestIn = (each) => JSON.parse(readFileSync(join(each, 'package.json'), 'utf8'));
+  return Object.keys(manifestIn(directory).devDependencies ?? {})
+    .filter((name) => name.startsWith('@engram/'))
+    .map((name) => join(directory, '../../packages', name.slice('@engram/'.length)))
+    .filter((each) => manifestIn(each).private);
 }
 
 if (process.argv[1] === import.meta.filename) {

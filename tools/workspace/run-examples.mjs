@@ -7,13 +7,14 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { expect, forbidRegistry, forEachOf, run } from './check.mjs';
 import { root } from './ensure-installed.mjs';
 import { installTool } from './node-versions.mjs';
+import { published } from './pack.mjs';
 import { installArguments, readTarballs } from './tarballs.mjs';
 
 const LIMIT_MS = 60_000;
@@ -22,12 +23,15 @@ const installed = process.argv.includes('--installed');
 /** The default addresses of a server, for gRPC and HTTP. */
 const usualAddresses = ['127.0.0.1:50051', '127.0.0.1:7432'];
 
-const examples = readdirSync(join(root, 'packages')).flatMap((name) => {
-  const readme = readFileSync(join(root, 'packages', name, 'README.md'), 'utf8');
-  const text = /```(?:ts|js)\n([\s\S]*?)```/.exec(readme)?.[1];
-  expect(`packages/${name}/README.md has an example`, text !== undefined, 'There is no block of ts or js.');
-  return text === undefined ? [] : [{ name, text, ...packagesOf(readme) }];
-});
+const examples = published
+  .filter(({ application }) => !application)
+  .flatMap(({ directory }) => {
+    const name = basename(directory);
+    const readme = readFileSync(join(root, 'packages', name, 'README.md'), 'utf8');
+    const text = /```(?:ts|js)\n([\s\S]*?)```/.exec(readme)?.[1];
+    expect(`packages/${name}/README.md has an example`, text !== undefined, 'There is no block of ts or js.');
+    return text === undefined ? [] : [{ name, text, ...packagesOf(readme) }];
+  });
 await (installed ? runInstalled() : runFromSource());
 
 /** The packages in the first shell block of a README: ours, and those from the registry. */

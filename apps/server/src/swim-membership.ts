@@ -44,7 +44,18 @@ import {
   type PeerTls,
 } from '@engram/cluster/node';
 import type { Config } from '@engram/cli/config';
-import { EventLog, IncompatibleNodes, KeysFile, KnownPeersFile, noNodes, withKnownPeers, type ClusterEvent, type ClusterEventType, type MembershipLifecycle, type MemberView } from '@engram/cluster/internal/membership';
+import {
+  EventLog,
+  IncompatibleNodes,
+  KeysFile,
+  KnownPeersFile,
+  noNodes,
+  withKnownPeers,
+  type ClusterEvent,
+  type ClusterEventType,
+  type MembershipLifecycle,
+  type MemberView,
+} from '@engram/cluster/internal/membership';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
 import { peerDiscovery } from './peer-discovery.js';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { fromSource } from './source-program.js';
 
-const main = join(import.meta.dirname, '../main.ts');
+const main = join(import.meta.dirname, '../src/main.ts');
 
 /** Packages that only a node needs, or a single command. Most take longer to load than everything that the commands need. */
 const heavy = [

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** The version in the manifest of the package, which is one folder above both `src/` and `dist/`. */
+/** All packages have one version. It is read from this package's manifest, or in the bundle from that of the server. */
 export const version: string = (
   JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string }
 ).version;

@@ -9,7 +9,12 @@ import { machineHost, PeerLinks, PeerTls, type Connect } from '@engram/cluster/n
 import { parseClusterId, parseNodeId, type NodeId } from '@engram/kernel';
 import { peerTlsMark } from '@engram/rpc';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { createAuthority, issueCertificate, revokeCertificates, type CertificateAndKey } from '../src/certs/authority.js';
+import {
+  createAuthority,
+  issueCertificate,
+  revokeCertificates,
+  type CertificateAndKey,
+} from '../src/certs/authority.js';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 

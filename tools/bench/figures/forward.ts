@@ -8,7 +8,7 @@ import { interleavedRatio, median, noiseOf } from '../ratio.js';
 import type { BenchContext } from '../bench-context.js';
 
 // The server is an application without exports, so the measured code is imported by path.
-const harness = resolve(import.meta.dirname, '../../../apps/server/test/routed-nodes.ts');
+const harness = resolve(import.meta.dirname, '../../../packages/api/test/routed-nodes.ts');
 
 /** The part of the harness that this figure uses. */
 interface Harness {

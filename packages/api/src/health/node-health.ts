@@ -8,7 +8,13 @@ import {
   underReplicatedReason,
 } from '@engram/cluster/node';
 import type { AckLevel, EngineHealth } from '@engram/engine/node';
-import { formationBlocker, healthOfCluster, type ClusterHealth, type ClusterHealthStatus, type Membership } from '@engram/cluster/internal/membership';
+import {
+  formationBlocker,
+  healthOfCluster,
+  type ClusterHealth,
+  type ClusterHealthStatus,
+  type Membership,
+} from '@engram/cluster/internal/membership';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
 
 export interface NodeHealth {

@@ -11,7 +11,7 @@ export function renderMetricsReference(): string {
     ...sections,
     '## Of the process',
     'Beside these, the process itself is described by the usual metrics of Node.js programs, whose names begin with `process_` and `nodejs_`: CPU time, resident memory, heap, open file descriptors, event loop lag and garbage collection. `nodejs_eventloop_lag_{min,max,mean,stddev,p50,p90,p99}_seconds` say how late a timer of 10 ms was since the last scrape. It runs only after a request or a scrape and while the node is busy, so that an idle node stays asleep.',
-    '<!-- Generated from apps/server/src/metrics/definitions.ts: UPDATE=1 npx vitest run apps/server/src/metrics -->',
+    '<!-- Generated from packages/api/src/metrics/definitions.ts: UPDATE=1 npx vitest run packages/api/src/metrics -->',
   ].join('\n\n')}\n`;
 }
 

@@ -9,7 +9,7 @@ export interface PageFiles {
   readonly script: string;
 }
 
-/** Bundles `apps/server/page`. */
+/** Bundles `packages/api/page`. */
 export async function bundlePage(): Promise<PageFiles> {
   const folder = new URL('../../page/', import.meta.url);
   const { outputFiles } = await build({

@@ -17,7 +17,7 @@ export function renderConfigReference(): string {
 
 const preamble = `# Configuration
 
-<!-- Printed by \`engram config reference\` from apps/server/src/config/schema.ts; edit there. -->
+<!-- Printed by \`engram config reference\` from packages/cli/src/config/schema.ts; edit there. -->
 
 A node runs without any configuration. What it is told comes from four places, each over the one before:
 

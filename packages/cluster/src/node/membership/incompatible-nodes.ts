@@ -5,9 +5,10 @@
 import { connect } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import { peerHeaders, peerProtocolVersion } from '@engram/rpc';
-import { status } from '@grpc/grpc-js';
 import type { MemberView } from './member-view.js';
 
+/** Status codes of gRPC. */
+const status = { INVALID_ARGUMENT: 3, UNAVAILABLE: 14 };
 const ambiguousVersion = '0.1.0';
 const probeMs = 5_000;
 const retryMs = 1_000;
@@ -68,10 +69,10 @@ export class IncompatibleNodes {
 }
 
 /** Resolves with the gRPC status of the response, or with undefined if there is none. */
-function callRegister(address: string, signal: AbortSignal): Promise<status | undefined> {
+function callRegister(address: string, signal: AbortSignal): Promise<number | undefined> {
   return new Promise((resolve) => {
     const session = connect(`http://${address}`);
-    const end = (code?: status): void => {
+    const end = (code?: number): void => {
       clearTimeout(deadline);
       session.destroy();
       resolve(code);

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { every, type Clock } from '@engram/kernel';
+import { every, type Clock, type Log } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 
 /** Options of `KeysFile`. */
@@ -9,7 +9,7 @@ export interface KeysFileOptions {
   readonly keys: readonly string[];
   /** Uses other keys from now on, the first one to encrypt. May throw if they are invalid. */
   readonly apply: (keys: readonly string[]) => void;
-  readonly log: { warn(details: object, message: string): void };
+  readonly log: Pick<Log, 'warn'>;
   /** @default 5000 */
   readonly everyMs?: number | undefined;
   readonly clock?: Clock | undefined;

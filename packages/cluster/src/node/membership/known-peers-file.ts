@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, parseAddress, type Clock, type Log } from '@engram/kernel';
 import { backgroundClock, sleep } from '@engram/kernel/node';
 import type { LogFileSystem } from '@engram/replication';
-import { readText, writeDurably } from '@engram/cluster/node';
+import { readText, writeDurably } from '../storage/durable-file.js';
 
 const FORMAT_VERSION = 1;
 /** Maximum number of addresses in the file. A few that answer lead to all others. */

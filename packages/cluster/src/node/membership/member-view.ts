@@ -1,6 +1,6 @@
 import type { NodeId } from '@engram/kernel';
-import type { NodeServices } from '@engram/cluster/node';
 import type { MemberState } from '@engram/swim';
+import type { NodeServices } from '../member-metadata.js';
 
 /** A node of the cluster as the local node sees it. */
 export interface MemberView {

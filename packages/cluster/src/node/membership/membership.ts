@@ -1,14 +1,15 @@
 /** What the rest of the server knows about the cluster: its nodes, their state, and what changes. */
-import { lostAfterMs, type FormationStatus } from '@engram/cluster';
 import type { DiscoveryHealth, DiscoveryMetrics } from '@engram/discovery';
 import { EngramError, type NodeId } from '@engram/kernel';
 import { wallClockMs } from '@engram/kernel/node';
 import type { MemberState, SwimMetrics } from '@engram/swim';
-import type { Initialized } from '@engram/cluster/node';
 import { clusterHealth, countStates, type ClusterHealth } from './cluster-health.js';
 import type { MemberView } from './member-view.js';
-import type { NodeServices } from '@engram/cluster/node';
 import type { EventLog } from './event-log.js';
+import { lostAfterMs } from '../../core/controller.js';
+import type { FormationStatus } from '../../core/formation.js';
+import type { Initialized } from '../formation-driver.js';
+import type { NodeServices } from '../member-metadata.js';
 
 /**
  * What happened to a node, or to the connection of the local node to the cluster:
