@@ -55,12 +55,10 @@ let disk: SmallDisk | undefined;
 
 beforeAll(async () => {
   if (missingSmallDisk === undefined) disk = new SmallDisk(48);
-  copies = await ReplicatedSpace.start('copied', {
+  copies = await ReplicatedSpace.start('space-0', {
     environment,
     dataDirectories: disk ? { 'engram-3': join(disk.directory, 'data') } : {},
   });
-  await copies.settle();
-  for (let at = 0; at < 40; at += 1) await copies.store(copies.nodes, `before anything ${at}`);
 });
 afterAll(async () => {
   await copies?.close();
@@ -68,7 +66,68 @@ afterAll(async () => {
 });
 beforeEach(() => copies.settle());
 
+// This comes first: after the other nodes have been killed in turn, engram-3 may be the primary of every partition.
+describe.runIf(missingSmallDisk === undefined)(
+  'a replica whose disk is full',
+  { meta: { skipReason: missingSmallDisk } },
+  () => {
+    test('reports it and delays no other node; when there is space again, it catches up and votes', async () => {
+      const full = copies.node('engram-3');
+      // Finds a space whose primary is another node.
+      for (let tries = 1; tries < 20; tries += 1) {
+        await copies.store(copies.nodes, `in ${copies.space}`);
+        if ((await copies.primary()) !== full) break;
+        copies.space = `space-${tries}`;
+        copies.acknowledged.clear();
+      }
+      const leading = await copies.primary();
+      expect(leading).not.toBe(full);
+      const status = (node: ReplicaNode) =>
+        copies.get<{ status: string; reasons: string[] }>(node, '/api/v1/system/status');
+
+      disk!.fill();
+      // The log has some space reserved, so the store reports the full disk before the log does.
+      const isFull = async (): Promise<boolean> =>
+        (await status(full)).reasons.some((reason) => reason.includes('writes resume when space returns'));
+      for (let at = 0; !(await isFull()); at += 1) {
+        expect(at).toBeLessThan(1_000);
+        const { answer } = await copies.store([leading], `while filling ${at} ${'x'.repeat(20_000)}`);
+        expect(answer.body.durability!.copies).toBeGreaterThanOrEqual(2);
+      }
+      for (let at = 0; at < 20; at += 1)
+        expect(
+          (await copies.store([leading], `while it is full ${at} ${'x'.repeat(20_000)}`)).answer.body.durability,
+        ).toMatchObject({ requested: 'quorum', copies: 2 });
+      await copies.waitForReplicas(copies.others(full));
+      expect((await copies.nodesWithMemory(full)).size).toBeLessThan(copies.acknowledged.size);
+      expect((await status(full)).status).toBe('degraded');
+      expect((await status(leading)).status).toBe('healthy');
+      // During that time it cannot write its votes to disk.
+      for (const verb of ['pause', 'resume'])
+        expect((await copies.ask(leading, 'POST', `/api/v1/cluster/rebalance/${verb}`)).status).toBe(202);
+
+      disk!.empty();
+      await copies.waitForReplicas(copies.nodes);
+      await expect.poll(async () => (await status(full)).status, { timeout: limitMs }).toBe('healthy');
+      await copies.store([full], 'through the one that was full');
+      await copies.waitForReplicas(copies.nodes);
+
+      // Two of three voters are left, so a failover needs the vote of this node.
+      await leading.process.kill('SIGKILL');
+      await copies.store(copies.others(leading), 'after a vote of the one that was full');
+      await copies.waitForReplicas(copies.others(leading));
+    });
+  },
+);
+
 describe('one of three nodes', () => {
+  beforeAll(async () => {
+    await copies.settle();
+    copies.space = 'copied';
+    copies.acknowledged.clear();
+    for (let at = 0; at < 40; at += 1) await copies.store(copies.nodes, `before anything ${at}`);
+  });
+
   test('keeps its id: a second process with the same id is refused and told which node has it, and nothing else is disturbed', async () => {
     const third = copies.node('engram-3');
     // With its own disk, as after copying a configuration to another machine.
@@ -146,56 +205,3 @@ describe('one of three nodes', () => {
     await whenRebuilt(copies, damaged);
   });
 });
-
-describe.runIf(missingSmallDisk === undefined)(
-  'a replica whose disk is full',
-  { meta: { skipReason: missingSmallDisk } },
-  () => {
-    test('reports it and delays no other node; when there is space again, it catches up and votes', async () => {
-      const full = copies.node('engram-3');
-      // Finds a space whose primary is another node.
-      for (let tries = 1; tries < 20; tries += 1) {
-        await copies.store(copies.nodes, `in ${copies.space}`);
-        if ((await copies.primary()) !== full) break;
-        copies.space = `space-${tries}`;
-        copies.acknowledged.clear();
-      }
-      const leading = await copies.primary();
-      expect(leading).not.toBe(full);
-      const status = (node: ReplicaNode) =>
-        copies.get<{ status: string; reasons: string[] }>(node, '/api/v1/system/status');
-
-      disk!.fill();
-      // The log has some space reserved, so the store reports the full disk before the log does.
-      const isFull = async (): Promise<boolean> =>
-        (await status(full)).reasons.some((reason) => reason.includes('writes resume when space returns'));
-      for (let at = 0; !(await isFull()); at += 1) {
-        expect(at).toBeLessThan(1_000);
-        const { answer } = await copies.store([leading], `while filling ${at} ${'x'.repeat(20_000)}`);
-        expect(answer.body.durability!.copies).toBeGreaterThanOrEqual(2);
-      }
-      for (let at = 0; at < 20; at += 1)
-        expect(
-          (await copies.store([leading], `while it is full ${at} ${'x'.repeat(20_000)}`)).answer.body.durability,
-        ).toMatchObject({ requested: 'quorum', copies: 2 });
-      await copies.waitForReplicas(copies.others(full));
-      expect((await copies.nodesWithMemory(full)).size).toBeLessThan(copies.acknowledged.size);
-      expect((await status(full)).status).toBe('degraded');
-      expect((await status(leading)).status).toBe('healthy');
-      // During that time it cannot write its votes to disk.
-      for (const verb of ['pause', 'resume'])
-        expect((await copies.ask(leading, 'POST', `/api/v1/cluster/rebalance/${verb}`)).status).toBe(202);
-
-      disk!.empty();
-      await copies.waitForReplicas(copies.nodes);
-      await expect.poll(async () => (await status(full)).status, { timeout: limitMs }).toBe('healthy');
-      await copies.store([full], 'through the one that was full');
-      await copies.waitForReplicas(copies.nodes);
-
-      // Two of three voters are left, so a failover needs the vote of this node.
-      await leading.process.kill('SIGKILL');
-      await copies.store(copies.others(leading), 'after a vote of the one that was full');
-      await copies.waitForReplicas(copies.others(leading));
-    });
-  },
-);
