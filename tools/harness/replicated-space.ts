@@ -196,7 +196,7 @@ export class ReplicatedSpace {
     }
   }
 
-  /** The primary, according to the first node that names one. A new space may not be listed yet, so this waits for it. */
+  /** The primary, according to the first node that names one. Waits while none does. */
   async primary(): Promise<ReplicaNode> {
     for (const began = performance.now(); performance.now() - began < limitMs; await pause(100)) {
       for (const node of this.nodes) {
