@@ -41,7 +41,7 @@ export default defineConfig({
         hookTimeout: 300_000,
         expect: { poll: { timeout: 30_000 } },
         // Process tests need the build, so they have a configuration and a target of their own.
-        exclude: ['**/node_modules/**', '**/dist/**', '**/out-tsc/**', 'tools/process/**'],
+        exclude: ['**/node_modules/**', '**/dist/**', '**/out-tsc/**', 'tools/e2e/process/**'],
       },
     })),
   },

@@ -1,4 +1,4 @@
-# Every name here is checked against docs/metrics.md by tools/docs/deployments.spec.ts. In tests/, each alert fires and clears.
+# Every name here is checked against docs/metrics.md by tools/workspace/docs/deployments.spec.ts. In tests/, each alert fires and clears.
 groups:
   # What is the node's fault: errors of the caller (invalid input, unknown ids, conflicts) burn no budget.
   - name: engram-operations

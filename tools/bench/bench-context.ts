@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startServerProcess, type ServerOptions, type ServerProcess } from '../harness/server-process.js';
+import { startServerProcess, type ServerOptions, type ServerProcess } from '../e2e/harness/server-process.js';
 import type { Corpus } from './corpus.js';
 import { startEcho, type EchoProcess } from './echo-process.js';
 import { fillNode, type FilledNode } from './filled-node.js';

@@ -1,6 +1,6 @@
 /** Measures every figure of docs/benchmarks.md as a ratio to a baseline of the same run: `npm run bench -- --help`. */
 import { parseArgs } from 'node:util';
-import { readConversations } from '../locomo/dataset.js';
+import { readConversations } from './locomo/dataset.js';
 import { complaintAboutBuild } from './build-check.js';
 import { measureConfig } from './config.js';
 import { createCorpus, type Corpus } from './corpus.js';

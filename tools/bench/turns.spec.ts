@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Conversation } from '../locomo/dataset.js';
+import type { Conversation } from './locomo/dataset.js';
 import { corpusOfTurns } from './turns.js';
 
 const turn = (id: string, content: string) => ({ id, content, tags: ['speaker'], whenMs: Date.UTC(2023, 4, 8) });

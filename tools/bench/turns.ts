@@ -1,4 +1,4 @@
-import type { Conversation } from '../locomo/dataset.js';
+import type { Conversation } from './locomo/dataset.js';
 import type { Corpus } from './corpus.js';
 
 /**

@@ -1,7 +1,7 @@
 import { Agent, createServer, request, type OutgoingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../harness/free-ports.js';
+import { freePorts } from '../e2e/harness/free-ports.js';
 import { Control } from './control.js';
 import type { PlayNode } from './play-node.js';
 import type { Writer } from './writer.js';

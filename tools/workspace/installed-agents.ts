@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
-import { ReplicatedSpace } from '../harness/replicated-space.js';
-import { engramCommand } from '../harness/server-process.js';
+import { ReplicatedSpace } from '../e2e/harness/replicated-space.js';
+import { engramCommand } from '../e2e/harness/server-process.js';
 
 const from = { project: process.argv[2]! };
 const content = 'The ferry to Bergen leaves at nine';

@@ -1,4 +1,4 @@
-/** A small server imitates what a real store cannot be made to do. tools/process/backup-export.spec.ts uses a real one. */
+/** A small server imitates what a real store cannot be made to do. tools/e2e/process/backup-export.spec.ts uses a real one. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

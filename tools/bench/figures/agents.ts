@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { Client } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
-import { engramCommand, nodeOfAgents } from '../../harness/server-process.js';
+import { engramCommand, nodeOfAgents } from '../../e2e/harness/server-process.js';
 import type { BenchContext } from '../bench-context.js';
 import type { Figure } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';

@@ -1,7 +1,7 @@
 /** The cost of a write with three processes and three replicas, compared with one process and one replica. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
-import { DrillCluster } from '../../durability/drill-cluster.js';
+import { DrillCluster } from '../../e2e/durability/drill-cluster.js';
 import type { Bar, Figure } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
 import type { Target } from '../node-cost.js';

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Random } from '@engram/kernel';
 import { request } from 'undici';
-import { DrillCluster, type DrillNode, type PlacedPartition } from '../../durability/drill-cluster.js';
+import { DrillCluster, type DrillNode, type PlacedPartition } from '../../e2e/durability/drill-cluster.js';
 import type { Figure, Finding } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
 import { median, noiseOf } from '../ratio.js';

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
 import { request } from 'undici';
-import type { ServerProcess } from '../../harness/server-process.js';
+import type { ServerProcess } from '../../e2e/harness/server-process.js';
 import type { Figure } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
 import { median, noiseOf } from '../ratio.js';

@@ -1,6 +1,6 @@
 /** The cost of a node in a growing cluster: idle and lightly loaded processes, and many more nodes in the simulator. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { DrillCluster } from '../../durability/drill-cluster.js';
+import { DrillCluster } from '../../e2e/durability/drill-cluster.js';
 import type { Bar, Figure, Finding } from '../figure.js';
 import { costOf, type Cost } from '../node-cost.js';
 import { runPacedLoad } from '../paced-load.js';

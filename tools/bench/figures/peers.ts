@@ -1,6 +1,6 @@
 /** Engram beside etcd, in turns: writes, the death of a primary, and servers at rest. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { missing } from '../../harness/local-servers.js';
+import { missing } from '../../e2e/harness/local-servers.js';
 import { quickSizes, type BenchContext } from '../bench-context.js';
 import type { Figure, Finding } from '../figure.js';
 import { costOf, type Cost } from '../node-cost.js';

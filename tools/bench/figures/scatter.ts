@@ -1,7 +1,7 @@
 /** What a recall costs when the spaces are on five nodes, compared with one node that has all of them. */
 import { mergeHits } from '@engram/query/core';
 import { request } from 'undici';
-import { DrillCluster } from '../../durability/drill-cluster.js';
+import { DrillCluster } from '../../e2e/durability/drill-cluster.js';
 import type { Figure, Finding } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
 import { interleavedRatio, median, noiseOf } from '../ratio.js';

@@ -6,7 +6,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
-import type { ServerProcess } from '../../harness/server-process.js';
+import type { ServerProcess } from '../../e2e/harness/server-process.js';
 import type { Figure } from '../figure.js';
 import { FILLED_SPACE } from '../filled-node.js';
 import { runHttpLoad } from '../http-load.js';

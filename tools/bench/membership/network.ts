@@ -2,7 +2,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { freePorts } from '../../harness/free-ports.js';
+import { freePorts } from '../../e2e/harness/free-ports.js';
 
 export interface Traffic {
   /** With IP headers. Each packet counts once. */

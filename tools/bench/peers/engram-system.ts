@@ -1,7 +1,7 @@
 import { request } from 'undici';
-import { clusterArguments, whenSettled } from '../../harness/cluster-processes.js';
-import { freePorts } from '../../harness/free-ports.js';
-import type { ServerOptions } from '../../harness/server-process.js';
+import { clusterArguments, whenSettled } from '../../e2e/harness/cluster-processes.js';
+import { freePorts } from '../../e2e/harness/free-ports.js';
+import type { ServerOptions } from '../../e2e/harness/server-process.js';
 import type { BenchContext } from '../bench-context.js';
 import type { WriteKind } from '../write-series.js';
 import { memoryOfFixedSize } from './memories.js';

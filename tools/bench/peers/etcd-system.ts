@@ -1,6 +1,6 @@
 import { request } from 'undici';
-import { freePorts } from '../../harness/free-ports.js';
-import { startEtcdMember } from '../../harness/local-servers.js';
+import { freePorts } from '../../e2e/harness/free-ports.js';
+import { startEtcdMember } from '../../e2e/harness/local-servers.js';
 import type { BenchContext } from '../bench-context.js';
 import type { PeerServer, PeerSystem } from './peer-cluster.js';
 

@@ -1,7 +1,7 @@
 /** Shows where warm nodes under load spend their processor time: `npm run profile -- --help`. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { freePorts } from '../../harness/free-ports.js';
+import { freePorts } from '../../e2e/harness/free-ports.js';
 import { BenchContext, quickSizes } from '../bench-context.js';
 import { complaintAboutBuild } from '../build-check.js';
 import { createCorpus } from '../corpus.js';

@@ -1,4 +1,4 @@
-/** With a node that is replaced by a record of its requests. `tools/process/page.spec.ts` has a real node and a browser. */
+/** With a node that is replaced by a record of its requests. `tools/e2e/process/page.spec.ts` has a real node and a browser. */
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { connect } from 'node:net';

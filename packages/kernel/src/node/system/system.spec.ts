@@ -4,7 +4,7 @@ import { fileIdentity, isOpenToOthers, retryWhileBusy } from './files.js';
 import { ipv6Zone } from './network.js';
 import { isProcessRunning, stopSignals } from './processes.js';
 
-// Only the name of the platform is replaced here. tools/process/platforms.spec.ts runs a node under the rules of each.
+// Only the name of the platform is replaced here. tools/e2e/process/platforms.spec.ts runs a node under the rules of each.
 const on = (platform: NodeJS.Platform) => vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
 afterEach(() => void vi.restoreAllMocks());
 

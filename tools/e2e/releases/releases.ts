@@ -1,0 +1,63 @@
+/** The releases whose programs and data must keep working, and where their records are. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+export const root: string = resolve(import.meta.dirname, '../../..');
+
+/** Each directory here is the record of one release, named after its commit. */
+export const releases: readonly string[] = readdirSync(import.meta.dirname).filter((name) =>
+  /^[0-9a-f]{7,8}$/.test(name),
+);
+
+export function recordOf(release: string, file: string): string {
+  return join(import.meta.dirname, release, file);
+}
+
+export function linesOf(file: string): string[] {
+  return readFileSync(file, 'utf8')
+    .split(/\r?\n/)
+    .filter((line) => line !== '' && !line.startsWith('#'));
+}
+
+/** What a release had and nothing stands for today, from the files in one of its `gone-…` directories. */
+export function exceptionsOf(release: string, kind: 'declarations' | 'surface'): string[] {
+  const directory = recordOf(release, `gone-${kind}`);
+  if (!existsSync(directory)) return [];
+  return readdirSync(directory)
+    .flatMap((file) => linesOf(join(directory, file)))
+    .sort();
+}
+
+export interface EntryPoint {
+  /** As a program imports it: `@engram/swim/core`. */
+  readonly name: string;
+  readonly source: string;
+  readonly declarations: string;
+  readonly built: string;
+}
+
+interface Manifest {
+  readonly name: string;
+  readonly private?: boolean;
+  readonly exports?: Readonly<
+    Record<string, string | Readonly<Record<'@engram/source' | 'types' | 'default', string>>>
+  >;
+}
+
+export function entryPointsOf(checkout: string): EntryPoint[] {
+  return readdirSync(join(checkout, 'packages')).flatMap((folder) => {
+    const directory = join(checkout, 'packages', folder);
+    const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
+    if (manifest.private === true) return [];
+    return Object.entries(manifest.exports ?? {}).flatMap(([path, files]) =>
+      typeof files === 'string' || path.startsWith('./internal/')
+        ? []
+        : {
+            name: manifest.name + path.slice(1),
+            source: join(directory, files['@engram/source']),
+            declarations: join(directory, files.types),
+            built: join(directory, files.default),
+          },
+    );
+  });
+}
