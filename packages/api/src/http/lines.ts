@@ -1,11 +1,7 @@
-/** A line of a stream. `bytes` is undefined when the line was too long. Such a line is skipped. */
-export interface Line {
-  /** Counts from 1, including empty lines. */
-  readonly number: number;
-  readonly bytes: Buffer | undefined;
-}
+import { LineSplitter, type Line as SplitLine } from '@engram/kernel/node';
 
-const NEWLINE = 0x0a;
+export type Line = Pick<SplitLine, 'number' | 'bytes'>;
+
 const CARRIAGE_RETURN = 0x0d;
 
 /**
@@ -19,41 +15,20 @@ export async function* readLines(
   lineBytesMax: number,
   groupMax: number,
 ): AsyncGenerator<readonly Line[]> {
-  let number = 0;
-  let begun: Buffer[] = [];
-  let begunBytes = 0;
+  const splitter = new LineSplitter(lineBytesMax);
+  for await (const chunk of stream) yield* grouped(splitter.push(chunk), groupMax);
+  yield* grouped(splitter.end(), groupMax);
+}
+
+function* grouped(lines: Iterable<Line>, groupMax: number): Generator<readonly Line[]> {
   let group: Line[] = [];
-
-  const finishLine = (rest: Buffer): void => {
-    number += 1;
-    const bytes =
-      begunBytes + rest.length > lineBytesMax
-        ? undefined
-        : trimmed(begun.length === 0 ? rest : Buffer.concat([...begun, rest]));
-    begun = [];
-    begunBytes = 0;
-    if (bytes === undefined || bytes.length > 0) group.push({ number, bytes });
-  };
-
-  for await (const chunk of stream) {
-    let start = 0;
-    for (let end = chunk.indexOf(NEWLINE); end !== -1; end = chunk.indexOf(NEWLINE, start)) {
-      finishLine(chunk.subarray(start, end));
-      start = end + 1;
-      if (group.length < groupMax) continue;
-      yield group;
-      group = [];
-    }
-    const rest = chunk.subarray(start);
-    begunBytes += rest.length;
-    if (begunBytes > lineBytesMax) begun = [];
-    else if (rest.length > 0) begun.push(rest);
-    if (group.length === 0) continue;
+  for (const line of lines) {
+    const bytes = line.bytes && trimmed(line.bytes);
+    if (bytes?.length !== 0) group.push({ number: line.number, bytes });
+    if (group.length < groupMax) continue;
     yield group;
     group = [];
   }
-  // The last line need not end in a newline.
-  if (begunBytes > 0) finishLine(Buffer.alloc(0));
   if (group.length > 0) yield group;
 }
 

@@ -1,6 +1,7 @@
 import { request as requestPlain, type Agent, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { request as requestSecure, type RequestOptions } from 'node:https';
 import { EngramError, describeText } from '@engram/kernel';
+import { LineSplitter, type Line } from '@engram/kernel/node';
 
 /** Enough for the sentence in which a server gives its reason. */
 const excerptCharactersMax = 120;
@@ -188,19 +189,20 @@ async function* bodyOf(call: HttpCall, message: IncomingMessage): AsyncGenerator
 }
 
 async function* linesOf(call: HttpCall, message: IncomingMessage): AsyncGenerator<string, void> {
-  let rest = '';
-  let restBytes = 0;
+  const splitter = new LineSplitter(answerBytesMax);
   for await (const part of bodyOf(call, message)) {
-    const [first = '', ...lines] = part.split('\n');
-    restBytes += Buffer.byteLength(first);
-    if (restBytes > answerBytesMax) throw tooLarge(call, 'line');
-    rest += first;
-    for (const line of lines) {
-      if (rest.trim() !== '') yield rest;
-      [rest, restBytes] = [line, Buffer.byteLength(line)];
-    }
+    yield* textsOf(call, splitter.push(Buffer.from(part)));
+    if (splitter.isTooLong) throw tooLarge(call, 'line');
   }
-  if (rest.trim() !== '') yield rest;
+  yield* textsOf(call, splitter.end());
+}
+
+function* textsOf(call: HttpCall, lines: Iterable<Line>): Generator<string, void> {
+  for (const { bytes } of lines) {
+    if (bytes === undefined) throw tooLarge(call, 'line');
+    const text = bytes.toString();
+    if (text.trim() !== '') yield text;
+  }
 }
 
 function tooLarge(call: HttpCall, what: string): EngramError {

@@ -10,6 +10,7 @@ export { abortAfter } from './abort-after.js';
 export { unlessAborted } from './unless-aborted.js';
 export { sleep } from './sleep.js';
 export { within } from './within.js';
+export { LineSplitter, type Line } from './line-splitter.js';
 export { runAsync } from './run-async.js';
 export { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { atFixedRate } from './fixed-rate.js';
