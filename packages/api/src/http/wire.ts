@@ -19,7 +19,7 @@ import {
 } from '@engram/engine/node';
 import type { SpaceList } from '@engram/engine/node';
 import { parseMetadataFilter } from '../metadata-filter.js';
-import { clusterSummaryFields } from './cluster-fields.js';
+import { clusterSummaryFields } from './cluster/fields.js';
 import { errorFields } from './errors.js';
 import type * as schemas from './schemas.js';
 import { formatTimestamp, parseTimestamp } from './rfc3339.js';

@@ -1,0 +1,205 @@
+/** Converts the state of the cluster to JSON. */
+import type { Static } from 'typebox';
+import type { Conflict, SpaceSummary } from '@engram/memory';
+import type { DiscoveryHealth, SourceHealth } from '@engram/discovery';
+import { placementOf, type PlacementView } from '@engram/cluster/node';
+import { clusterSummaryOf } from '../../health/node-health.js';
+import { nodeRolesOf, rosterStateOf, type RosterState } from '../../health/cluster-admin.js';
+import type { ClusterEvent, MemberView, Membership } from '@engram/cluster/internal/membership';
+import type { SpaceList } from '@engram/engine/node';
+import type * as schemas from './schemas.js';
+import type { ClusterSummary } from '../schemas.js';
+import { formatTimestamp } from '../rfc3339.js';
+import { memoryFields } from '../wire.js';
+
+const spacesPrintedMax = 1_000;
+
+/** All nodes as the local node sees them, with their states in the cluster map. */
+export function nodesFields(membership: Membership, placement: PlacementView): Static<typeof schemas.ClusterNodes> {
+  const map = placement.map();
+  return membership.nodes().map((node) => nodeFields(node, map && rosterStateOf(map, node.id)));
+}
+
+function nodeFields(
+  {
+    id,
+    state,
+    self,
+    address,
+    services,
+    isInMinorityMode,
+    isIncompatible,
+    keyIds,
+    epoch,
+    incarnation,
+    changedAtMs,
+  }: MemberView,
+  roster: RosterState | undefined,
+): Static<typeof schemas.ClusterNode> {
+  return {
+    id,
+    state,
+    ...(roster !== undefined && { roster }),
+    self,
+    ...(isInMinorityMode === true && { minority_mode: true }),
+    ...(isIncompatible === true && { incompatible: true }),
+    ...(keyIds && { keys: [...keyIds] }),
+    ...(address === undefined ? {} : { address }),
+    ...services,
+    epoch,
+    incarnation,
+    changed_at: formatTimestamp(changedAtMs),
+  };
+}
+
+/** A node with its replicas and spaces, as far as the answering node knows the map and could list the spaces. */
+export function nodeDetailFields(
+  node: MemberView,
+  placement: PlacementView,
+  { spaces, missing }: SpaceList,
+): Static<typeof schemas.ClusterNodeDetail> {
+  const map = placement.map();
+  const { state, primaries, copies } = map ? nodeRolesOf(map, node.id) : { state: undefined, primaries: 0, copies: 0 };
+  const leads = ({ space }: SpaceSummary): boolean =>
+    map ? placementOf(placement, space)?.primary === node.id : node.self;
+  const led = spaces.filter(leads);
+  return {
+    ...nodeFields(node, state),
+    ...(state !== undefined && { primaries, copies }),
+    primary_spaces: led.slice(0, spacesPrintedMax).map(({ space }) => space),
+    partial: led.length > spacesPrintedMax || missing.some(({ node: missed }) => missed === node.id),
+  };
+}
+
+export function membersFields(membership: Membership, placement: PlacementView): Static<typeof schemas.ClusterMembers> {
+  return { mode: membership.mode, ...nameOf(membership), members: nodesFields(membership, placement) };
+}
+
+export function clusterSummaryFields(membership: Membership, placement: PlacementView): Static<typeof ClusterSummary> {
+  const { status, quorum, underReplicated, totalNodes, aliveNodes, suspectNodes, deadNodes } = clusterSummaryOf(
+    membership,
+    placement,
+  );
+  return {
+    ...nameOf(membership),
+    ...belongingOf(membership),
+    status,
+    quorum,
+    ...coordinatorFields(placement),
+    under_replicated: underReplicated,
+    total_nodes: totalNodes,
+    alive_nodes: aliveNodes,
+    suspect_nodes: suspectNodes,
+    dead_nodes: deadNodes,
+  };
+}
+
+export function coordinatorFields({ coordinator }: PlacementView): Pick<Static<typeof ClusterSummary>, 'coordinator'> {
+  if (coordinator === undefined) return {};
+  const { name, problem } = coordinator;
+  return { coordinator: { name, ...(problem !== undefined && { problem }) } };
+}
+
+export function clusterHealthFields(
+  membership: Membership,
+  placement: PlacementView,
+): Static<typeof schemas.ClusterHealth> {
+  const { formats } = placement;
+  return {
+    mode: membership.mode,
+    ...clusterSummaryFields(membership, placement),
+    ...(formats && {
+      format: {
+        finalized: formats.finalized,
+        possible: formats.possible,
+        held_back_by: formats.heldBackBy.map(({ node }) => node),
+      },
+    }),
+    nodes: nodesFields(membership, placement),
+  };
+}
+
+export function clusterEventFields({ type, node, atMs, detail }: ClusterEvent): Static<typeof schemas.ClusterEvent> {
+  return {
+    type,
+    at: formatTimestamp(atMs),
+    node: nodeFields(node, undefined),
+    ...(detail !== undefined && { detail }),
+  };
+}
+
+export function discoveryHealthFields(health: DiscoveryHealth | undefined): Static<typeof schemas.DiscoveryHealth> {
+  const { sources, endpoints, complete } = health ?? { sources: [], endpoints: 0, complete: true };
+  return { status: discoveryStatus(sources), endpoints, complete, sources: sources.map(sourceFields) };
+}
+
+/** One source that answers is enough to find other nodes. */
+function discoveryStatus(sources: readonly SourceHealth[]): 'healthy' | 'degraded' | 'failing' {
+  const failing = sources.filter(({ state }) => state === 'failing').length;
+  return failing === 0 ? 'healthy' : failing < sources.length ? 'degraded' : 'failing';
+}
+
+function sourceFields({
+  source,
+  state,
+  total,
+  reachable,
+  watching,
+  registered,
+  lastRefreshAtMs,
+  nextRefreshAtMs,
+  lastError,
+  consecutiveFailures,
+  notes,
+}: SourceHealth): Static<typeof schemas.DiscoverySource> {
+  return {
+    source,
+    state,
+    total,
+    reachable: reachable ?? 0,
+    watching,
+    registered,
+    ...(lastRefreshAtMs !== undefined && { last_refresh: formatTimestamp(lastRefreshAtMs) }),
+    ...(nextRefreshAtMs !== undefined && { next_refresh: formatTimestamp(nextRefreshAtMs) }),
+    ...(lastError !== undefined && { last_error: lastError }),
+    consecutive_failures: consecutiveFailures,
+    notes: [...notes],
+  };
+}
+
+export function conflictFields({ memory, others, decision }: Conflict): Static<typeof schemas.Conflict> {
+  const { space, id } = (memory ?? others[0])!;
+  return {
+    memory_space: space,
+    id,
+    ...(memory && { kept: memoryFields(memory, undefined) }),
+    others: others.map((other) => memoryFields(other, undefined)),
+    ...(decision && {
+      decision: {
+        strategy: decision.strategy,
+        ...(decision.preferred !== undefined && { preferred: decision.preferred }),
+        made: [...decision.made],
+        decided_at: formatTimestamp(decision.atMs),
+      },
+    }),
+  };
+}
+
+function belongingOf(membership: Membership): {
+  cluster_id?: string;
+  state?: 'forming' | 'joined';
+  waiting_for?: string;
+} {
+  const formation = membership.formation();
+  if (formation === undefined) return {};
+  const { state, clusterId, reason } = formation;
+  return {
+    ...(clusterId !== undefined && { cluster_id: clusterId }),
+    state,
+    ...(state === 'forming' && { waiting_for: reason }),
+  };
+}
+
+function nameOf({ cluster }: Membership): { cluster?: string } {
+  return cluster === undefined ? {} : { cluster };
+}

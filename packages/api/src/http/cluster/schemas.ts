@@ -1,0 +1,267 @@
+/** The JSON schemas of the cluster routes. */
+import { conflictStrategies } from '@engram/memory';
+import { Type } from 'typebox';
+import { clusterEventTypes } from '@engram/cluster/internal/membership';
+import { clusterHealthFields, closed, Memory, oneOf, ref, Time } from '../schemas.js';
+
+const State = oneOf(
+  ['alive', 'suspect', 'dead', 'left'],
+  '`suspect` has not answered lately; `dead` did not deny it in time; `left` said goodbye.',
+);
+
+export const ClusterNode = Type.Object(
+  {
+    id: Type.String(),
+    state: State,
+    roster: Type.Optional(
+      oneOf(
+        ['active', 'draining', 'decommissioning', 'removed'],
+        'What the map says of it; absent when the map has never had it, or is not known, and in events.',
+      ),
+    ),
+    self: Type.Boolean({ description: 'Whether it is the node that answers.' }),
+    minority_mode: Type.Optional(
+      Type.Boolean({ description: 'True if an operator lets it take no writes itself; otherwise absent.' }),
+    ),
+    incompatible: Type.Optional(
+      Type.Boolean({
+        description: 'True if it runs the release af5a3e8, which cannot replicate with this one; otherwise absent.',
+      }),
+    ),
+    keys: Type.Optional(
+      Type.Array(Type.String(), {
+        description: 'Ids of the keys of the cluster that it accepts. It encrypts with the first one.',
+      }),
+    ),
+    address: Type.Optional(Type.String({ description: 'Where SWIM reaches it. A node that runs alone has none.' })),
+    http: Type.Optional(Type.String({ description: 'Where it serves HTTP, as it says.' })),
+    grpc: Type.Optional(Type.String({ description: 'Where it serves gRPC, as it says.' })),
+    version: Type.Optional(Type.String()),
+    epoch: Type.Integer({
+      description:
+        'Grows with every start of its process; 0 for one of the roster that was not seen since the node that answers started.',
+    }),
+    incarnation: Type.Integer({
+      description: 'Grows whenever it refutes a rumour or says something new about itself.',
+    }),
+    changed_at: Time('When the node that answers last learned something about it.'),
+  },
+  { $id: 'ClusterNode', description: 'A node as another one sees it.' },
+);
+
+export const ClusterNodeDetail = Type.Object(
+  {
+    ...ClusterNode.properties,
+    primaries: Type.Optional(Type.Integer({ description: 'Partitions that it leads.' })),
+    copies: Type.Optional(
+      Type.Integer({ description: 'Partitions that it holds a copy of, those that it leads among them.' }),
+    ),
+    primary_spaces: Type.Array(Type.String(), { description: 'Spaces that it leads; the first 1000.' }),
+    partial: Type.Boolean({
+      description:
+        'Whether it may lead more spaces than these: there are more than 1000, or neither it nor a copy could be asked.',
+    }),
+  },
+  { $id: 'ClusterNodeDetail', description: 'A node as another one sees it, and what it holds.' },
+);
+
+const mode = oneOf(['single', 'distributed'], '`single`: the node runs alone, and answers as a cluster of itself.');
+
+export const ClusterMembers = Type.Object(
+  {
+    mode,
+    cluster: Type.Optional(Type.String()),
+    members: Type.Array(ref(ClusterNode), { description: 'The node that answers first, then by id.' }),
+  },
+  { $id: 'ClusterMembers', description: 'All members that the node knows of, itself included.' },
+);
+
+export const ClusterNodes = Type.Array(ref(ClusterNode), {
+  $id: 'ClusterNodes',
+  description: 'All nodes that the node knows of, itself included: itself first, then by id.',
+});
+
+export const ClusterHealth = Type.Object(
+  {
+    mode,
+    ...clusterHealthFields,
+    format: Type.Optional(
+      Type.Object(
+        {
+          finalized: Type.Integer({ description: 'What the nodes may write.' }),
+          possible: Type.Integer({
+            description: 'The newest that all nodes read. Finalizing the upgrade turns it on.',
+          }),
+          held_back_by: Type.Array(Type.String(), {
+            description:
+              'Nodes that keep a newer one from being finalized, because they do not read it as far as is known.',
+          }),
+        },
+        { description: 'The format of the cluster. Absent until the node knows its map.' },
+      ),
+    ),
+    nodes: Type.Array(ref(ClusterNode)),
+  },
+  { $id: 'ClusterHealth', description: 'How the cluster is, as the node sees it.' },
+);
+
+export const ClusterEvent = Type.Object(
+  {
+    type: oneOf(clusterEventTypes, 'What happened.'),
+    at: Time('By the clock of the node that answers.'),
+    node: ref(ClusterNode),
+    detail: Type.Optional(Type.String({ description: 'For people.' })),
+  },
+  {
+    $id: 'ClusterEvent',
+    description:
+      'The data of an event: what happened to which node. `isolated`, `rejoined`, `formed` and `foreign-cluster` are about the node that answers.',
+  },
+);
+
+export const ClusterInitialized = Type.Object(
+  {
+    cluster: Type.String(),
+    cluster_id: Type.String(),
+    created: Type.Boolean({
+      description: 'False when the node belonged to this cluster already; nothing was changed then.',
+    }),
+  },
+  { $id: 'ClusterInitialized', description: 'The cluster that the node belongs to now.' },
+);
+
+export const Conflict = Type.Object(
+  {
+    memory_space: Type.String(),
+    id: Type.String(),
+    kept: Type.Optional(ref(Memory)),
+    others: Type.Array(ref(Memory), {
+      description: 'What else was stored under the id. Answered nowhere but here.',
+    }),
+    decision: Type.Optional(
+      Type.Object(
+        {
+          strategy: oneOf([...conflictStrategies, 'undo'], '`undo`: the conflict is open again.'),
+          preferred: Type.Optional(Type.String({ description: 'Id of the preferred memory.' })),
+          made: Type.Array(Type.String(), { description: 'Ids of the memories that were added.' }),
+          decided_at: Time,
+        },
+        { description: 'The last decision about it.' },
+      ),
+    ),
+  },
+  { $id: 'Conflict', description: 'The memories that were stored under one id.' },
+);
+
+export const ConflictResolution = Type.Object(
+  {
+    strategy: oneOf(
+      [...conflictStrategies, 'undo'],
+      '`higher_confidence` and `last_write` prefer one memory, `manual` the one that `choice` names. `merge` adds a memory with the text of all of them, `keep_both` one for each. `undo` takes the last decision back.',
+    ),
+    memory_space: Type.Optional(
+      Type.String({ description: 'Only conflicts of this space. With an `id`, by default `default`.' }),
+    ),
+    id: Type.Optional(Type.String({ description: 'Only this conflict. Required for `manual` and `undo`.' })),
+    choice: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        description: 'For `manual`: 0 is the memory that keeps the id, 1 the first of the others.',
+      }),
+    ),
+  },
+  { $id: 'ConflictResolution', description: 'How to resolve conflicts.', ...closed },
+);
+
+export const ConflictsResolved = Type.Object(
+  {
+    resolved: Type.Integer({ description: 'Conflicts that were decided by this request.' }),
+    remaining: Type.Integer({ description: 'Conflicts that are still open, in the space that the request named.' }),
+    conflicts: Type.Array(ref(Conflict)),
+  },
+  { $id: 'ConflictsResolved', description: 'What became of the conflicts.' },
+);
+
+export const Conflicts = Type.Object(
+  {
+    total: Type.Integer({ description: 'Number of conflicts. At most 1000 are counted.' }),
+    conflicts: Type.Array(ref(Conflict)),
+    missing_nodes: Type.Array(Type.String(), {
+      description: 'Nodes that did not answer. Conflicts that only they know are missing.',
+    }),
+  },
+  {
+    $id: 'Conflicts',
+    description:
+      'Ids that several memories were stored under, on sides that did not see each other. What a majority acknowledged keeps the id.',
+  },
+);
+
+export const DiscoverySource = Type.Object(
+  {
+    source: Type.String(),
+    state: oneOf(
+      ['waiting', 'ok', 'failing'],
+      '`failing`: the last look-up failed; what the source said before still counts.',
+    ),
+    total: Type.Integer({ description: 'Endpoints in its last answer, this node included.' }),
+    reachable: Type.Integer({ description: 'How many of them are members that are alive.' }),
+    watching: Type.Boolean({ description: 'Whether changes are pushed to this node as they happen.' }),
+    registered: Type.Boolean({ description: 'Whether this node can be found through it.' }),
+    last_refresh: Type.Optional(Time('Of the last answer.')),
+    next_refresh: Type.Optional(Time('When it is asked next.')),
+    last_error: Type.Optional(Type.String()),
+    consecutive_failures: Type.Integer(),
+    notes: Type.Array(Type.String(), { description: 'What is odd about the last answer.' }),
+  },
+  { $id: 'DiscoverySource', description: 'A source of discovery, as this node sees it.' },
+);
+
+export const DiscoveryHealth = Type.Object(
+  {
+    status: oneOf(
+      ['healthy', 'degraded', 'failing'],
+      'No source fails, some do, all do. A formed cluster needs none of them.',
+    ),
+    endpoints: Type.Integer({ description: 'Endpoints that all sources together name, this node left out.' }),
+    complete: Type.Boolean({ description: 'Whether every source has answered at least once.' }),
+    sources: Type.Array(ref(DiscoverySource)),
+  },
+  { $id: 'DiscoveryHealth', description: 'Where first peers come from, and whether those places answer.' },
+);
+
+export const ConfigValue = Type.Object(
+  {
+    key: Type.String(),
+    value: Type.Optional(Type.Any({ description: 'Absent when it is not set; `(secret)` for what nobody is shown.' })),
+    written: Type.String({ description: 'As one would write it in the file.' }),
+    source: Type.String({ description: 'Where it was set.' }),
+  },
+  { $id: 'ConfigValue' },
+);
+
+export const EffectiveConfig = Type.Object(
+  { values: Type.Array(ref(ConfigValue)) },
+  {
+    $id: 'EffectiveConfig',
+    description: 'Every value in force on this node and where it comes from. Secrets are left out.',
+  },
+);
+
+export const clusterSchemas = [
+  ClusterNode,
+  ClusterNodeDetail,
+  ClusterMembers,
+  ClusterNodes,
+  ClusterHealth,
+  ClusterEvent,
+  ClusterInitialized,
+  Conflict,
+  ConflictResolution,
+  ConflictsResolved,
+  Conflicts,
+  DiscoverySource,
+  DiscoveryHealth,
+  ConfigValue,
+  EffectiveConfig,
+] as const;

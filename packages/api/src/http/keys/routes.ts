@@ -1,0 +1,167 @@
+import { EngramError } from '@engram/kernel';
+import { Type, type Static } from 'typebox';
+import type { ApiKey } from '../../access/api-key.js';
+import { latestMax } from '../../access/audit-log.js';
+import type { IssuedKey, KeyAdmin } from '../../access/key-admin.js';
+import type { HttpServer, RouteContext } from '../context.js';
+import { rejectCrossOrigin } from '../cross-origin.js';
+import * as schemas from './schemas.js';
+import { ref } from '../schemas.js';
+import { allowNoBody } from '../routes/allow-no-body.js';
+
+const tags = ['Keys'];
+const KeyParams = Type.Object({ id: Type.String({ description: 'The public part of the key.' }) });
+const errors = ['precondition_failed', 'not_ready', 'unavailable', 'deadline_exceeded'] as const;
+
+/** The routes that manage the keys of clients. */
+export function keyRoutes(server: HttpServer, context: RouteContext): void {
+  const { wallClockMs } = context;
+  const admin = (): KeyAdmin => context.keys ?? withoutKeys();
+  const withoutKeys = (): never => {
+    throw new EngramError('precondition_failed', 'This node answers everybody, so it has no keys.', {
+      hint: 'Set server.auth_mode to "optional" or "keys", and restart the node.',
+    });
+  };
+
+  server.get(
+    '/api/v1/keys',
+    {
+      config: { errors },
+      schema: { operationId: 'listKeys', tags, summary: 'List the keys', response: { 200: ref(schemas.KeyList) } },
+    },
+    () => ({
+      keys: admin()
+        .list()
+        .map((key) => fieldsOf(key, wallClockMs())),
+    }),
+  );
+
+  server.post(
+    '/api/v1/keys',
+    {
+      config: { errors: [...errors, 'capacity_exhausted', 'payload_too_large'] },
+      schema: {
+        operationId: 'createKey',
+        tags,
+        summary: 'Create a key',
+        description: 'The answer has the whole key. Nobody can see it again.',
+        body: ref(schemas.KeyRequest),
+        response: { 201: ref(schemas.NewKey) },
+      },
+    },
+    async (request, reply) => {
+      rejectCrossOrigin(request);
+      const { name, roles, spaces, expires_in: expiresIn } = request.body as Static<typeof schemas.KeyRequest>;
+      const issued = await admin().create({ name, roles, spaces, expiresIn });
+      reply.code(201).header('cache-control', 'no-store');
+      return issuedFields(issued, wallClockMs());
+    },
+  );
+
+  server.post(
+    '/api/v1/keys/:id/rotate',
+    {
+      config: { errors: [...errors, 'key_not_found'] },
+      preValidation: allowNoBody,
+      schema: {
+        operationId: 'rotateKey',
+        tags,
+        summary: 'Rotate the secret of a key',
+        description: 'The old secret stays valid for a while, so that no client is refused while it is replaced.',
+        params: KeyParams,
+        body: ref(schemas.RotateRequest),
+        response: { 200: ref(schemas.NewKey) },
+      },
+    },
+    async (request, reply) => {
+      rejectCrossOrigin(request);
+      const { overlap } = request.body as Static<typeof schemas.RotateRequest>;
+      const issued = await admin().rotate(request.params.id, overlap);
+      reply.header('cache-control', 'no-store');
+      return issuedFields(issued, wallClockMs());
+    },
+  );
+
+  server.delete(
+    '/api/v1/keys/:id',
+    {
+      config: { errors: [...errors, 'key_not_found'] },
+      schema: {
+        operationId: 'revokeKey',
+        tags,
+        summary: 'Revoke a key',
+        description: 'It is refused at once by every node that reaches a majority of the cluster.',
+        params: KeyParams,
+        response: { 200: ref(schemas.KeySummary) },
+      },
+    },
+    async (request) => {
+      rejectCrossOrigin(request);
+      return fieldsOf(await admin().revoke(request.params.id), wallClockMs());
+    },
+  );
+
+  server.post(
+    '/api/v1/audit/accept',
+    {
+      config: { errors },
+      schema: {
+        operationId: 'acceptAudit',
+        tags,
+        summary: 'Accept the audit log of this node as it is',
+        description: 'After you have looked at what `problem` says. Until then every check repeats it.',
+        response: { 204: Type.Null({ description: 'It counts as whole.' }) },
+      },
+    },
+    async (request, reply) => {
+      rejectCrossOrigin(request);
+      await (context.access ?? withoutKeys()).acceptAudit();
+      return reply.code(204).send(null);
+    },
+  );
+
+  server.get(
+    '/api/v1/audit',
+    {
+      config: { errors },
+      schema: {
+        operationId: 'auditLog',
+        tags,
+        summary: 'Read the audit log of this node',
+        description:
+          'Each node records what was asked of it. `problem` says whether the record was changed: every entry contains a hash of the one before, and the cluster remembers the last one.',
+        querystring: Type.Object({
+          limit: Type.Optional(
+            Type.Integer({ minimum: 1, maximum: latestMax, description: 'The latest ones. @default 100' }),
+          ),
+        }),
+        response: { 200: ref(schemas.Audit) },
+      },
+    },
+    async ({ query }) => {
+      const access = context.access ?? withoutKeys();
+      const { entries: total, latest, problem } = await access.verifyAudit();
+      const entries = latest.slice(-(query.limit ?? 100));
+      return { node: context.engine.nodeId, total, ...(problem !== undefined && { problem }), entries };
+    },
+  );
+}
+
+function issuedFields({ key, secret }: IssuedKey, nowMs: number): Static<typeof schemas.NewKey> {
+  return { ...fieldsOf(key, nowMs), key: secret.text };
+}
+
+function fieldsOf(key: ApiKey, nowMs: number): Static<typeof schemas.KeySummary> {
+  const { id, name, roles, spaces, createdAtMs, expiresAtMs, secrets } = key;
+  const untilMs = secrets.find((secret) => secret.untilMs !== undefined && secret.untilMs > nowMs)?.untilMs;
+  return {
+    id,
+    name,
+    roles: [...roles],
+    spaces: [...spaces],
+    created_at: new Date(createdAtMs).toISOString(),
+    ...(expiresAtMs !== undefined && { expires_at: new Date(expiresAtMs).toISOString() }),
+    state: expiresAtMs !== undefined && expiresAtMs <= nowMs ? 'expired' : 'valid',
+    ...(untilMs !== undefined && { rotating_until: new Date(untilMs).toISOString() }),
+  };
+}

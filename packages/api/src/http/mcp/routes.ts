@@ -1,0 +1,125 @@
+import { EngramError } from '@engram/kernel';
+import type { createMcpHandler } from '@modelcontextprotocol/server';
+import type { FastifyRequest } from 'fastify';
+import { Type } from 'typebox';
+import { noBatches, withObjectArguments } from '../../mcp/messages.js';
+import { wellFormedJson } from '../../well-formed-json.js';
+import type { HttpServer, RouteContext } from '../context.js';
+import { readJson } from '../json-body.js';
+import { ErrorAnswer, ref, SpaceHeader, SpaceQuery } from '../schemas.js';
+import { spaceOfRequest } from '../wire.js';
+import { measured } from '../routes/measured.js';
+
+type McpHandler = ReturnType<typeof createMcpHandler>;
+
+/** An agent that gets no answer for this long has given up. */
+const callMsMax = 60_000;
+
+const JsonRpcError = Type.Object({
+  jsonrpc: Type.Literal('2.0'),
+  error: Type.Object({ code: Type.Integer(), message: Type.String() }),
+});
+
+/** The node refuses a request in its own format, the SDK in that of JSON-RPC. */
+const refusal = (description: string) => ({
+  description,
+  content: { 'application/json': { schema: Type.Union([ref(ErrorAnswer), JsonRpcError]) } },
+});
+
+/** The Model Context Protocol, for agents. Requests are independent of each other, so that any node can answer. */
+export function mcpRoutes(server: HttpServer, context: RouteContext): void {
+  server.register(async (scope: HttpServer) => {
+    scope.removeContentTypeParser('application/json');
+    scope.addContentTypeParser('application/json', { parseAs: 'buffer' }, async (_: unknown, body: Buffer) =>
+      body.length === 0 ? undefined : readMessage(body),
+    );
+    mcpRoute(scope, context);
+  });
+}
+
+/** No argument of a tool is a large number, so a large integer is an id or a tag, and is kept as a string. */
+function readMessage(bytes: Buffer): Promise<unknown> {
+  return readJson(bytes, 'as-strings');
+}
+
+function mcpRoute(server: HttpServer, context: RouteContext): void {
+  // Loaded when the first agent calls, because that takes as long as half of a start.
+  let load: Promise<(request: FastifyRequest, signal: AbortSignal) => McpHandler> | undefined;
+
+  server.post(
+    '/mcp',
+    {
+      // The answer to a read can be large, and that to a write never is.
+      config: { answersReads: true, isTraced: true },
+      schema: {
+        operationId: 'mcp',
+        tags: ['Memory'],
+        summary: 'Tools for agents',
+        description:
+          'The Model Context Protocol over Streamable HTTP, without sessions. A key of the node is sent as a bearer token; it decides which spaces the tools can use. Batches of messages are refused.',
+        headers: Type.Object(SpaceHeader),
+        querystring: Type.Object(SpaceQuery, { additionalProperties: false }),
+        body: Type.Unknown(),
+        response: {
+          200: {
+            description: 'A JSON-RPC response, as JSON or as one server-sent event.',
+            content: { 'application/json': { schema: Type.Unknown() }, 'text/event-stream': { schema: Type.String() } },
+          },
+          202: Type.Null({ description: 'A notification was accepted.' }),
+          400: refusal('The body is not a valid message, or names an unsupported version of the protocol.'),
+          403: refusal('`forbidden`: The key does not allow this, or the header `Origin` names another site.'),
+          404: refusal('The method of the message is unknown.'),
+          406: refusal('The header `Accept` lacks `application/json` or `text/event-stream`.'),
+          415: refusal('The body is not `application/json`.'),
+        },
+      },
+    },
+    async (request, reply) => {
+      const { body, client } = request;
+      if (Array.isArray(body)) throw new EngramError('invalid_argument', noBatches.message, { hint: noBatches.hint });
+      const parsedBody = await withObjectArguments(body, (json) => readMessage(Buffer.from(json)));
+      load ??= handlers(context);
+      const gone = new AbortController();
+      reply.raw.once('close', () => gone.abort());
+      const signal = AbortSignal.any([gone.signal, AbortSignal.timeout(callMsMax)]);
+      const answer = await (await load)(request as FastifyRequest, signal).fetch(webRequestOf(request, signal), {
+        parsedBody,
+        ...(client && { authInfo: { clientId: client.name, token: '', scopes: [] } }),
+      });
+      reply.code(answer.status as 200).serializer(String);
+      for (const [name, value] of answer.headers) if (name !== 'content-length') void reply.header(name, value);
+      return wellFormedJson(await answer.text());
+    },
+  );
+}
+
+async function handlers(context: RouteContext): Promise<(request: FastifyRequest, signal: AbortSignal) => McpHandler> {
+  const [{ createMcpHandler }, { memoryTools }, { memoriesOf }] = await Promise.all([
+    import('@modelcontextprotocol/server'),
+    import('../../mcp/memory-tools.js'),
+    import('../../mcp/memories-of.js'),
+  ]);
+  return (request, signal) =>
+    createMcpHandler(
+      ({ authInfo }) =>
+        memoryTools(
+          memoriesOf(
+            context.memoryFor(request, signal),
+            (operation, work) => measured(context, operation, work),
+            spaceOfRequest({
+              header: request.headers['x-memory-space'],
+              query: (request.query as { readonly space?: string }).space,
+            }),
+          ),
+          authInfo?.clientId,
+        ),
+      { maxSubscriptions: 0 },
+    );
+}
+
+function webRequestOf({ headers, url }: Pick<FastifyRequest, 'headers' | 'url'>, signal: AbortSignal): Request {
+  const given = Object.entries(headers).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, String(value)] as [string, string]],
+  );
+  return new Request(new URL(url, 'http://localhost'), { method: 'POST', headers: given, signal });
+}

@@ -1,0 +1,234 @@
+import { parseMemoryId } from '@engram/kernel';
+import { Type } from 'typebox';
+import { historyOf, versionsMax } from '../../history.js';
+import type { HttpServer, RouteContext } from '../context.js';
+import * as schemas from '../schemas.js';
+import { tellDoubt, tellSession } from '../session.js';
+import { draftOf, filterIn, filterOf, memoryFields, spaceOf, storedFields, writeOptionsOf } from '../wire.js';
+import { measured } from '../routes/measured.js';
+
+const { ref } = schemas;
+const tags = ['Memory'];
+const closed = { additionalProperties: false } as const;
+
+export function memoryRoutes(server: HttpServer, context: RouteContext): void {
+  const { memoryFor } = context;
+
+  server.post(
+    '/api/v1/memory',
+    {
+      config: {
+        operation: 'store',
+        errors: [
+          'payload_too_large',
+          'unsupported_media_type',
+          'id_conflict',
+          'id_forgotten',
+          'idempotency_conflict',
+          'embedding_dimension_mismatch',
+          'overloaded',
+          'capacity_exhausted',
+          'disk_full',
+          'log_failed',
+          'shutting_down',
+          'not_primary',
+          'unavailable',
+          'deadline_exceeded',
+          'runs_alone',
+        ],
+      },
+      schema: {
+        operationId: 'storeMemory',
+        tags,
+        summary: 'Store a memory',
+        description:
+          'Answers once the memory is durable. Storing the same id with the same content again answers the stored memory with 200; other content under a known id is refused.',
+        headers: Type.Object({
+          ...schemas.SpaceHeader,
+          ...schemas.IdempotencyHeader,
+          ...schemas.RoutingHeaders,
+          ...schemas.SessionHeader,
+        }),
+        querystring: Type.Object({ ...schemas.SpaceQuery, ...schemas.AckQuery, ...schemas.IncludeQuery }, closed),
+        body: ref(schemas.MemoryDraft),
+        response: {
+          201: { ...ref(schemas.StoredMemory), ...schemas.tellsSession },
+          200: { ...ref(schemas.StoredMemory), ...schemas.tellsSession },
+        },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'store', async () => {
+        const { headers, query, body } = request;
+        const space = spaceOf({ header: headers['x-memory-space'], query: query.space, body: body.memory_space });
+        const memory = memoryFor(request);
+        const result = await memory.store(draftOf(body, space), writeOptionsOf(query.ack, headers['idempotency-key']));
+        tellSession(reply, memory);
+        reply.code(result.outcome === 'stored' ? 201 : 200);
+        return storedFields(result, query.include);
+      }),
+  );
+
+  server.get(
+    '/api/v1/memory',
+    {
+      config: {
+        operation: 'list',
+        errors: ['space_not_found', 'not_primary', 'unavailable', 'copy_behind', 'runs_alone'],
+      },
+      schema: {
+        operationId: 'listMemories',
+        tags,
+        summary: 'List the memories of a space',
+        description:
+          'A bare array in the order of ids; ULIDs are in the order of storing. The header `Link` with `rel="next"` leads to the next page; without it this was the last. With a filter, a page may be short or empty and still have a next one.',
+        headers: Type.Object(schemas.ReadHeaders),
+        querystring: schemas.ListQuery,
+        response: {
+          200: {
+            ...Type.Array(ref(schemas.ListedMemory), { description: 'One page of memories.' }),
+            ...schemas.tellsPartial,
+          },
+        },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'list', async () => {
+        const { headers, query } = request;
+        const { tag, after, before, metadata, limit = 100, cursor, include } = query;
+        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
+        const memory = memoryFor(request);
+        const { memories, superseded, next } = await memory.list(space, {
+          limit,
+          embeddings: include === 'embedding',
+          ...filterOf(filterIn(query)),
+          ...(tag === undefined ? {} : { tag }),
+          ...(cursor === undefined ? {} : { after: parseMemoryId(cursor) }),
+        });
+        tellDoubt(reply, memory);
+        if (next !== undefined)
+          reply.header('link', nextPage({ space, limit, tag, after, before, metadata, include, cursor: next }));
+        const marked = new Set(superseded);
+        return memories.map((memory) => {
+          const fields = memoryFields(memory, include);
+          return marked.has(memory.id) ? { ...fields, superseded: true } : fields;
+        });
+      }),
+  );
+
+  server.get(
+    '/api/v1/memory/:id',
+    {
+      config: {
+        operation: 'get',
+        errors: ['space_not_found', 'memory_not_found', 'not_primary', 'unavailable', 'copy_behind', 'runs_alone'],
+      },
+      schema: {
+        operationId: 'getMemory',
+        tags,
+        summary: 'Read a memory',
+        headers: Type.Object(schemas.ReadHeaders),
+        params: schemas.IdParams,
+        querystring: Type.Object({ ...schemas.SpaceQuery, ...schemas.IncludeQuery }, closed),
+        response: { 200: { ...ref(schemas.Memory), ...schemas.tellsPartial } },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'get', async () => {
+        const { headers, query, params } = request;
+        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
+        const memory = memoryFor(request);
+        const found = await memory.get(space, parseMemoryId(params.id));
+        tellDoubt(reply, memory);
+        return memoryFields(found, query.include);
+      }),
+  );
+
+  server.get(
+    '/api/v1/memory/:id/history',
+    {
+      config: {
+        operation: 'get',
+        errors: ['space_not_found', 'memory_not_found', 'not_primary', 'unavailable', 'copy_behind', 'runs_alone'],
+      },
+      schema: {
+        operationId: 'getMemoryHistory',
+        tags,
+        summary: 'Read the versions of a memory',
+        description: `Follows \`engram.supersedes\` in the metadata in both directions, to at most ${versionsMax} versions.`,
+        headers: Type.Object(schemas.ReadHeaders),
+        params: schemas.IdParams,
+        querystring: Type.Object(schemas.SpaceQuery, closed),
+        response: { 200: { ...ref(schemas.History), ...schemas.tellsPartial } },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'get', async () => {
+        const { headers, query, params } = request;
+        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
+        const memory = memoryFor(request);
+        const { memories, missing } = await historyOf(memory, space, parseMemoryId(params.id));
+        tellDoubt(reply, memory);
+        return { memories: memories.map((version) => memoryFields(version, undefined)), missing: [...missing] };
+      }),
+  );
+
+  server.delete(
+    '/api/v1/memory/:id',
+    {
+      config: {
+        operation: 'forget',
+        errors: [
+          'space_not_found',
+          'memory_not_found',
+          'overloaded',
+          'disk_full',
+          'log_failed',
+          'shutting_down',
+          'not_primary',
+          'unavailable',
+          'deadline_exceeded',
+          'runs_alone',
+        ],
+      },
+      schema: {
+        operationId: 'forgetMemory',
+        tags,
+        summary: 'Forget a memory',
+        description:
+          'For good: the content goes, a tombstone stays, and the id cannot be stored again. Forgetting it again answers the same. The header `X-Engram-Durability` says how safe it is.',
+        headers: Type.Object({ ...schemas.SpaceHeader, ...schemas.RoutingHeaders, ...schemas.SessionHeader }),
+        params: schemas.IdParams,
+        querystring: Type.Object({ ...schemas.SpaceQuery, ...schemas.AckQuery }, closed),
+        response: { 204: Type.Null({ description: 'It is forgotten.', ...schemas.tellsSession }) },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'forget', async () => {
+        const { headers, query, params } = request;
+        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
+        const memory = memoryFor(request);
+        const { durability } = await memory.forget(
+          space,
+          parseMemoryId(params.id),
+          writeOptionsOf(query.ack, undefined),
+        );
+        tellSession(reply, memory);
+        // The answer has no body, so a header contains the durability.
+        reply
+          .code(204)
+          .header(
+            'x-engram-durability',
+            `requested=${durability.requested}, reached=${durability.reached}, copies=${durability.copies}`,
+          );
+        return null;
+      }),
+  );
+}
+
+function nextPage(query: Readonly<Record<string, string | readonly string[] | number | undefined>>): string {
+  const given = Object.entries(query).flatMap(([key, values = []]) =>
+    [values].flat().map((value): [string, string] => [key, String(value)]),
+  );
+  return `</api/v1/memory?${new URLSearchParams(given).toString()}>; rel="next"`;
+}

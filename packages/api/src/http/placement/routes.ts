@@ -1,0 +1,53 @@
+import type { FastifyRequest } from 'fastify';
+import type { HttpServer, RouteContext } from '../context.js';
+import {
+  balanceFields,
+  lagFields,
+  partitionFields,
+  placedSpaceFields,
+  replicationFields,
+} from './fields.js';
+import * as schemas from './schemas.js';
+import { ref } from '../schemas.js';
+import { missingFields } from '../wire.js';
+import { routesOf } from '../routes/routes-of.js';
+
+const tags = ['Placement'];
+
+/** The routes for placement and replication. A node that runs alone reports itself. */
+export function placementRoutes(server: HttpServer, { engine, memoryFor, membership, placement }: RouteContext): void {
+  const get = (
+    name: string,
+    operationId: string,
+    summary: string,
+    schema: object,
+    answer: (request: FastifyRequest) => unknown,
+  ): void => {
+    for (const [url, id] of routesOf(name, operationId)) {
+      server.get(url, { schema: { operationId: id, tags, summary, response: { 200: schema } } }, answer as never);
+    }
+  };
+  get('spaces', 'clusterSpaces', 'Where the spaces live', ref(schemas.PlacedSpaces), async (request) => {
+    const list = await memoryFor(request).listSpaces();
+    return {
+      spaces: list.spaces.map((summary) => placedSpaceFields(placement, engine.nodeId, summary)),
+      ...missingFields(list),
+    };
+  });
+  get('partitions', 'clusterPartitions', 'Where every partition lives', ref(schemas.Partitions), () =>
+    (placement.map()?.table ?? []).map(partitionFields),
+  );
+  get('balance', 'clusterBalance', 'How evenly copies are spread', ref(schemas.Balance), () =>
+    balanceFields(placement, engine.nodeId),
+  );
+  get(
+    'replication/status',
+    'replicationStatus',
+    'How replication is, as this node sees it',
+    ref(schemas.ReplicationStatus),
+    () => replicationFields(placement, membership.mode === 'single'),
+  );
+  get('replication/lag', 'replicationLag', 'How far other nodes are behind this one', ref(schemas.ReplicationLag), () =>
+    lagFields(placement),
+  );
+}

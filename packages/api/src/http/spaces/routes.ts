@@ -1,0 +1,162 @@
+import { parseSpaceId } from '@engram/kernel';
+import type { SpaceSummary } from '@engram/memory';
+import { Type } from 'typebox';
+import type { HttpServer, RouteContext } from '../context.js';
+import { rejectCrossOrigin } from '../cross-origin.js';
+import { refuseBody } from '../refuse-body.js';
+import * as schemas from '../schemas.js';
+import { tellDoubt, tellSession } from '../session.js';
+import { durabilityFields, missingFields, patternFields, policyOf, spaceFields, spaceOf } from '../wire.js';
+import { measured } from '../routes/measured.js';
+
+const { ref } = schemas;
+const tags = ['Spaces'];
+
+export function spaceRoutes(server: HttpServer, context: RouteContext): void {
+  const { engine, memoryFor, placement } = context;
+  const fieldsOf = (summary: SpaceSummary) => spaceFields(summary, placement, engine.nodeId);
+  server.get(
+    '/api/v1/spaces',
+    {
+      config: { operation: 'spaces', errors: ['not_ready', 'runs_alone'] },
+      schema: {
+        operationId: 'listSpaces',
+        tags,
+        summary: 'List the spaces',
+        description:
+          'Those of the whole cluster, whichever node is asked. When nodes cannot be reached and nobody else has a copy, the answer is `partial` and says in `missing` what it lacks.',
+        response: { 200: ref(schemas.SpacesAnswer) },
+      },
+    },
+    (request) =>
+      measured(context, 'spaces', async () => {
+        const list = await memoryFor(request).listSpaces();
+        return { spaces: list.spaces.map(fieldsOf), ...missingFields(list) };
+      }),
+  );
+
+  server.get(
+    '/api/v1/spaces/:space',
+    {
+      config: {
+        operation: 'spaces',
+        errors: ['space_not_found', 'not_primary', 'unavailable', 'copy_behind', 'runs_alone'],
+      },
+      schema: {
+        operationId: 'getSpace',
+        tags,
+        summary: 'Describe a space',
+        headers: Type.Object({ ...schemas.SessionHeader }),
+        params: schemas.SpaceParams,
+        response: { 200: { ...ref(schemas.SpaceAnswer), ...schemas.tellsPartial } },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'spaces', async () => {
+        const memory = memoryFor(request);
+        const summary = await memory.space(parseSpaceId(request.params.space));
+        tellDoubt(reply, memory);
+        return fieldsOf(summary);
+      }),
+  );
+
+  server.get(
+    '/api/v1/consolidations',
+    {
+      config: {
+        operation: 'patterns',
+        errors: ['space_not_found', 'not_primary', 'unavailable', 'copy_behind', 'deadline_exceeded', 'runs_alone'],
+      },
+      schema: {
+        operationId: 'listPatterns',
+        tags,
+        summary: 'Find the patterns of a space',
+        description:
+          'The topics that keep coming up, the largest first, each with its memories. They are computed from the memories that the space has now. The first request reads the whole space and may run into its time limit; the work goes on, and the next request uses it.',
+        headers: Type.Object(schemas.ReadHeaders),
+        querystring: schemas.PatternsQuery,
+        response: { 200: { ...ref(schemas.PatternsAnswer), ...schemas.tellsPartial } },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'patterns', async () => {
+        const { headers, query } = request;
+        const memory = memoryFor(request);
+        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
+        const patterns = await memory.patterns(space, query.limit ?? 20);
+        tellDoubt(reply, memory);
+        return { patterns: patterns.map(patternFields) };
+      }),
+  );
+
+  server.post(
+    '/api/v1/consolidations/run',
+    {
+      config: {
+        operation: 'patterns',
+        errors: ['space_not_found', 'not_primary', 'unavailable', 'copy_behind', 'deadline_exceeded', 'runs_alone'],
+      },
+      schema: {
+        operationId: 'runConsolidation',
+        tags,
+        summary: 'Update the patterns of a space now',
+        description:
+          'This also happens at every `consolidation.interval_ms`, once somebody has asked for the patterns of the space. Recalls with `expand=patterns` use what the last run has found.',
+        headers: Type.Object(schemas.ReadHeaders),
+        querystring: Type.Object(schemas.SpaceQuery, { additionalProperties: false }),
+        response: { 200: ref(schemas.ConsolidationRun) },
+      },
+    },
+    (request) =>
+      measured(context, 'patterns', async () => {
+        rejectCrossOrigin(request);
+        refuseBody(request.body, 'this request', 'Name the space in the query: `?space=notes`.');
+        const { headers, query } = request;
+        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
+        const began = performance.now();
+        const patterns = await memoryFor(request).patterns(space, 1_000);
+        return { memory_space: space, patterns: patterns.length, took_ms: Math.round(performance.now() - began) };
+      }),
+  );
+
+  server.put(
+    '/api/v1/spaces/:space',
+    {
+      config: {
+        operation: 'set_space_policy',
+        errors: [
+          'payload_too_large',
+          'unsupported_media_type',
+          'capacity_exhausted',
+          'overloaded',
+          'disk_full',
+          'log_failed',
+          'shutting_down',
+          'not_primary',
+          'unavailable',
+          'deadline_exceeded',
+          'runs_alone',
+        ],
+      },
+      schema: {
+        operationId: 'setSpacePolicy',
+        tags,
+        summary: 'Set the policy of a space',
+        description: 'Replaces the whole policy, and makes the space when it is new.',
+        params: schemas.SpaceParams,
+        body: ref(schemas.SpacePolicy),
+        response: { 200: { ...ref(schemas.SpaceSet), ...schemas.tellsSession } },
+      },
+    },
+    (request, reply) =>
+      measured(context, 'set_space_policy', async () => {
+        const memory = memoryFor(request);
+        const { summary, durability } = await memory.setSpacePolicy(
+          parseSpaceId(request.params.space),
+          policyOf(request.body),
+        );
+        tellSession(reply, memory);
+        return { ...fieldsOf(summary), durability: durabilityFields(durability) };
+      }),
+  );
+}

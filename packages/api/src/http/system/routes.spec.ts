@@ -1,0 +1,205 @@
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { httpNode, type HttpNode } from '../../../test/http-node.js';
+
+let node: HttpNode;
+beforeAll(async () => {
+  node = await httpNode();
+  await node.server.inject({
+    method: 'POST',
+    url: '/api/v1/memory',
+    payload: { content: 'one', memory_space: 'letters' },
+  });
+});
+afterAll(() => node.close());
+
+const get = async (url: string) => {
+  const { statusCode, body } = await node.server.inject(url);
+  return { status: statusCode, body: JSON.parse(body) as unknown };
+};
+
+test('a space reports its size and the nodes of its replicas', async () => {
+  const letters = {
+    space: 'letters',
+    memories: 1,
+    forgotten: 0,
+    bytes: expect.any(Number) as number,
+    policy: {},
+    primary: 'node-1',
+    replicas: [],
+  };
+  expect(await get('/api/v1/spaces/letters')).toEqual({ status: 200, body: letters });
+  const { body } = await get('/api/v1/spaces');
+  expect((body as { spaces: unknown[] }).spaces).toContainEqual(letters);
+  expect(await get('/api/v1/spaces/nowhere')).toMatchObject({
+    status: 404,
+    body: { error: { code: 'space_not_found' } },
+  });
+});
+
+test('setting a policy creates the space and returns it', async () => {
+  const put = (payload: object) => node.server.inject({ method: 'PUT', url: '/api/v1/spaces/planned', payload });
+  const set = await put({ ack: 'local', partition_policy: 'available' });
+  expect([set.statusCode, set.json()]).toMatchObject([
+    200,
+    {
+      space: 'planned',
+      memories: 0,
+      policy: { ack: 'local', partition_policy: 'available' },
+      durability: { requested: 'local', reached: 'local', copies: 1 },
+    },
+  ]);
+  expect(await get('/api/v1/spaces/planned')).toMatchObject({
+    status: 200,
+    body: { policy: { ack: 'local', partition_policy: 'available' } },
+  });
+  expect((await put({ ack: 'quorum' })).json()).toMatchObject({
+    error: { code: 'runs_alone', message: expect.stringContaining('runs alone') as string },
+  });
+  expect((await put({ ttl: 'soon' })).statusCode).toBe(400);
+  expect((await put({ akc: 'local' })).json()).toMatchObject({
+    error: { code: 'unknown_field', hint: 'Did you mean ack?' },
+  });
+});
+
+test('the root path lists the entry points as text or as JSON', async () => {
+  const text = await node.server.inject('/');
+  expect([text.statusCode, text.headers['content-type'], text.body]).toEqual([
+    200,
+    'text/plain; charset=utf-8',
+    expect.stringMatching(/^Engram 0\.0\.0-test, node node-1\n\n {2}docs +\/docs\n/),
+  ]);
+  const { links } = (await node.server.inject({ url: '/', headers: { accept: 'application/json' } })).json<{
+    links: Record<string, string>;
+  }>();
+  for (const path of Object.values(links))
+    expect([path, (await node.server.inject(path)).statusCode < 400]).toEqual([path, true]);
+});
+
+test('the node reports that it is alive, ready and healthy', async () => {
+  expect(await get('/livez')).toEqual({ status: 200, body: { alive: true } });
+  expect(await get('/readyz')).toEqual({ status: 200, body: { ready: true, reasons: [] } });
+  for (const url of ['/health', '/api/v1/system/health']) {
+    expect(await get(url)).toEqual({
+      status: 200,
+      body: {
+        status: 'healthy',
+        node: 'node-1',
+        version: '0.0.0-test',
+        uptime_ms: expect.any(Number) as number,
+        reasons: [],
+        warnings: [],
+      },
+    });
+  }
+});
+
+test('a failed node is alive but neither ready nor healthy, and reports the reason', async () => {
+  const health = vi.spyOn(node.engine, 'health').mockReturnValue({ status: 'failed', reasons: ['the disk is gone'] });
+  try {
+    expect((await get('/livez')).status).toBe(200);
+    expect(await get('/readyz')).toEqual({ status: 503, body: { ready: false, reasons: ['the disk is gone'] } });
+    expect(await get('/health')).toMatchObject({
+      status: 503,
+      body: { status: 'failed', reasons: ['the disk is gone'] },
+    });
+  } finally {
+    health.mockRestore();
+  }
+});
+
+test('the status shows what engram status shows', async () => {
+  const { body } = await get('/api/v1/system/status');
+  expect(body).toMatchObject({
+    node: 'node-1',
+    version: '0.0.0-test',
+    status: 'healthy',
+    memories: 1,
+    log: { state: 'accepting', first_lsn: 1 },
+    peers: { alive: 0, suspect: 0, dead: 0, left: 0 },
+  });
+  expect((body as { data_bytes: number }).data_bytes).toBeGreaterThan(0);
+});
+
+test('metrics have the Prometheus text format', async () => {
+  const { statusCode, headers, body } = await node.server.inject('/metrics');
+  expect(statusCode).toBe(200);
+  expect(headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8');
+  expect(body).toMatch(/^engram_up 1$/m);
+  expect(body).toMatch(/^engram_memories 1$/m);
+  expect(body).toMatch(/^engram_wal_fsync_seconds_count [1-9]/m);
+});
+
+test('the patterns of a space name their memories and their reason', async () => {
+  const texts = ['A glacier by the volcano', 'The volcano melts the glacier', 'Rain', 'Glacier and volcano again'];
+  for (const [day, content] of texts.entries())
+    await node.server.inject({
+      method: 'POST',
+      url: '/api/v1/memory',
+      payload: { content, id: `day-${day}`, memory_space: 'iceland', when: `2026-03-0${day + 1}T12:00:00Z` },
+    });
+  expect(await get('/api/v1/consolidations?space=iceland')).toEqual({
+    status: 200,
+    body: {
+      patterns: [
+        {
+          id: expect.stringMatching(/^[0-9a-f]{16}$/) as string,
+          label: 'glacier volcano',
+          sources: ['day-0', 'day-1', 'day-3'],
+          strength: 0.667,
+          confidence: 0.525,
+          first: '2026-03-01T12:00:00.000Z',
+          last: '2026-03-04T12:00:00.000Z',
+          reason: { words: ['glacier', 'volcano'], together: 3, each: [3, 3], days: 3 },
+        },
+      ],
+    },
+  });
+  const recalled = await node.server.inject('/api/v1/recall?space=iceland&q=glacier&limit=2&expand=patterns');
+  expect(recalled.json()).toMatchObject({
+    patterns: [
+      { label: 'glacier volcano', memory_space: 'iceland', sources: ['day-0', 'day-1', 'day-3'], memories: [{}] },
+    ],
+  });
+  expect((await node.server.inject('/api/v1/recall?space=iceland&q=glacier')).json()).not.toHaveProperty('patterns');
+  await node.server.inject({ method: 'DELETE', url: '/api/v1/memory/day-0?space=iceland' });
+  const later = await node.server.inject('/api/v1/recall?space=iceland&q=glacier&expand=patterns');
+  expect(later.json()).toMatchObject({ patterns: [] });
+  const run = await node.server.inject({ method: 'POST', url: '/api/v1/consolidations/run?space=iceland' });
+  expect(run.json()).toMatchObject({ memory_space: 'iceland', patterns: 0 });
+  expect(await get('/api/v1/consolidations?space=letters')).toEqual({ status: 200, body: { patterns: [] } });
+  expect(await get('/api/v1/consolidations?space=nowhere')).toMatchObject({ status: 404 });
+  expect(await get('/api/v1/consolidations?limit=0')).toMatchObject({ status: 400 });
+});
+
+test('a shutdown is answered before it begins, and a page of another site cannot request it', async () => {
+  const foreign = await node.server.inject({
+    method: 'POST',
+    url: '/api/v1/shutdown',
+    headers: { origin: 'https://elsewhere.example' },
+  });
+  expect([foreign.statusCode, node.shutdownsRequested()]).toEqual([400, 0]);
+  const asked = await node.server.inject({ method: 'POST', url: '/api/v1/shutdown' });
+  expect([asked.statusCode, asked.json()]).toEqual([202, { status: 'shutting_down', node: 'node-1' }]);
+  expect(node.shutdownsRequested()).toBe(1);
+});
+
+test('an unexpected failure is answered in the common error format, without its internal message', async () => {
+  const spaces = vi.spyOn(node.engine, 'spaces').mockImplementation(() => {
+    throw new TypeError('secret path');
+  });
+  try {
+    const { status, body } = await get('/api/v1/spaces');
+    expect(status).toBe(500);
+    expect(body).toMatchObject({
+      error: {
+        code: 'internal',
+        retryable: false,
+        hint: expect.stringContaining('request id') as string,
+        request_id: expect.any(String) as string,
+      },
+    });
+    expect(JSON.stringify(body)).not.toContain('secret');
+  } finally {
+    spaces.mockRestore();
+  }
+});
