@@ -15,7 +15,7 @@ import { apiKeyOf, storedKey, type ApiKey } from '@engram/api/access/api-key';
 import type { AuditLog } from '@engram/api/access/audit-log';
 import type { LocalAccess } from '@engram/api/access/local-access';
 import { roleNames, roles, type Role } from '@engram/api/access/roles';
-import { permissionOf } from '@engram/api/access/route-permissions';
+import { permissionOf } from '@engram/api/http/resources';
 import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });

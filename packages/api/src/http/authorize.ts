@@ -3,8 +3,8 @@ import type { FastifyRequest, RouteOptions } from 'fastify';
 import type { Access } from '../access/access.js';
 import type { AuditAction } from '../access/audit-log.js';
 import type { Client } from '../access/client.js';
-import { permissionOf } from '../access/route-permissions.js';
 import type { HttpServer } from './context.js';
+import { permissionOf } from './resources.js';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -20,7 +20,7 @@ declare module 'fastify' {
  * @param access Undefined where everybody may do everything.
  */
 export function authorize(server: HttpServer, access: Access | undefined): void {
-  // Checked without keys as well, so that no test server can have a route that this table forgets.
+  // Checked without keys as well, so that no test server can have a route without a permission.
   server.addHook('onRoute', ({ schema, url }) => {
     const id = operationIdOf(schema);
     assert(id === undefined || permissionOf(id) !== undefined, 'every route has a permission', {

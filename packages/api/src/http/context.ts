@@ -11,6 +11,7 @@ import type {
 } from 'fastify';
 import type { Access } from '../access/access.js';
 import type { KeyAdmin } from '../access/key-admin.js';
+import type { Permission } from '../access/roles.js';
 import type { Membership } from '@engram/cluster/internal/membership';
 import type { Engine, MemoryOperations, OperationName } from '@engram/engine/node';
 import type { ModelStatus } from '../models/models.js';
@@ -62,6 +63,12 @@ export type HttpEngine = Pick<
   | 'ready'
   | 'status'
 >;
+
+/**
+ * What a client needs for each route of a resource, by its operation id. `nothing` is open to everybody who reaches the
+ * port. A server with a route that has no entry does not start. Routes about memories also check the space.
+ */
+export type RoutePermissions = Readonly<Record<string, Permission | 'nothing'>>;
 
 /** What every route receives. */
 export interface RouteContext {

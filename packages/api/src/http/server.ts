@@ -31,41 +31,18 @@ import { boundAnswers } from './answers.js';
 import { authorize } from './authorize.js';
 import { admitBodies, readBodies } from './bodies.js';
 import { callerOf } from './caller.js';
-import { clusterSchemas } from './cluster/schemas.js';
-import { comparisonSchemas } from './comparison/schemas.js';
-import { splitSchemas } from './split/schemas.js';
-import { operationSchemas } from './operations/schemas.js';
-import { placementSchemas } from './placement/schemas.js';
 import type { HttpEngine, HttpServer, PrintableValue, RouteContext } from './context.js';
 import { answerClientError, errorResponse, toEngramError } from './errors.js';
 import { httpsServer } from './https.js';
 import { KnownHosts } from './known-hosts.js';
 import { faultOfEmbedding, faultOfMcpOrigin } from './cross-origin.js';
 import { resolveHttpLimits, type HttpLimits } from './limits.js';
-import { keySchemas } from './keys/schemas.js';
 import { lingerOnClose } from './linger.js';
+import { allSchemas, resources } from './resources.js';
 import { isVerbose } from '../verbose.js';
 import { wellFormedJson } from '../well-formed-json.js';
 import type { Backups } from '@engram/backup/backups';
 import type { Restores } from '@engram/backup/restores';
-import { backupSchemas } from './backups/schemas.js';
-import { backupRoutes } from './backups/routes.js';
-import { batchRoutes } from './batches/routes.js';
-import { clusterRoutes } from './cluster/routes.js';
-import { conflictRoutes } from './conflicts/routes.js';
-import { keyRoutes } from './keys/routes.js';
-import { mcpRoutes } from './mcp/routes.js';
-import { memoryRoutes } from './memories/routes.js';
-import { comparisonRoutes } from './comparison/routes.js';
-import { splitRoutes } from './split/routes.js';
-import { operationRoutes } from './operations/routes.js';
-import { pageRoutes } from './root/page.js';
-import { placementRoutes } from './placement/routes.js';
-import { recallRoutes } from './recall/routes.js';
-import { rootRoutes } from './root/routes.js';
-import { spaceRoutes } from './spaces/routes.js';
-import { systemRoutes } from './system/routes.js';
-import { sharedSchemas } from './schemas.js';
 import type { ClientTls } from '../tls/client-tls.js';
 import type { Tracing } from '../tracing/tracing.js';
 import { answerUnknownRoutes } from './unknown-routes.js';
@@ -124,18 +101,6 @@ const HEADER_BYTES_MAX = 16_384;
 
 /** How often timeouts are checked. A late request can exceed its time by as much. The default of Node.js is 30 s. */
 const LATE_CHECK_MS = 5_000;
-
-/** The schemas that the routes refer to. */
-export const allSchemas = [
-  ...sharedSchemas,
-  ...clusterSchemas,
-  ...comparisonSchemas,
-  ...placementSchemas,
-  ...operationSchemas,
-  ...splitSchemas,
-  ...keySchemas,
-  ...backupSchemas,
-];
 
 /** Validators depend only on the schemas, so all servers of a process share them. */
 const validators = requestValidators(allSchemas);
@@ -310,25 +275,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   };
   // Registered as a plugin, so that the routes are added once the OpenAPI plugin can collect them.
   server.register(async (scope: HttpServer) => {
-    for (const routes of [
-      memoryRoutes,
-      batchRoutes,
-      recallRoutes,
-      spaceRoutes,
-      clusterRoutes,
-      conflictRoutes,
-      placementRoutes,
-      operationRoutes,
-      comparisonRoutes,
-      splitRoutes,
-      keyRoutes,
-      backupRoutes,
-      systemRoutes,
-      mcpRoutes,
-      rootRoutes,
-      pageRoutes,
-    ])
-      routes(scope, context);
+    for (const { routes } of resources) routes(scope, context);
   });
   return server;
 }

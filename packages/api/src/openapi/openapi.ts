@@ -4,7 +4,7 @@ import swagger from '@fastify/swagger';
 import swaggerUi from '@fastify/swagger-ui';
 import type { FastifySchema, RouteOptions } from 'fastify';
 import { rolesWith } from '../access/roles.js';
-import { permissionOf } from '../access/route-permissions.js';
+import { permissionOf } from '../http/resources.js';
 import type { HttpServer } from '../http/context.js';
 import { ErrorAnswer, ref } from '../http/schemas.js';
 

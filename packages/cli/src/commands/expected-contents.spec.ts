@@ -3,7 +3,7 @@ import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { encodeChunk } from '@engram/engine/node';
 import type { Memory, Operation } from '@engram/memory';
 import { expect, test } from 'vitest';
-import { memoryFields } from '@engram/api/http/wire';
+import { memoryFields } from '@engram/api/http/memories/fields';
 import { ExpectedContents } from './expected-contents.js';
 import type { BackupManifest } from '@engram/backup/manifest';
 import type { RestorePlan } from '@engram/backup/restore-plan';

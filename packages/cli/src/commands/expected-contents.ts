@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { operationsOfChunk } from '@engram/engine/node';
 import type { Memory } from '@engram/memory';
-import { memoryFields } from '@engram/api/http/wire';
+import { memoryFields } from '@engram/api/http/memories/fields';
 import { readPart } from '@engram/backup/backup-files';
 import { framesOf } from '@engram/backup/frames';
 import { neededFrames } from '@engram/backup/needed-frames';

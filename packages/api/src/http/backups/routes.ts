@@ -1,14 +1,13 @@
-import { EngramError, type ErrorCode } from '@engram/kernel';
-import { Type, type Static } from 'typebox';
-import type { Backups, BackupStatus } from '@engram/backup/backups';
-import type { RestoreState } from '@engram/backup/restore-record';
+import type { Backups } from '@engram/backup/backups';
 import type { Restores } from '@engram/backup/restores';
-import * as schemas from './schemas.js';
-import type { HttpServer, RouteContext } from '../context.js';
+import { EngramError, type ErrorCode } from '@engram/kernel';
+import { Type } from 'typebox';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
+import { allowNoBody, routesOf } from '../route-helpers.js';
 import { ref } from '../schemas.js';
-import { allowNoBody } from '../routes/allow-no-body.js';
-import { routesOf } from '../routes/routes-of.js';
+import { backupFields, restoreFields } from './fields.js';
+import * as schemas from './schemas.js';
 
 const tags = ['Backups'];
 const errors: readonly ErrorCode[] = ['precondition_failed', 'disk_full', 'unavailable'];
@@ -18,8 +17,18 @@ const pieceBytesMax = 4 * 2 ** 20;
 const restoreBytesMax = 16 * 2 ** 20;
 const binary = 'application/octet-stream';
 
+export const permissions: RoutePermissions = {
+  createBackup: 'operate',
+  listBackups: 'operate',
+  backupStatus: 'operate',
+  removeBackup: 'operate',
+  readBackup: 'operate',
+  restore: 'operate',
+  restoreOperations: 'operate',
+};
+
 /** The routes for backups and restores. A node has only those backups that it was asked for. */
-export function backupRoutes(server: HttpServer, context: RouteContext): void {
+export function routes(server: HttpServer, context: RouteContext): void {
   snapshotRoutes(server, context);
   restoreRoutes(server, context);
 }
@@ -196,23 +205,4 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
 function available<Service>(service: Service | undefined): Service {
   if (service) return service;
   throw new EngramError('precondition_failed', 'This node makes no backups.');
-}
-
-function backupFields(status: BackupStatus): Static<typeof schemas.Backup> {
-  const { id, state, description, startedAt, takenAt, bytes, partitionsDone, partitions, error } = status;
-  return {
-    snapshot_id: id,
-    status: state,
-    description,
-    started_at: startedAt,
-    ...(takenAt !== undefined && { taken_at: takenAt }),
-    bytes,
-    partitions_done: partitionsDone,
-    partitions,
-    ...(error !== undefined && { error }),
-  };
-}
-
-function restoreFields({ backup, partsDone, isDone }: RestoreState): Static<typeof schemas.Restore> {
-  return { snapshot_id: backup, status: isDone ? 'complete' : 'running', parts_done: partsDone };
 }

@@ -1,6 +1,6 @@
 /** The JSON schemas of the routes for backups and restores. */
-import { Type } from 'typebox';
 import { manifestName } from '@engram/backup/manifest';
+import { Type } from 'typebox';
 import { closed, oneOf, ref, Time } from '../schemas.js';
 
 const BackupId = Type.String({

@@ -1,24 +1,26 @@
-import { EngramError, type SpaceId } from '@engram/kernel';
-import { SessionTracker } from '@engram/rpc';
 import { Readable } from 'node:stream';
-import { Type, type Static } from 'typebox';
-import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { BatchResult, MemoryDraft, WriteOptions } from '@engram/engine/node';
+import type { BatchResult, MemoryDraft, MemoryOperations, WriteOptions } from '@engram/engine/node';
+import { EngramError, type SpaceId } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/node';
+import { SessionTracker } from '@engram/rpc';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { Type, type Static } from 'typebox';
 import { pipelined } from '../../pipelined.js';
-import type { MemoryOperations } from '@engram/engine/node';
 import { readWhole } from '../bodies.js';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { toEngramError } from '../errors.js';
+import { spaceOfBody, spaceOfRequest, writeOptionsOf } from '../fields.js';
 import { readArray, type ArrayItem } from '../json-array.js';
 import { readJson, readShortJson } from '../json-body.js';
 import { readLines, type Line } from '../lines.js';
-import * as schemas from '../schemas.js';
-import { tellSession } from '../session.js';
+import { draftOf } from '../memories/fields.js';
+import { MemoryDraft as DraftSchema } from '../memories/schemas.js';
+import { tellSession } from '../route-helpers.js';
+import { AckQuery, IdempotencyHeader, ref, SessionHeader, SpaceHeader, SpaceQuery, tellsSession } from '../schemas.js';
 import { validationError, type Validate } from '../validation.js';
-import { batchFields, draftOf, spaceOfBody, spaceOfRequest, writeOptionsOf } from '../wire.js';
+import { batchFields } from './fields.js';
+import * as schemas from './schemas.js';
 
-const { ref } = schemas;
 const NDJSON = 'application/x-ndjson';
 
 /** An item that can be passed to the engine, or the reason why it cannot. */
@@ -30,9 +32,11 @@ type Checked = { readonly draft: MemoryDraft } | { readonly error: EngramError }
 const groupItemsMax = 256;
 const groupBytesMax = 32_768;
 
-export function batchRoutes(server: HttpServer, context: RouteContext): void {
+export const permissions: RoutePermissions = { storeBatch: 'write' };
+
+export function routes(server: HttpServer, context: RouteContext): void {
   const { memoryFor, metrics, limits, validators } = context;
-  const isDraft = validators.validate(ref(schemas.MemoryDraft), 'body');
+  const isDraft = validators.validate(ref(DraftSchema), 'body');
 
   /** Stores the valid items of a group. The results are in the order of the items. */
   async function storeGroup(
@@ -146,18 +150,18 @@ export function batchRoutes(server: HttpServer, context: RouteContext): void {
             'In a cluster an array is answered with a session token in its header, a stream with one in its lines.',
             'The order of items does not decide which of two with the same id is stored. An idempotency key covers a JSON array item by item; for NDJSON give every line an `id` instead.',
           ].join('\n\n'),
-          headers: Type.Object({ ...schemas.SpaceHeader, ...schemas.IdempotencyHeader, ...schemas.SessionHeader }),
-          querystring: Type.Object({ ...schemas.SpaceQuery, ...schemas.AckQuery }, { additionalProperties: false }),
+          headers: Type.Object({ ...SpaceHeader, ...IdempotencyHeader, ...SessionHeader }),
+          querystring: Type.Object({ ...SpaceQuery, ...AckQuery }, { additionalProperties: false }),
           body: {
             content: {
-              'application/json': { schema: Type.Array(ref(schemas.MemoryDraft), { maxItems: limits.batchItemsMax }) },
-              [NDJSON]: { schema: ref(schemas.MemoryDraft) },
+              'application/json': { schema: Type.Array(ref(DraftSchema), { maxItems: limits.batchItemsMax }) },
+              [NDJSON]: { schema: ref(DraftSchema) },
             },
           },
           response: {
             200: {
               description: 'What became of each item.',
-              ...schemas.tellsSession,
+              ...tellsSession,
               content: {
                 'application/json': { schema: Type.Array(ref(schemas.BatchResult)) },
                 [NDJSON]: { schema: ref(schemas.LineResult) },
@@ -268,7 +272,7 @@ async function checkLine(
 function checkItem(item: unknown, isDraft: Validate, space: SpaceId | undefined): Checked {
   try {
     if (!isDraft(item)) throw validationError(isDraft.errors, 'body');
-    const body = item as Static<typeof schemas.MemoryDraft>;
+    const body = item as Static<typeof DraftSchema>;
     return { draft: draftOf(body, space ?? spaceOfBody(body.memory_space)) };
   } catch (error) {
     return { error: refusal(error) };

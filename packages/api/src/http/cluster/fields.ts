@@ -1,16 +1,15 @@
 /** Converts the state of the cluster to JSON. */
-import type { Static } from 'typebox';
-import type { Conflict, SpaceSummary } from '@engram/memory';
-import type { DiscoveryHealth, SourceHealth } from '@engram/discovery';
+import type { ClusterEvent, Membership, MemberView } from '@engram/cluster/internal/membership';
 import { placementOf, type PlacementView } from '@engram/cluster/node';
-import { clusterSummaryOf } from '../../health/node-health.js';
-import { nodeRolesOf, rosterStateOf, type RosterState } from '../../health/cluster-admin.js';
-import type { ClusterEvent, MemberView, Membership } from '@engram/cluster/internal/membership';
+import type { DiscoveryHealth, SourceHealth } from '@engram/discovery';
 import type { SpaceList } from '@engram/engine/node';
-import type * as schemas from './schemas.js';
-import type { ClusterSummary } from '../schemas.js';
+import type { SpaceSummary } from '@engram/memory';
+import type { Static } from 'typebox';
+import { nodeRolesOf, rosterStateOf, type RosterState } from '../../health/cluster-admin.js';
+import { clusterSummaryOf } from '../../health/node-health.js';
 import { formatTimestamp } from '../rfc3339.js';
-import { memoryFields } from '../wire.js';
+import type { ClusterSummary } from './schemas.js';
+import type * as schemas from './schemas.js';
 
 const spacesPrintedMax = 1_000;
 
@@ -164,24 +163,6 @@ function sourceFields({
     ...(lastError !== undefined && { last_error: lastError }),
     consecutive_failures: consecutiveFailures,
     notes: [...notes],
-  };
-}
-
-export function conflictFields({ memory, others, decision }: Conflict): Static<typeof schemas.Conflict> {
-  const { space, id } = (memory ?? others[0])!;
-  return {
-    memory_space: space,
-    id,
-    ...(memory && { kept: memoryFields(memory, undefined) }),
-    others: others.map((other) => memoryFields(other, undefined)),
-    ...(decision && {
-      decision: {
-        strategy: decision.strategy,
-        ...(decision.preferred !== undefined && { preferred: decision.preferred }),
-        made: [...decision.made],
-        decided_at: formatTimestamp(decision.atMs),
-      },
-    }),
   };
 }
 

@@ -1,7 +1,11 @@
 import { EngramError, parseNodeId } from '@engram/kernel';
 import type { FastifyReply } from 'fastify';
 import { Type } from 'typebox';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { rejectCrossOrigin } from '../cross-origin.js';
+import { EventStream } from '../event-stream.js';
+import { refuseBody, routesOf } from '../route-helpers.js';
+import { NodeParams, ref } from '../schemas.js';
 import {
   clusterEventFields,
   clusterHealthFields,
@@ -11,16 +15,22 @@ import {
   nodesFields,
 } from './fields.js';
 import * as schemas from './schemas.js';
-import { EventStream } from '../event-stream.js';
-import { rejectCrossOrigin } from '../cross-origin.js';
-import { refuseBody } from '../refuse-body.js';
-import { NodeParams, ref } from '../schemas.js';
-import { routesOf } from '../routes/routes-of.js';
 
 const tags = ['Cluster'];
 const alone = 'A node that runs alone answers as a cluster of itself, with `mode` `single`.';
 
-export function clusterRoutes(
+export const permissions: RoutePermissions = {
+  clusterMembers: 'monitor',
+  clusterNodes: 'monitor',
+  clusterHealth: 'monitor',
+  clusterNode: 'monitor',
+  clusterInitialize: 'operate',
+  discoveryHealth: 'monitor',
+  clusterConfig: 'operate',
+  clusterEvents: 'monitor',
+};
+
+export function routes(
   server: HttpServer,
   { membership, memoryFor, effectiveConfig, engine, placement, access }: RouteContext,
 ): void {

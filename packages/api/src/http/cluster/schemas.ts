@@ -1,8 +1,54 @@
 /** The JSON schemas of the cluster routes. */
-import { conflictStrategies } from '@engram/memory';
-import { Type } from 'typebox';
 import { clusterEventTypes } from '@engram/cluster/internal/membership';
-import { clusterHealthFields, closed, Memory, oneOf, ref, Time } from '../schemas.js';
+import { Type } from 'typebox';
+import { oneOf, ref, Time } from '../schemas.js';
+
+export const Coordinator = Type.Object(
+  {
+    name: Type.String({
+      description: '`builtin`: nodes of the cluster vote. Otherwise the engine that keeps the map.',
+    }),
+    problem: Type.Optional(Type.String({ description: 'Why the node cannot rely on it now. Absent if it can.' })),
+  },
+  { description: 'Who keeps the map of the cluster. Absent on a node that runs alone.' },
+);
+
+export const clusterHealthFields = {
+  cluster: Type.Optional(Type.String({ description: 'Name of the cluster; a node that runs alone has none.' })),
+  cluster_id: Type.Optional(
+    Type.String({ description: 'Identity of the cluster that this node belongs to; absent while it belongs to none.' }),
+  ),
+  state: Type.Optional(
+    oneOf(
+      ['forming', 'joined'],
+      '`forming`: the node belongs to no cluster yet and takes no writes. A node that runs alone has no state.',
+    ),
+  ),
+  waiting_for: Type.Optional(Type.String({ description: 'While forming: what it waits for.' })),
+  status: oneOf(
+    ['healthy', 'degraded', 'critical'],
+    'At least 80 % of the nodes alive, at least 50 %, fewer. `critical` also without a majority, `degraded` also while forming and with fewer copies than there should be.',
+  ),
+  quorum: Type.Boolean({
+    description: 'Whether the node that answers reaches a majority of the cluster. Without it there are no writes.',
+  }),
+  coordinator: Type.Optional(Coordinator),
+  under_replicated: Type.Integer({ description: 'Partitions with fewer copies than the cluster wants.' }),
+  total_nodes: Type.Integer({
+    description:
+      'Nodes of the roster and members, the node that answers included. One that was decommissioned counts nowhere.',
+  }),
+  alive_nodes: Type.Integer(),
+  suspect_nodes: Type.Integer(),
+  dead_nodes: Type.Integer({
+    description: 'Dead and left, and nodes of the roster that were not seen since the node that answers started.',
+  }),
+};
+
+export const ClusterSummary = Type.Object(clusterHealthFields, {
+  $id: 'ClusterSummary',
+  description: 'How many nodes there are, and how many can be worked with.',
+});
 
 const State = oneOf(
   ['alive', 'suspect', 'dead', 'left'],
@@ -130,73 +176,6 @@ export const ClusterInitialized = Type.Object(
   { $id: 'ClusterInitialized', description: 'The cluster that the node belongs to now.' },
 );
 
-export const Conflict = Type.Object(
-  {
-    memory_space: Type.String(),
-    id: Type.String(),
-    kept: Type.Optional(ref(Memory)),
-    others: Type.Array(ref(Memory), {
-      description: 'What else was stored under the id. Answered nowhere but here.',
-    }),
-    decision: Type.Optional(
-      Type.Object(
-        {
-          strategy: oneOf([...conflictStrategies, 'undo'], '`undo`: the conflict is open again.'),
-          preferred: Type.Optional(Type.String({ description: 'Id of the preferred memory.' })),
-          made: Type.Array(Type.String(), { description: 'Ids of the memories that were added.' }),
-          decided_at: Time,
-        },
-        { description: 'The last decision about it.' },
-      ),
-    ),
-  },
-  { $id: 'Conflict', description: 'The memories that were stored under one id.' },
-);
-
-export const ConflictResolution = Type.Object(
-  {
-    strategy: oneOf(
-      [...conflictStrategies, 'undo'],
-      '`higher_confidence` and `last_write` prefer one memory, `manual` the one that `choice` names. `merge` adds a memory with the text of all of them, `keep_both` one for each. `undo` takes the last decision back.',
-    ),
-    memory_space: Type.Optional(
-      Type.String({ description: 'Only conflicts of this space. With an `id`, by default `default`.' }),
-    ),
-    id: Type.Optional(Type.String({ description: 'Only this conflict. Required for `manual` and `undo`.' })),
-    choice: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        description: 'For `manual`: 0 is the memory that keeps the id, 1 the first of the others.',
-      }),
-    ),
-  },
-  { $id: 'ConflictResolution', description: 'How to resolve conflicts.', ...closed },
-);
-
-export const ConflictsResolved = Type.Object(
-  {
-    resolved: Type.Integer({ description: 'Conflicts that were decided by this request.' }),
-    remaining: Type.Integer({ description: 'Conflicts that are still open, in the space that the request named.' }),
-    conflicts: Type.Array(ref(Conflict)),
-  },
-  { $id: 'ConflictsResolved', description: 'What became of the conflicts.' },
-);
-
-export const Conflicts = Type.Object(
-  {
-    total: Type.Integer({ description: 'Number of conflicts. At most 1000 are counted.' }),
-    conflicts: Type.Array(ref(Conflict)),
-    missing_nodes: Type.Array(Type.String(), {
-      description: 'Nodes that did not answer. Conflicts that only they know are missing.',
-    }),
-  },
-  {
-    $id: 'Conflicts',
-    description:
-      'Ids that several memories were stored under, on sides that did not see each other. What a majority acknowledged keeps the id.',
-  },
-);
-
 export const DiscoverySource = Type.Object(
   {
     source: Type.String(),
@@ -256,12 +235,6 @@ export const clusterSchemas = [
   ClusterHealth,
   ClusterEvent,
   ClusterInitialized,
-  Conflict,
-  ConflictResolution,
-  ConflictsResolved,
-  Conflicts,
-  DiscoverySource,
-  DiscoveryHealth,
-  ConfigValue,
-  EffectiveConfig,
 ] as const;
+
+export const discoveryAndConfigSchemas = [DiscoverySource, DiscoveryHealth, ConfigValue, EffectiveConfig] as const;

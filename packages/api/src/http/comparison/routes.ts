@@ -1,16 +1,22 @@
-import type { ComparisonReport, PlacementView } from '@engram/cluster/node';
-import type { NodeId } from '@engram/kernel';
-import type { Static } from 'typebox';
-import * as schemas from './schemas.js';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { ComparisonReport } from '@engram/cluster/node';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
+import { routesOf } from '../route-helpers.js';
 import { ref } from '../schemas.js';
-import { routesOf } from '../routes/routes-of.js';
+import { comparisonFields, convergenceFields } from './fields.js';
+import * as schemas from './schemas.js';
 
 const tags = ['Cluster'];
 
+export const permissions: RoutePermissions = {
+  gossipHealth: 'monitor',
+  clusterConvergence: 'monitor',
+  clusterDivergence: 'monitor',
+  compareReplicas: 'operate',
+};
+
 /** The routes that say whether all copies are equal. They ask all nodes, because each one only knows its partitions. */
-export function comparisonRoutes(server: HttpServer, { operator, placement, engine }: RouteContext): void {
+export function routes(server: HttpServer, { operator, placement, engine }: RouteContext): void {
   for (const [url, operationId] of routesOf('gossip/health', 'gossipHealth'))
     server.get(
       url,
@@ -97,34 +103,3 @@ const noComparisons: ComparisonReport = {
   waiting: 0,
   failing: [],
 };
-
-function comparisonFields(
-  node: NodeId,
-  { equal, repaired, different, waiting, failing }: ComparisonReport,
-): Static<typeof schemas.NodeComparison> {
-  return { node, equal, repaired, different: different.length, waiting, failing: [...failing] };
-}
-
-function convergenceFields(
-  reports: ReadonlyMap<NodeId, ComparisonReport | undefined>,
-  placement: PlacementView,
-): Static<typeof schemas.Convergence> {
-  const nodes = [...reports].flatMap(([node, report]) => (report ? [comparisonFields(node, report)] : []));
-  const missing = [...reports].filter(([, report]) => report === undefined).map(([node]) => node);
-  const [different, waiting] = [sum(nodes, 'different'), sum(nodes, 'waiting')];
-  // While a primary changes, two nodes may count a partition, or none.
-  const leading = [...reports.values()].reduce((total, report) => total + (report?.leading ?? 0), 0);
-  const withoutPrimary = Math.max(0, (placement.map()?.table.length ?? 0) - leading);
-  return {
-    converged: different + waiting + missing.length + withoutPrimary === 0,
-    without_primary: withoutPrimary,
-    divergence_count: different,
-    waiting,
-    nodes,
-    missing_nodes: missing,
-  };
-}
-
-function sum(nodes: readonly Static<typeof schemas.NodeComparison>[], key: 'different' | 'waiting'): number {
-  return nodes.reduce((total, node) => total + node[key], 0);
-}

@@ -1,12 +1,12 @@
 import { EngramError, parseMemoryId, parseSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import { defaultSpace, type Conflict } from '@engram/memory';
 import { Type } from 'typebox';
-import { conflictFields } from '../cluster/fields.js';
-import * as schemas from '../cluster/schemas.js';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
+import { routesOf } from '../route-helpers.js';
 import { ref } from '../schemas.js';
-import { routesOf } from '../routes/routes-of.js';
+import { conflictFields } from './fields.js';
+import * as schemas from './schemas.js';
 
 const tags = ['Cluster'];
 /** At most this many conflicts are counted, and resolved by one request. */
@@ -15,7 +15,9 @@ const conflictsAtOnce = 1_000;
 const spaceOf = ({ memory, others }: Conflict): SpaceId => (memory ?? others[0]!).space;
 const idOf = ({ memory, others }: Conflict): MemoryId => (memory ?? others[0]!).id;
 
-export function conflictRoutes(server: HttpServer, { memoryFor }: RouteContext): void {
+export const permissions: RoutePermissions = { clusterConflicts: 'read', resolveConflicts: 'manage' };
+
+export function routes(server: HttpServer, { memoryFor }: RouteContext): void {
   for (const [url, operationId] of routesOf('conflicts', 'clusterConflicts')) {
     server.get(
       url,

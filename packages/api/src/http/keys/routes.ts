@@ -1,20 +1,29 @@
 import { EngramError } from '@engram/kernel';
 import { Type, type Static } from 'typebox';
-import type { ApiKey } from '../../access/api-key.js';
 import { latestMax } from '../../access/audit-log.js';
-import type { IssuedKey, KeyAdmin } from '../../access/key-admin.js';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { KeyAdmin } from '../../access/key-admin.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
-import * as schemas from './schemas.js';
+import { allowNoBody } from '../route-helpers.js';
 import { ref } from '../schemas.js';
-import { allowNoBody } from '../routes/allow-no-body.js';
+import { fieldsOf, issuedFields } from './fields.js';
+import * as schemas from './schemas.js';
 
 const tags = ['Keys'];
 const KeyParams = Type.Object({ id: Type.String({ description: 'The public part of the key.' }) });
 const errors = ['precondition_failed', 'not_ready', 'unavailable', 'deadline_exceeded'] as const;
 
+export const permissions: RoutePermissions = {
+  listKeys: 'keys',
+  createKey: 'keys',
+  rotateKey: 'keys',
+  revokeKey: 'keys',
+  acceptAudit: 'keys',
+  auditLog: 'keys',
+};
+
 /** The routes that manage the keys of clients. */
-export function keyRoutes(server: HttpServer, context: RouteContext): void {
+export function routes(server: HttpServer, context: RouteContext): void {
   const { wallClockMs } = context;
   const admin = (): KeyAdmin => context.keys ?? withoutKeys();
   const withoutKeys = (): never => {
@@ -145,23 +154,4 @@ export function keyRoutes(server: HttpServer, context: RouteContext): void {
       return { node: context.engine.nodeId, total, ...(problem !== undefined && { problem }), entries };
     },
   );
-}
-
-function issuedFields({ key, secret }: IssuedKey, nowMs: number): Static<typeof schemas.NewKey> {
-  return { ...fieldsOf(key, nowMs), key: secret.text };
-}
-
-function fieldsOf(key: ApiKey, nowMs: number): Static<typeof schemas.KeySummary> {
-  const { id, name, roles, spaces, createdAtMs, expiresAtMs, secrets } = key;
-  const untilMs = secrets.find((secret) => secret.untilMs !== undefined && secret.untilMs > nowMs)?.untilMs;
-  return {
-    id,
-    name,
-    roles: [...roles],
-    spaces: [...spaces],
-    created_at: new Date(createdAtMs).toISOString(),
-    ...(expiresAtMs !== undefined && { expires_at: new Date(expiresAtMs).toISOString() }),
-    state: expiresAtMs !== undefined && expiresAtMs <= nowMs ? 'expired' : 'valid',
-    ...(untilMs !== undefined && { rotating_until: new Date(untilMs).toISOString() }),
-  };
 }

@@ -4,11 +4,11 @@ import type { FastifyRequest } from 'fastify';
 import { Type } from 'typebox';
 import { noBatches, withObjectArguments } from '../../mcp/messages.js';
 import { wellFormedJson } from '../../well-formed-json.js';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { spaceOfRequest } from '../fields.js';
 import { readJson } from '../json-body.js';
+import { measured } from '../route-helpers.js';
 import { ErrorAnswer, ref, SpaceHeader, SpaceQuery } from '../schemas.js';
-import { spaceOfRequest } from '../wire.js';
-import { measured } from '../routes/measured.js';
 
 type McpHandler = ReturnType<typeof createMcpHandler>;
 
@@ -26,8 +26,11 @@ const refusal = (description: string) => ({
   content: { 'application/json': { schema: Type.Union([ref(ErrorAnswer), JsonRpcError]) } },
 });
 
+// The tools check what they do themselves.
+export const permissions: RoutePermissions = { mcp: 'read' };
+
 /** The Model Context Protocol, for agents. Requests are independent of each other, so that any node can answer. */
-export function mcpRoutes(server: HttpServer, context: RouteContext): void {
+export function routes(server: HttpServer, context: RouteContext): void {
   server.register(async (scope: HttpServer) => {
     scope.removeContentTypeParser('application/json');
     scope.addContentTypeParser('application/json', { parseAs: 'buffer' }, async (_: unknown, body: Buffer) =>

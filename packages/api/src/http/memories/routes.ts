@@ -1,17 +1,36 @@
 import { parseMemoryId } from '@engram/kernel';
 import { Type } from 'typebox';
 import { historyOf, versionsMax } from '../../history.js';
-import type { HttpServer, RouteContext } from '../context.js';
-import * as schemas from '../schemas.js';
-import { tellDoubt, tellSession } from '../session.js';
-import { draftOf, filterIn, filterOf, memoryFields, spaceOf, storedFields, writeOptionsOf } from '../wire.js';
-import { measured } from '../routes/measured.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { spaceOf, writeOptionsOf } from '../fields.js';
+import { measured, tellDoubt, tellSession } from '../route-helpers.js';
+import {
+  AckQuery,
+  closed,
+  IdempotencyHeader,
+  ReadHeaders,
+  ref,
+  RoutingHeaders,
+  SessionHeader,
+  SpaceHeader,
+  SpaceQuery,
+  tellsPartial,
+  tellsSession,
+} from '../schemas.js';
+import { draftOf, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
+import * as schemas from './schemas.js';
 
-const { ref } = schemas;
 const tags = ['Memory'];
-const closed = { additionalProperties: false } as const;
 
-export function memoryRoutes(server: HttpServer, context: RouteContext): void {
+export const permissions: RoutePermissions = {
+  storeMemory: 'write',
+  listMemories: 'read',
+  getMemory: 'read',
+  getMemoryHistory: 'read',
+  forgetMemory: 'write',
+};
+
+export function routes(server: HttpServer, context: RouteContext): void {
   const { memoryFor } = context;
 
   server.post(
@@ -44,16 +63,16 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         description:
           'Answers once the memory is durable. Storing the same id with the same content again answers the stored memory with 200; other content under a known id is refused.',
         headers: Type.Object({
-          ...schemas.SpaceHeader,
-          ...schemas.IdempotencyHeader,
-          ...schemas.RoutingHeaders,
-          ...schemas.SessionHeader,
+          ...SpaceHeader,
+          ...IdempotencyHeader,
+          ...RoutingHeaders,
+          ...SessionHeader,
         }),
-        querystring: Type.Object({ ...schemas.SpaceQuery, ...schemas.AckQuery, ...schemas.IncludeQuery }, closed),
+        querystring: Type.Object({ ...SpaceQuery, ...AckQuery, ...schemas.IncludeQuery }, closed),
         body: ref(schemas.MemoryDraft),
         response: {
-          201: { ...ref(schemas.StoredMemory), ...schemas.tellsSession },
-          200: { ...ref(schemas.StoredMemory), ...schemas.tellsSession },
+          201: { ...ref(schemas.StoredMemory), ...tellsSession },
+          200: { ...ref(schemas.StoredMemory), ...tellsSession },
         },
       },
     },
@@ -82,12 +101,12 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         summary: 'List the memories of a space',
         description:
           'A bare array in the order of ids; ULIDs are in the order of storing. The header `Link` with `rel="next"` leads to the next page; without it this was the last. With a filter, a page may be short or empty and still have a next one.',
-        headers: Type.Object(schemas.ReadHeaders),
+        headers: Type.Object(ReadHeaders),
         querystring: schemas.ListQuery,
         response: {
           200: {
             ...Type.Array(ref(schemas.ListedMemory), { description: 'One page of memories.' }),
-            ...schemas.tellsPartial,
+            ...tellsPartial,
           },
         },
       },
@@ -127,10 +146,10 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         operationId: 'getMemory',
         tags,
         summary: 'Read a memory',
-        headers: Type.Object(schemas.ReadHeaders),
+        headers: Type.Object(ReadHeaders),
         params: schemas.IdParams,
-        querystring: Type.Object({ ...schemas.SpaceQuery, ...schemas.IncludeQuery }, closed),
-        response: { 200: { ...ref(schemas.Memory), ...schemas.tellsPartial } },
+        querystring: Type.Object({ ...SpaceQuery, ...schemas.IncludeQuery }, closed),
+        response: { 200: { ...ref(schemas.Memory), ...tellsPartial } },
       },
     },
     (request, reply) =>
@@ -156,10 +175,10 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'Read the versions of a memory',
         description: `Follows \`engram.supersedes\` in the metadata in both directions, to at most ${versionsMax} versions.`,
-        headers: Type.Object(schemas.ReadHeaders),
+        headers: Type.Object(ReadHeaders),
         params: schemas.IdParams,
-        querystring: Type.Object(schemas.SpaceQuery, closed),
-        response: { 200: { ...ref(schemas.History), ...schemas.tellsPartial } },
+        querystring: Type.Object(SpaceQuery, closed),
+        response: { 200: { ...ref(schemas.History), ...tellsPartial } },
       },
     },
     (request, reply) =>
@@ -197,10 +216,10 @@ export function memoryRoutes(server: HttpServer, context: RouteContext): void {
         summary: 'Forget a memory',
         description:
           'For good: the content goes, a tombstone stays, and the id cannot be stored again. Forgetting it again answers the same. The header `X-Engram-Durability` says how safe it is.',
-        headers: Type.Object({ ...schemas.SpaceHeader, ...schemas.RoutingHeaders, ...schemas.SessionHeader }),
+        headers: Type.Object({ ...SpaceHeader, ...RoutingHeaders, ...SessionHeader }),
         params: schemas.IdParams,
-        querystring: Type.Object({ ...schemas.SpaceQuery, ...schemas.AckQuery }, closed),
-        response: { 204: Type.Null({ description: 'It is forgotten.', ...schemas.tellsSession }) },
+        querystring: Type.Object({ ...SpaceQuery, ...AckQuery }, closed),
+        response: { 204: Type.Null({ description: 'It is forgotten.', ...tellsSession }) },
       },
     },
     (request, reply) =>

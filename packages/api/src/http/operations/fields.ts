@@ -1,19 +1,19 @@
 /** Converts the state of admin commands to JSON. */
+import { isAliveIn, type Membership } from '@engram/cluster/internal/membership';
+import { balanceOf, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
 import type { NodeId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import type { ClusterMap } from '@engram/placement';
-import { balanceOf, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
 import type { Static } from 'typebox';
 import {
+  decommissionBlockers,
+  drainBlockers,
   mapBlockers,
   moveBlockers,
-  nodeRolesOf,
   movesLeft,
-  drainBlockers,
-  decommissionBlockers,
+  nodeRolesOf,
   type MovesLeft,
 } from '../../health/cluster-admin.js';
-import { isAliveIn, type Membership } from '@engram/cluster/internal/membership';
 import type * as schemas from './schemas.js';
 
 /** Moves that make no progress for this long are reported as stuck. */

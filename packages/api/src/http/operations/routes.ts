@@ -2,7 +2,10 @@ import type { AdminCommand } from '@engram/cluster';
 import { EngramError, parseNodeId, parseSpaceId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { ClusterMap, ClusterPolicies } from '@engram/placement';
 import { Type } from 'typebox';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { rejectCrossOrigin } from '../cross-origin.js';
+import { allowNoBody, routesOf } from '../route-helpers.js';
+import { NodeParams, ref, SpaceParams } from '../schemas.js';
 import {
   dutyFields,
   rebalancePlanFields,
@@ -12,10 +15,6 @@ import {
   replicationConfigFields,
 } from './fields.js';
 import * as schemas from './schemas.js';
-import { rejectCrossOrigin } from '../cross-origin.js';
-import { NodeParams, ref, SpaceParams } from '../schemas.js';
-import { allowNoBody } from '../routes/allow-no-body.js';
-import { routesOf } from '../routes/routes-of.js';
 
 const tags = ['Operations'];
 const errors = [
@@ -28,8 +27,27 @@ const errors = [
 ] as const;
 const anyNode = 'Any node may be asked; a majority of the voters agrees on it. Asked again it changes nothing more.';
 
+export const permissions: RoutePermissions = {
+  drainNode: 'operate',
+  undrainNode: 'operate',
+  decommissionNode: 'operate',
+  drainStatus: 'monitor',
+  decommissionStatus: 'monitor',
+  shutdownNode: 'operate',
+  rebalance: 'operate',
+  rebalanceStatus: 'monitor',
+  retryRebalance: 'operate',
+  pauseRebalance: 'operate',
+  resumeRebalance: 'operate',
+  promoteReplica: 'operate',
+  repairReplication: 'operate',
+  replicationConfig: 'monitor',
+  setReplicationConfig: 'operate',
+  finalizeUpgrade: 'operate',
+};
+
 /** The routes for admin commands. Any node accepts them and answers at once. Clients poll for the progress. */
-export function operationRoutes(server: HttpServer, context: RouteContext): void {
+export function routes(server: HttpServer, context: RouteContext): void {
   nodeOperations(server, context);
   moveOperations(server, context);
   replicationOperations(server, context);

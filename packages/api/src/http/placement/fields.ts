@@ -1,8 +1,8 @@
 /** Converts placement and replication to JSON. */
-import type { PartitionPlacement } from '@engram/placement';
-import type { SpaceSummary } from '@engram/memory';
 import { isKeptOutside } from '@engram/cluster';
 import { balanceOf, placementOf, type PlacementView } from '@engram/cluster/node';
+import type { SpaceSummary } from '@engram/memory';
+import type { PartitionPlacement } from '@engram/placement';
 import type { Static } from 'typebox';
 import type * as schemas from './schemas.js';
 

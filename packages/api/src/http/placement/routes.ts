@@ -1,21 +1,23 @@
 import type { FastifyRequest } from 'fastify';
-import type { HttpServer, RouteContext } from '../context.js';
-import {
-  balanceFields,
-  lagFields,
-  partitionFields,
-  placedSpaceFields,
-  replicationFields,
-} from './fields.js';
-import * as schemas from './schemas.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { routesOf } from '../route-helpers.js';
 import { ref } from '../schemas.js';
-import { missingFields } from '../wire.js';
-import { routesOf } from '../routes/routes-of.js';
+import { missingFields } from '../spaces/fields.js';
+import { balanceFields, lagFields, partitionFields, placedSpaceFields, replicationFields } from './fields.js';
+import * as schemas from './schemas.js';
 
 const tags = ['Placement'];
 
+export const permissions: RoutePermissions = {
+  clusterSpaces: 'operate',
+  clusterPartitions: 'monitor',
+  clusterBalance: 'monitor',
+  replicationStatus: 'monitor',
+  replicationLag: 'monitor',
+};
+
 /** The routes for placement and replication. A node that runs alone reports itself. */
-export function placementRoutes(server: HttpServer, { engine, memoryFor, membership, placement }: RouteContext): void {
+export function routes(server: HttpServer, { engine, memoryFor, membership, placement }: RouteContext): void {
   const get = (
     name: string,
     operationId: string,

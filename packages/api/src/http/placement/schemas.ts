@@ -1,6 +1,7 @@
 /** The JSON schemas of placement and replication. */
 import { Type } from 'typebox';
-import { missingSpaces, oneOf, ref } from '../schemas.js';
+import { oneOf, ref } from '../schemas.js';
+import { missingSpaces } from '../spaces/schemas.js';
 
 const Node = Type.String({ description: 'A node id.' });
 

@@ -1,15 +1,19 @@
 import { Readable } from 'node:stream';
+import type { Consistency, RecallOptions, RecallRequest } from '@engram/engine/node';
 import { EngramError, parseSpaceId, type SpaceId } from '@engram/kernel';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { Type, type Static } from 'typebox';
-import type { Consistency, RecallOptions, RecallRequest } from '@engram/engine/node';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { errorFields } from '../errors.js';
+import { spaceOf } from '../fields.js';
 import { jsonInTurns } from '../json-in-turns.js';
+import { filterIn } from '../memories/fields.js';
+import { measured } from '../route-helpers.js';
+import { ReadHeaders, ref } from '../schemas.js';
+import type { Wire } from '../types.js';
+import { cueOf, recallFields } from './fields.js';
+import * as schemas from './schemas.js';
 import { recallEvents } from './stream.js';
-import * as schemas from '../schemas.js';
-import { cueOf, filterIn, recallFields, spaceOf, type Wire } from '../wire.js';
-import { measured } from '../routes/measured.js';
 
 type RecallBody = Static<typeof schemas.RecallBody>;
 type Tuning = Pick<RecallBody, 'limit' | 'min_confidence' | 'timeout_ms' | 'consistency'>;
@@ -19,7 +23,6 @@ interface Parts {
   readonly headers: { readonly 'x-memory-space'?: string };
 }
 
-const { ref } = schemas;
 const description =
   'Ranks by words, by vectors when both sides have them, and by what is near the hits in time, tags and names. Answers with a confidence, and says what it could not see. Memories that are together larger than 8 MiB are refused with `payload_too_large`: ask with a lower `limit`.';
 const streamed = {
@@ -34,7 +37,14 @@ const streamed = {
 };
 const answered = { description, response: { 200: ref(schemas.RecallAnswer) } };
 
-export function recallRoutes(server: HttpServer, context: RouteContext): void {
+export const permissions: RoutePermissions = {
+  recall: 'read',
+  recallByQuery: 'read',
+  recallStream: 'read',
+  recallStreamByQuery: 'read',
+};
+
+export function routes(server: HttpServer, context: RouteContext): void {
   const { memoryFor } = context;
   const errors = [
     'payload_too_large',
@@ -47,7 +57,7 @@ export function recallRoutes(server: HttpServer, context: RouteContext): void {
   ] as const;
   const byBody = { operation: 'recall', errors: [...errors, 'unsupported_media_type'] } as const;
   const byQuery = { operation: 'recall', errors } as const;
-  const common = { tags: ['Recall'], headers: Type.Object(schemas.ReadHeaders) };
+  const common = { tags: ['Recall'], headers: Type.Object(ReadHeaders) };
   const bodySchema = { ...common, querystring: schemas.RecallQuery, body: ref(schemas.RecallBody) };
   const querySchema = { ...common, querystring: schemas.RecallGetQuery };
 

@@ -2,7 +2,7 @@
 import type { RecallAnswer } from '@engram/engine/node';
 import { eventText } from '../event-stream.js';
 import { jsonInTurns } from '../json-in-turns.js';
-import { recallFields } from '../wire.js';
+import { recallFields } from './fields.js';
 
 /**
  * Yields `hits` with the best answer so far, each time that further nodes have answered, then `done` with the whole answer. A

@@ -1,12 +1,14 @@
 import type { FastifyReply } from 'fastify';
 import { Type } from 'typebox';
-import type { HttpServer, RouteContext } from '../context.js';
-import { sendPage } from './page.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { pageRoutes, sendPage } from './page.js';
 
 const links = { docs: '/docs', openapi: '/openapi.json', ready: '/readyz', metrics: '/metrics' } as const;
 
+export const permissions: RoutePermissions = { root: 'nothing' };
+
 /** The page for people, and the entry for programs that know only the address. */
-export function rootRoutes(server: HttpServer, { engine }: RouteContext): void {
+export function routes(server: HttpServer, { engine }: RouteContext): void {
   const Root = Type.Object(
     {
       name: Type.Literal('engram'),
@@ -48,4 +50,5 @@ export function rootRoutes(server: HttpServer, { engine }: RouteContext): void {
         .join('')}`;
     },
   );
+  pageRoutes(server);
 }

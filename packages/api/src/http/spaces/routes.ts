@@ -1,18 +1,26 @@
 import { parseSpaceId } from '@engram/kernel';
 import type { SpaceSummary } from '@engram/memory';
 import { Type } from 'typebox';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
-import { refuseBody } from '../refuse-body.js';
-import * as schemas from '../schemas.js';
-import { tellDoubt, tellSession } from '../session.js';
-import { durabilityFields, missingFields, patternFields, policyOf, spaceFields, spaceOf } from '../wire.js';
-import { measured } from '../routes/measured.js';
+import { spaceOf } from '../fields.js';
+import { durabilityFields } from '../memories/fields.js';
+import { measured, refuseBody, tellDoubt, tellSession } from '../route-helpers.js';
+import { ReadHeaders, ref, SessionHeader, SpaceParams, SpaceQuery, tellsPartial, tellsSession } from '../schemas.js';
+import { missingFields, patternFields, policyOf, spaceFields } from './fields.js';
+import * as schemas from './schemas.js';
 
-const { ref } = schemas;
 const tags = ['Spaces'];
 
-export function spaceRoutes(server: HttpServer, context: RouteContext): void {
+export const permissions: RoutePermissions = {
+  listSpaces: 'describe',
+  getSpace: 'describe',
+  listPatterns: 'read',
+  runConsolidation: 'read',
+  setSpacePolicy: 'manage',
+};
+
+export function routes(server: HttpServer, context: RouteContext): void {
   const { engine, memoryFor, placement } = context;
   const fieldsOf = (summary: SpaceSummary) => spaceFields(summary, placement, engine.nodeId);
   server.get(
@@ -46,9 +54,9 @@ export function spaceRoutes(server: HttpServer, context: RouteContext): void {
         operationId: 'getSpace',
         tags,
         summary: 'Describe a space',
-        headers: Type.Object({ ...schemas.SessionHeader }),
-        params: schemas.SpaceParams,
-        response: { 200: { ...ref(schemas.SpaceAnswer), ...schemas.tellsPartial } },
+        headers: Type.Object({ ...SessionHeader }),
+        params: SpaceParams,
+        response: { 200: { ...ref(schemas.SpaceAnswer), ...tellsPartial } },
       },
     },
     (request, reply) =>
@@ -73,9 +81,9 @@ export function spaceRoutes(server: HttpServer, context: RouteContext): void {
         summary: 'Find the patterns of a space',
         description:
           'The topics that keep coming up, the largest first, each with its memories. They are computed from the memories that the space has now. The first request reads the whole space and may run into its time limit; the work goes on, and the next request uses it.',
-        headers: Type.Object(schemas.ReadHeaders),
+        headers: Type.Object(ReadHeaders),
         querystring: schemas.PatternsQuery,
-        response: { 200: { ...ref(schemas.PatternsAnswer), ...schemas.tellsPartial } },
+        response: { 200: { ...ref(schemas.PatternsAnswer), ...tellsPartial } },
       },
     },
     (request, reply) =>
@@ -102,8 +110,8 @@ export function spaceRoutes(server: HttpServer, context: RouteContext): void {
         summary: 'Update the patterns of a space now',
         description:
           'This also happens at every `consolidation.interval_ms`, once somebody has asked for the patterns of the space. Recalls with `expand=patterns` use what the last run has found.',
-        headers: Type.Object(schemas.ReadHeaders),
-        querystring: Type.Object(schemas.SpaceQuery, { additionalProperties: false }),
+        headers: Type.Object(ReadHeaders),
+        querystring: Type.Object(SpaceQuery, { additionalProperties: false }),
         response: { 200: ref(schemas.ConsolidationRun) },
       },
     },
@@ -143,9 +151,9 @@ export function spaceRoutes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'Set the policy of a space',
         description: 'Replaces the whole policy, and makes the space when it is new.',
-        params: schemas.SpaceParams,
+        params: SpaceParams,
         body: ref(schemas.SpacePolicy),
-        response: { 200: { ...ref(schemas.SpaceSet), ...schemas.tellsSession } },
+        response: { 200: { ...ref(schemas.SpaceSet), ...tellsSession } },
       },
     },
     (request, reply) =>

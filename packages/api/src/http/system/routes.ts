@@ -1,14 +1,24 @@
 import { Type } from 'typebox';
 import { readinessOf } from '../../health/node-health.js';
-import type { HttpServer, RouteContext } from '../context.js';
+import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
-import * as schemas from '../schemas.js';
-import { healthFields, statusFields } from '../wire.js';
+import { ref } from '../schemas.js';
+import { healthFields, statusFields } from './fields.js';
+import * as schemas from './schemas.js';
 
-const { ref } = schemas;
 const tags = ['System'];
 
-export function systemRoutes(
+export const permissions: RoutePermissions = {
+  livez: 'nothing',
+  readyz: 'nothing',
+  health: 'monitor',
+  systemHealth: 'monitor',
+  systemStatus: 'monitor',
+  metrics: 'monitor',
+  shutdown: 'operate',
+};
+
+export function routes(
   server: HttpServer,
   { engine, membership, placement, metrics, warnings, models, onShutdownRequested, keys }: RouteContext,
 ): void {

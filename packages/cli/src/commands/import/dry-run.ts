@@ -4,7 +4,7 @@ import { EngramError, parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { checkMemory, type Memory } from '@engram/memory/core';
 import { readJson } from '@engram/api/http/json-body';
 import { parseTimestamp } from '@engram/api/http/rfc3339';
-import { MemoryDraft } from '@engram/api/http/schemas';
+import { MemoryDraft } from '@engram/api/http/memories/schemas';
 import { requestValidators, validationError } from '@engram/api/http/validation';
 import type { ApiClient } from '../api-client.js';
 import type { BatchLine, SpaceSummary, WireMemory } from '../wire-types.js';

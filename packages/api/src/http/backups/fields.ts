@@ -1,0 +1,23 @@
+import type { BackupStatus } from '@engram/backup/backups';
+import type { RestoreState } from '@engram/backup/restore-record';
+import type { Static } from 'typebox';
+import type * as schemas from './schemas.js';
+
+export function backupFields(status: BackupStatus): Static<typeof schemas.Backup> {
+  const { id, state, description, startedAt, takenAt, bytes, partitionsDone, partitions, error } = status;
+  return {
+    snapshot_id: id,
+    status: state,
+    description,
+    started_at: startedAt,
+    ...(takenAt !== undefined && { taken_at: takenAt }),
+    bytes,
+    partitions_done: partitionsDone,
+    partitions,
+    ...(error !== undefined && { error }),
+  };
+}
+
+export function restoreFields({ backup, partsDone, isDone }: RestoreState): Static<typeof schemas.Restore> {
+  return { snapshot_id: backup, status: isDone ? 'complete' : 'running', parts_done: partsDone };
+}

@@ -1,0 +1,18 @@
+import type { BatchResult } from '@engram/engine/node';
+import { errorFields } from '../errors.js';
+import { durabilityFields } from '../memories/fields.js';
+import { formatTimestamp } from '../rfc3339.js';
+import type { Wire } from '../types.js';
+
+/** The result of one batch item, without its content, which the client already has. */
+export function batchFields(result: BatchResult, requestId: string): Omit<Wire<'BatchResult'>, 'index'> {
+  if (result.outcome === 'refused') return { outcome: 'refused', error: errorFields(result.error, requestId) };
+  const { outcome, memory, durability } = result;
+  return {
+    outcome: outcome === 'stored' ? 'stored' : 'already_stored',
+    id: memory.id,
+    memory_space: memory.space,
+    stored_at: formatTimestamp(memory.storedAtMs),
+    durability: durabilityFields(durability),
+  };
+}

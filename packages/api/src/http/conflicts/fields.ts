@@ -1,0 +1,23 @@
+import type { Conflict } from '@engram/memory';
+import type { Static } from 'typebox';
+import { memoryFields } from '../memories/fields.js';
+import { formatTimestamp } from '../rfc3339.js';
+import type * as schemas from './schemas.js';
+
+export function conflictFields({ memory, others, decision }: Conflict): Static<typeof schemas.Conflict> {
+  const { space, id } = (memory ?? others[0])!;
+  return {
+    memory_space: space,
+    id,
+    ...(memory && { kept: memoryFields(memory, undefined) }),
+    others: others.map((other) => memoryFields(other, undefined)),
+    ...(decision && {
+      decision: {
+        strategy: decision.strategy,
+        ...(decision.preferred !== undefined && { preferred: decision.preferred }),
+        made: [...decision.made],
+        decided_at: formatTimestamp(decision.atMs),
+      },
+    }),
+  };
+}

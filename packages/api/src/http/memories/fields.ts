@@ -1,0 +1,68 @@
+import type { Durability, MemoryDraft, StoreResult } from '@engram/engine/node';
+import { parseMemoryId, type SpaceId } from '@engram/kernel';
+import type { Memory, MemoryFilter } from '@engram/memory';
+import { parseMetadataFilter } from '../../metadata-filter.js';
+import { formatTimestamp, parseTimestamp } from '../rfc3339.js';
+import type { Wire } from '../types.js';
+
+type FilterQuery = Pick<Wire<'ListQuery'>, 'after' | 'before' | 'metadata'>;
+type FilterFields = Pick<Wire<'Cue'>, 'after' | 'before' | 'metadata'>;
+
+export function draftOf(body: Wire<'MemoryDraft'>, space: SpaceId): MemoryDraft {
+  const { id, content, tags = [], confidence, embedding, when, metadata } = body;
+  const draft: { -readonly [Field in keyof MemoryDraft]: MemoryDraft[Field] } = { space, content, tags };
+  if (id !== undefined) draft.id = parseMemoryId(id);
+  if (confidence !== undefined) draft.confidence = confidence;
+  if (embedding !== undefined) draft.embedding = Float32Array.from(embedding);
+  if (when !== undefined) draft.whenMs = parseTimestamp('when', when);
+  if (metadata !== undefined) draft.metadata = metadata;
+  return draft;
+}
+
+export function memoryFields(memory: Memory, include: 'embedding' | undefined): Wire<'Memory'> {
+  const { id, space, content, tags, confidence, whenMs, storedAtMs, metadata, embedding } = memory;
+  const storedAt = formatTimestamp(storedAtMs);
+  const fields: Wire<'Memory'> = {
+    id,
+    memory_space: space,
+    content,
+    tags: tags as string[],
+    confidence,
+    when: whenMs === storedAtMs ? storedAt : formatTimestamp(whenMs),
+    stored_at: storedAt,
+  };
+  if (metadata !== undefined) fields.metadata = metadata as Record<string, never>;
+  if (include === 'embedding' && embedding !== undefined) fields.embedding = Array.from(embedding);
+  return fields;
+}
+
+export function storedFields(
+  { memory, durability }: StoreResult,
+  include: 'embedding' | undefined,
+): Wire<'StoredMemory'> {
+  const fields = memoryFields(memory, include) as Wire<'StoredMemory'>;
+  fields.durability = durabilityFields(durability);
+  return fields;
+}
+
+/** The filter in the query of a list or a recall, as a body has it. */
+export function filterIn({ after, before, metadata }: FilterQuery): FilterFields {
+  return {
+    ...(after === undefined ? {} : { after }),
+    ...(before === undefined ? {} : { before }),
+    ...(metadata === undefined ? {} : { metadata: parseMetadataFilter(metadata) }),
+  };
+}
+
+export function filterOf({ after, before, metadata }: FilterFields): MemoryFilter {
+  return {
+    ...(metadata === undefined ? {} : { metadata }),
+    ...(after === undefined ? {} : { afterMs: parseTimestamp('after', after) }),
+    ...(before === undefined ? {} : { beforeMs: parseTimestamp('before', before) }),
+  };
+}
+
+/** Without the session token, which is in a header. */
+export function durabilityFields({ requested, reached, copies }: Durability): Wire<'Durability'> {
+  return { requested, reached, copies };
+}

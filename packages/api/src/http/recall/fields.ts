@@ -1,0 +1,61 @@
+import { coverageOf, type RecallAnswer } from '@engram/engine/node';
+import type { Cue } from '@engram/memory';
+import { retiredScoreParts } from '../../deprecated.js';
+import { filterOf, memoryFields } from '../memories/fields.js';
+import type { Wire } from '../types.js';
+
+export function cueOf(cue: Wire<'Cue'>): Cue {
+  const { text, embedding, tags, superseded } = cue;
+  return {
+    ...(text === undefined ? {} : { text }),
+    ...(embedding === undefined ? {} : { embedding: Float32Array.from(embedding) }),
+    ...(tags === undefined ? {} : { tags }),
+    ...(superseded === undefined ? {} : { superseded }),
+    ...filterOf(cue),
+  };
+}
+
+const roundedMs = (ms: number): number => Math.round(ms * 1_000) / 1_000;
+
+export function recallFields(answer: RecallAnswer, include: 'embedding' | undefined): Wire<'RecallAnswer'> {
+  const { memories, confidence, partial, missing, penalty, tookMs, patterns, asked, rerankSkipped } = answer;
+  return {
+    memories: memories.map(({ memory, score, confidence, parts }) => {
+      // Spreading the fields into another object would add a twentieth to the time of a recall.
+      const fields = memoryFields(memory, include) as Wire<'RecallAnswer'>['memories'][number];
+      fields.confidence = confidence;
+      fields.stated_confidence = memory.confidence;
+      fields.score = score;
+      if (parts !== undefined) fields.parts = { ...parts, ...retiredScoreParts };
+      return fields;
+    }),
+    confidence,
+    partial,
+    missing: missing.map(({ partition, space, node, reason }) => ({
+      partition,
+      ...(space === undefined ? {} : { space }),
+      ...(node === undefined ? {} : { node }),
+      reason,
+    })),
+    penalty,
+    coverage: coverageOf(penalty),
+    took_ms: roundedMs(tookMs),
+    ...(rerankSkipped !== undefined && { rerank_skipped: rerankSkipped }),
+    ...(asked && {
+      asked: asked.map(({ node, partitions, afterMs, tookMs }) => ({
+        node,
+        partitions,
+        after_ms: roundedMs(afterMs),
+        ...(tookMs === undefined ? {} : { took_ms: roundedMs(tookMs) }),
+      })),
+    }),
+    ...(patterns && {
+      patterns: patterns.map(({ space, sources, memories: others, ...pattern }) => ({
+        ...pattern,
+        memory_space: space,
+        sources: [...sources],
+        memories: others.map((memory) => memoryFields(memory, include)),
+      })),
+    }),
+  };
+}

@@ -1,0 +1,54 @@
+import type { MemoryOperations, OperationName } from '@engram/engine/node';
+import { EngramError } from '@engram/kernel';
+import { partialHeader, sessionHeader } from '@engram/rpc';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { RouteContext } from './context.js';
+
+/** The full path of a cluster route and its short alias for scripts, each with its operation id. */
+export const routesOf = (name: string, operationId: string) =>
+  [
+    [`/api/v1/cluster/${name}`, operationId],
+    [`/cluster/${name}`, `${operationId}Alias`],
+  ] as const;
+
+/** For routes whose body is optional: a missing one counts as an empty one. */
+export function allowNoBody(request: FastifyRequest, _reply: FastifyReply, done: () => void): void {
+  request.body ??= {};
+  done();
+}
+
+/** Refuses a body that would have no effect, because a client might expect one. */
+export function refuseBody(body: unknown, what: string, hint: string): void {
+  const isEmpty =
+    body === undefined ||
+    (typeof body === 'object' && body !== null && !Array.isArray(body) && Object.keys(body).length === 0);
+  if (!isEmpty)
+    throw new EngramError('invalid_argument', `${what} takes no body, so what it asks for would not happen`, { hint });
+}
+
+/**
+ * Runs the work of a handler, and counts and times it when it succeeds. Failures are counted where errors are
+ * answered, because most of them never reach a handler.
+ */
+export async function measured<Result>(
+  { metrics }: RouteContext,
+  operation: OperationName,
+  work: () => Result | Promise<Result>,
+): Promise<Result> {
+  const started = performance.now();
+  const result = await work();
+  metrics.succeeded(operation, (performance.now() - started) / 1_000);
+  return result;
+}
+
+type Reply = { header(name: string, value: string): unknown };
+
+/** Sends the session token in a header. With it, the client can read its own write on any node. */
+export function tellSession(reply: Reply, { session }: { readonly session?: string | undefined }): void {
+  if (session !== undefined) reply.header(sessionHeader, session);
+}
+
+/** Sends in a header why the result of a read may lack the latest writes. */
+export function tellDoubt(reply: Reply, { staleReason }: MemoryOperations): void {
+  if (staleReason !== undefined) reply.header(partialHeader, staleReason);
+}

@@ -1,0 +1,104 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { httpNode, type HttpNode } from '../../../test/http-node.js';
+
+let node: HttpNode;
+beforeAll(async () => {
+  node = await httpNode();
+  await node.server.inject({
+    method: 'POST',
+    url: '/api/v1/memory',
+    payload: { content: 'one', memory_space: 'letters' },
+  });
+});
+afterAll(() => node.close());
+
+const get = async (url: string) => {
+  const { statusCode, body } = await node.server.inject(url);
+  return { status: statusCode, body: JSON.parse(body) as unknown };
+};
+
+test('a space reports its size and the nodes of its replicas', async () => {
+  const letters = {
+    space: 'letters',
+    memories: 1,
+    forgotten: 0,
+    bytes: expect.any(Number) as number,
+    policy: {},
+    primary: 'node-1',
+    replicas: [],
+  };
+  expect(await get('/api/v1/spaces/letters')).toEqual({ status: 200, body: letters });
+  const { body } = await get('/api/v1/spaces');
+  expect((body as { spaces: unknown[] }).spaces).toContainEqual(letters);
+  expect(await get('/api/v1/spaces/nowhere')).toMatchObject({
+    status: 404,
+    body: { error: { code: 'space_not_found' } },
+  });
+});
+
+test('setting a policy creates the space and returns it', async () => {
+  const put = (payload: object) => node.server.inject({ method: 'PUT', url: '/api/v1/spaces/planned', payload });
+  const set = await put({ ack: 'local', partition_policy: 'available' });
+  expect([set.statusCode, set.json()]).toMatchObject([
+    200,
+    {
+      space: 'planned',
+      memories: 0,
+      policy: { ack: 'local', partition_policy: 'available' },
+      durability: { requested: 'local', reached: 'local', copies: 1 },
+    },
+  ]);
+  expect(await get('/api/v1/spaces/planned')).toMatchObject({
+    status: 200,
+    body: { policy: { ack: 'local', partition_policy: 'available' } },
+  });
+  expect((await put({ ack: 'quorum' })).json()).toMatchObject({
+    error: { code: 'runs_alone', message: expect.stringContaining('runs alone') as string },
+  });
+  expect((await put({ ttl: 'soon' })).statusCode).toBe(400);
+  expect((await put({ akc: 'local' })).json()).toMatchObject({
+    error: { code: 'unknown_field', hint: 'Did you mean ack?' },
+  });
+});
+
+test('the patterns of a space name their memories and their reason', async () => {
+  const texts = ['A glacier by the volcano', 'The volcano melts the glacier', 'Rain', 'Glacier and volcano again'];
+  for (const [day, content] of texts.entries())
+    await node.server.inject({
+      method: 'POST',
+      url: '/api/v1/memory',
+      payload: { content, id: `day-${day}`, memory_space: 'iceland', when: `2026-03-0${day + 1}T12:00:00Z` },
+    });
+  expect(await get('/api/v1/consolidations?space=iceland')).toEqual({
+    status: 200,
+    body: {
+      patterns: [
+        {
+          id: expect.stringMatching(/^[0-9a-f]{16}$/) as string,
+          label: 'glacier volcano',
+          sources: ['day-0', 'day-1', 'day-3'],
+          strength: 0.667,
+          confidence: 0.525,
+          first: '2026-03-01T12:00:00.000Z',
+          last: '2026-03-04T12:00:00.000Z',
+          reason: { words: ['glacier', 'volcano'], together: 3, each: [3, 3], days: 3 },
+        },
+      ],
+    },
+  });
+  const recalled = await node.server.inject('/api/v1/recall?space=iceland&q=glacier&limit=2&expand=patterns');
+  expect(recalled.json()).toMatchObject({
+    patterns: [
+      { label: 'glacier volcano', memory_space: 'iceland', sources: ['day-0', 'day-1', 'day-3'], memories: [{}] },
+    ],
+  });
+  expect((await node.server.inject('/api/v1/recall?space=iceland&q=glacier')).json()).not.toHaveProperty('patterns');
+  await node.server.inject({ method: 'DELETE', url: '/api/v1/memory/day-0?space=iceland' });
+  const later = await node.server.inject('/api/v1/recall?space=iceland&q=glacier&expand=patterns');
+  expect(later.json()).toMatchObject({ patterns: [] });
+  const run = await node.server.inject({ method: 'POST', url: '/api/v1/consolidations/run?space=iceland' });
+  expect(run.json()).toMatchObject({ memory_space: 'iceland', patterns: 0 });
+  expect(await get('/api/v1/consolidations?space=letters')).toEqual({ status: 200, body: { patterns: [] } });
+  expect(await get('/api/v1/consolidations?space=nowhere')).toMatchObject({ status: 404 });
+  expect(await get('/api/v1/consolidations?limit=0')).toMatchObject({ status: 400 });
+});

@@ -1,0 +1,116 @@
+import { ackLevels, partitionPolicies } from '@engram/memory';
+import { Type } from 'typebox';
+import { Durability } from '../memories/schemas.js';
+import { closed, limitOf, oneOf, ref, Space, SpaceQuery, Time, Unit } from '../schemas.js';
+
+/** What `Patterns` and the patterns of a recall have in common. */
+export const patternProperties = {
+  id: Type.String({ description: 'Follows from the two words that hold the pattern together.' }),
+  label: Type.String({ description: 'Up to five words, as the memories spell them.', examples: ['dance studio'] }),
+  sources: Type.Array(Type.String(), { description: 'Ids of the memories, by time.' }),
+  strength: Unit('Grows with the number of days on which the topic came up.'),
+  confidence: Unit('How sure the writers were, less for a topic with few memories.'),
+};
+
+export const SpacePolicy = Type.Object(
+  {
+    ack: Type.Optional(
+      oneOf(ackLevels, 'How many copies must be durable before a store is answered. A single node has `local` only.'),
+    ),
+    partition_policy: Type.Optional(
+      oneOf(
+        partitionPolicies,
+        'What happens to writes while the primary cannot be reached and none can take over. `majority`: they are refused. `available`: any copy accepts them provisionally, unless they name an `ack`. Without it, the policy of the whole cluster applies (`replication/config`).',
+      ),
+    ),
+    ttl: Type.Optional(
+      Type.String({
+        description:
+          'How long memories live after they were stored, such as `90d`. They are then forgotten for good, within a minute. Those with the tag `pinned` stay. Without it, memories never expire.',
+        examples: ['90d'],
+      }),
+    ),
+  },
+  { $id: 'SpacePolicy', description: 'How a space is kept. What is not given is as the node has it.', ...closed },
+);
+
+const spaceFields = {
+  space: Space,
+  memories: Type.Integer(),
+  forgotten: Type.Integer({ description: 'Tombstones of forgotten memories.' }),
+  bytes: Type.Integer(),
+  dimension: Type.Optional(Type.Integer({ description: 'Of its embeddings, once one is stored.' })),
+  policy: ref(SpacePolicy),
+  primary: Type.String({ description: 'The node that takes its writes.' }),
+  replicas: Type.Array(Type.String()),
+};
+export const SpaceAnswer = Type.Object(spaceFields, {
+  $id: 'Space',
+  description: 'A space: how much is in it, how it is kept, and where.',
+});
+export const SpaceSet = Type.Object(
+  { ...spaceFields, durability: ref(Durability) },
+  { $id: 'SpaceSet', description: 'A space whose policy was just set.' },
+);
+
+export const PatternsAnswer = Type.Object(
+  {
+    patterns: Type.Array(
+      Type.Object({
+        ...patternProperties,
+        first: Time('When the topic came up first.'),
+        last: Time('When the topic came up last.'),
+        reason: Type.Object(
+          {
+            words: Type.Array(Type.String()),
+            together: Type.Integer({ description: 'Number of memories that contain both words.' }),
+            each: Type.Array(Type.Integer(), { description: 'Number of memories that contain each of them.' }),
+            days: Type.Integer({ description: 'Number of days on which both came up.' }),
+          },
+          { description: 'Why these memories belong together.' },
+        ),
+      }),
+    ),
+  },
+  { $id: 'Patterns', description: 'The topics that keep coming up in a space, the largest first.' },
+);
+
+export const ConsolidationRun = Type.Object(
+  {
+    memory_space: Type.String(),
+    patterns: Type.Integer({ description: 'Number of patterns that the space has now. At most 1000 are counted.' }),
+    took_ms: Type.Number(),
+  },
+  { $id: 'ConsolidationRun', description: 'What a run has found.' },
+);
+
+/** The fields that every list of spaces has. */
+export const missingSpaces = {
+  partial: Type.Boolean({
+    description: 'Whether spaces may be missing from the list, because nodes that know of them could not be asked.',
+  }),
+  missing: Type.Array(
+    Type.Object({
+      partitions: Type.Array(Type.Integer(), { description: 'Those whose spaces could not be asked for.' }),
+      node: Type.Optional(Type.String({ description: 'Their primary.' })),
+      reason: Type.String(),
+    }),
+    { description: 'What could not be asked; empty when the list is whole.' },
+  ),
+};
+
+export const SpacesAnswer = Type.Object(
+  { spaces: Type.Array(ref(SpaceAnswer)), ...missingSpaces },
+  { $id: 'Spaces', description: 'The spaces of the cluster, by id, and whether these are all.' },
+);
+
+export const PatternsQuery = Type.Object({ ...SpaceQuery, limit: Type.Optional(limitOf(20)) }, closed);
+
+export const spaceSchemas = [
+  SpacePolicy,
+  SpaceAnswer,
+  SpaceSet,
+  SpacesAnswer,
+  PatternsAnswer,
+  ConsolidationRun,
+] as const;

@@ -1,0 +1,49 @@
+import type { SplitFacts } from '@engram/cluster';
+import type { Static } from 'typebox';
+import { coordinatorFields } from '../cluster/fields.js';
+import type { RouteContext } from '../context.js';
+import type * as schemas from './schemas.js';
+
+/** How many partitions an answer lists, and how many spaces of each. */
+const [listedMax, spacesMax] = [20, 10];
+
+export function splitFields(context: RouteContext): Static<typeof schemas.PartitionSplit> {
+  const { engine, membership, placement } = context;
+  const { isPartitioned, isMajority, mode, isInMinorityMode, unheard, exceptions } = placement.split({
+    hasLeft: (node) => membership.stateOf(node) === 'left',
+    mayBeProvisional: provisionalPartitions(context),
+  });
+  const listed = exceptions.slice(0, listedMax);
+  const spaces = new Map<number, string[]>(listed.map(({ partition }) => [partition, []]));
+  for (const { space } of listed.length === 0 ? [] : engine.spaces())
+    spaces.get(placement.partitionOf(space))?.push(space);
+  return {
+    node: engine.nodeId,
+    partitioned: isPartitioned,
+    is_majority: isMajority,
+    ...coordinatorFields(placement),
+    mode,
+    minority_mode: isInMinorityMode,
+    unheard_nodes: [...unheard],
+    provisional_writes: engine.status().provisional,
+    partitions: listed.map(({ partition, primary, mode: its, obstacle }) => ({
+      partition,
+      spaces: spaces.get(partition)!.slice(0, spacesMax),
+      primary,
+      mode: its,
+      ...(obstacle !== undefined && { reason: obstacle }),
+    })),
+    partitions_total: exceptions.length,
+  };
+}
+
+/** The policy of its spaces decides about a partition, and that of the cluster where this node knows no space. */
+function provisionalPartitions({ engine, placement }: RouteContext): SplitFacts['mayBeProvisional'] {
+  const inCluster = placement.map()?.policies.partitionPolicy;
+  const known = new Map<number, boolean>();
+  for (const { space, policy } of engine.spaces()) {
+    const partition = placement.partitionOf(space);
+    known.set(partition, known.get(partition) === true || (policy.partitionPolicy ?? inCluster) === 'available');
+  }
+  return (partition) => known.get(partition) ?? inCluster === 'available';
+}
