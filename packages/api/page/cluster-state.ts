@@ -1,49 +1,14 @@
 /** The cluster as the node that answers sees it, for the picture and the list. */
 import type { ClusterEvent, EngramError } from '@engram/client';
 import { useEffect, useState } from 'preact/hooks';
+import type { Wire } from '../src/http/types.js';
 import { ask, memory } from './node.js';
 import { errorOf } from './state.js';
-
-interface Health {
-  readonly mode: 'single' | 'distributed';
-  readonly cluster?: string;
-  readonly state?: 'forming' | 'joined';
-  readonly waiting_for?: string;
-  readonly quorum: boolean;
-  readonly under_replicated: number;
-  readonly total_nodes: number;
-  readonly alive_nodes: number;
-  readonly nodes: readonly {
-    readonly id: string;
-    readonly self: boolean;
-    readonly state: NodeState;
-    readonly roster?: string;
-    readonly version?: string;
-  }[];
-}
-
-interface Replication {
-  readonly copies: number;
-  readonly partitions: number;
-  readonly steward?: string;
-  readonly replicas: readonly {
-    readonly replica_node: string;
-    readonly connected: boolean;
-    readonly lag_entries: number;
-    readonly lag_seconds: number;
-  }[];
-}
-
-interface Balance {
-  readonly nodes: readonly { readonly node: string; readonly copies: number; readonly primaries: number }[];
-}
-
-export type NodeState = 'alive' | 'suspect' | 'dead' | 'left';
 
 /** A node as another one sees it. */
 export interface ClusterNode {
   readonly id: string;
-  readonly state: NodeState;
+  readonly state: Wire<'ClusterNode'>['state'];
   /** Whether it is the node that answers. */
   readonly isSelf: boolean;
   /** Whether an operator moves its work away. */
@@ -72,9 +37,9 @@ export interface Cluster {
 
 export async function readCluster(signal: AbortSignal): Promise<Cluster> {
   const [health, replication, balance] = await Promise.all([
-    ask<Health>('/api/v1/cluster/health', { signal }),
-    ask<Replication>('/api/v1/cluster/replication/status', { signal }),
-    ask<Balance>('/api/v1/cluster/balance', { signal }),
+    ask<Wire<'ClusterHealth'>>('/api/v1/cluster/health', { signal }),
+    ask<Wire<'ReplicationStatus'>>('/api/v1/cluster/replication/status', { signal }),
+    ask<Wire<'Balance'>>('/api/v1/cluster/balance', { signal }),
   ]);
   const nodes = health.nodes.map(({ id, self, state, roster, version }): ClusterNode => {
     const load = balance.nodes.find(({ node }) => node === id);
@@ -159,11 +124,7 @@ const sentences: Readonly<Record<string, string>> = {
 const bad = new Set(['suspect', 'dead', 'isolated', 'foreign-cluster', 'lease-lost', 'replica-lagging']);
 
 function newsOf({ type, data }: ClusterEvent, key: number): News | undefined {
-  const { at, node, detail } = data as {
-    readonly at: string;
-    readonly node: { readonly id: string };
-    readonly detail?: string;
-  };
+  const { at, node, detail } = data as Wire<'ClusterEvent'>;
   const told = { key, atMs: Date.parse(at), isBad: bad.has(type) };
   if (type === 'assignment-changed') {
     // The first part is the version of the map.

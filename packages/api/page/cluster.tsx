@@ -1,4 +1,5 @@
 /** The cluster: a picture, what happens, and each node in words. */
+import type { Wire } from '../src/http/types.js';
 import { readCluster, useNews, type Cluster as State, type ClusterNode, type News } from './cluster-state.js';
 import { counted, Problem } from './common.js';
 import { ask } from './node.js';
@@ -65,9 +66,7 @@ export function Cluster() {
 
 /** The spaces that each node leads, the largest first. */
 async function readLeaders(signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>> {
-  const { spaces } = await ask<{
-    readonly spaces: readonly { readonly space: string; readonly memories: number; readonly primary: string }[];
-  }>('/api/v1/spaces', { signal });
+  const { spaces } = await ask<Wire<'SpacesAnswer'>>('/api/v1/spaces', { signal });
   const led = new Map<string, string[]>();
   for (const { space, primary } of [...spaces].sort((a, b) => b.memories - a.memories))
     led.set(primary, [...(led.get(primary) ?? []), space]);

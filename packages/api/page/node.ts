@@ -1,5 +1,6 @@
 /** The node that served this page, and the key with which it is asked. */
 import { EngramClient, EngramError } from '@engram/client';
+import type { Wire } from '../src/http/types.js';
 
 const keyName = 'engram-key';
 
@@ -49,9 +50,7 @@ export async function ask<Answer>(path: string, init: RequestInit = {}): Promise
   } catch (cause) {
     throw new EngramError('unavailable', 'no node answers', { hint: 'This page tries again by itself.', cause });
   }
-  const answer = (await response.json()) as Answer & {
-    readonly error?: { readonly code: string; readonly message: string; readonly hint: string };
-  };
+  const answer = (await response.json()) as Answer & Partial<Wire<'ErrorAnswer'>>;
   if (response.ok || answer.error === undefined) return answer;
   const { code, message, hint } = answer.error;
   throw new EngramError(code, message, { hint });

@@ -5,6 +5,7 @@ import { EngramError as CommandError } from '@engram/kernel';
 import { unlessAborted } from '@engram/kernel/node';
 import { identityOf, isOwn, isSameDirectory, readLocalAccess, type LocalAccess } from '@engram/api/access/local-access';
 import { modelRoles, noModel } from '@engram/api/models/model-names';
+import type { Wire } from '@engram/api/http/types';
 import { writeNote, type Settings } from './noted-models.js';
 import { runNode, thisProgram, type NodeProcessOptions } from './node-process.js';
 import { ownCertificateFile } from './own-certificate.js';
@@ -221,7 +222,7 @@ async function answering(access: LocalAccess, certificateFiles: readonly [string
     const headers = { authorization: `Bearer ${access.key}` };
     const signal = AbortSignal.timeout(answerMs);
     const response = await fetch(`${access.url}/api/v1/system/status`, { headers, signal });
-    const { data_directory: path } = (await response.json()) as { readonly data_directory?: string };
+    const { data_directory: path } = (await response.json()) as Partial<Wire<'SystemStatus'>>;
     if (path !== undefined) return { ...access, path, fetch, close };
   } catch {
     // Nobody with the key of the certificate answers.

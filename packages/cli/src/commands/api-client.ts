@@ -7,31 +7,26 @@ import http, { type IncomingMessage, type RequestOptions } from 'node:http';
 import https from 'node:https';
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { partialHeader, sessionHeader, SessionTracker } from '@engram/rpc/headers';
+import type { Wire } from '@engram/api/http/types';
 import { tlsFaultOf } from './tls-faults.js';
-import type {
-  Audit,
-  BatchLine,
-  ClusterHealth,
-  ClusterInitialized,
-  ClusterMembers,
-  DiscoveryHealth,
-  Draft,
-  History,
-  KeyList,
-  KeyRequest,
-  KeySummary,
-  ListPage,
-  NewKey,
-  RecallAnswer,
-  RecallRequest,
-  PatternList,
-  SpaceList,
-  SpaceSummary,
-  StoredMemory,
-  SystemStatus,
-  WireError,
-  WireMemory,
-} from './wire-types.js';
+
+/** An answer in which these fields may be absent. */
+type MayLack<Answer, Field extends keyof Answer> = Omit<Answer, Field> & Partial<Pick<Answer, Field>>;
+
+/** Nodes of older releases, such as af5a3e8, answer without these fields. */
+export type SystemStatus = MayLack<Wire<'SystemStatus'>, 'warnings' | 'models' | 'durability'>;
+export type ClusterHealth = MayLack<Wire<'ClusterHealth'>, 'quorum'>;
+
+/** Whatever answers with a code and a message counts as an error of a node. */
+export type WireError = MayLack<Wire<'ErrorDetail'>, 'hint' | 'retryable' | 'request_id'>;
+export type BatchLine = Omit<Wire<'LineResult'>, 'error'> & { readonly error?: WireError };
+
+export interface ListPage {
+  readonly memories: readonly Wire<'ListedMemory'>[];
+  readonly next?: string;
+  /** Why the latest memories may be missing. Absent when the page is complete. */
+  readonly partial?: string;
+}
 
 export interface ApiClientOptions {
   /** URL of the node, with an optional path in front of `/api`. */
@@ -115,11 +110,14 @@ export class ApiClient {
     return this.#json('GET', '/api/v1/system/status');
   }
 
-  members(): Promise<ClusterMembers> {
+  members(): Promise<Wire<'ClusterMembers'>> {
     return this.#json('GET', '/api/v1/cluster/members');
   }
 
-  store(draft: Draft, options: { readonly idempotencyKey?: string | undefined } = {}): Promise<StoredMemory> {
+  store(
+    draft: Wire<'MemoryDraft'>,
+    options: { readonly idempotencyKey?: string | undefined } = {},
+  ): Promise<Wire<'StoredMemory'>> {
     const key = options.idempotencyKey;
     return this.#json('POST', '/api/v1/memory', {
       body: draft,
@@ -149,9 +147,9 @@ export class ApiClient {
   }
 
   recall(
-    request: RecallRequest,
+    request: Wire<'RecallBody'>,
     { explain, patterns }: { readonly explain?: boolean; readonly patterns?: boolean } = {},
-  ): Promise<RecallAnswer> {
+  ): Promise<Wire<'RecallAnswer'>> {
     const asked = query({
       explain: explain === true ? 'true' : undefined,
       expand: patterns === true ? 'patterns' : undefined,
@@ -184,14 +182,14 @@ export class ApiClient {
     };
   }
 
-  async get(id: string, space?: string): Promise<WireMemory> {
+  async get(id: string, space?: string): Promise<Wire<'Memory'>> {
     const { text } = await this.#request('GET', `/api/v1/memory/${encodeURIComponent(id)}${query({ space })}`);
-    return parseJson(text, this.url) as WireMemory;
+    return parseJson(text, this.url) as Wire<'Memory'>;
   }
 
-  async history(id: string, space?: string): Promise<History> {
+  async history(id: string, space?: string): Promise<Wire<'History'>> {
     const { text } = await this.#request('GET', `/api/v1/memory/${encodeURIComponent(id)}/history${query({ space })}`);
-    return parseJson(text, this.url) as History;
+    return parseJson(text, this.url) as Wire<'History'>;
   }
 
   async forget(id: string, space?: string): Promise<void> {
@@ -199,23 +197,23 @@ export class ApiClient {
   }
 
   /** The spaces of the whole cluster. The list is partial when nodes cannot be reached. */
-  spaces(): Promise<SpaceList> {
+  spaces(): Promise<Wire<'SpacesAnswer'>> {
     return this.#json('GET', '/api/v1/spaces');
   }
 
-  patterns({ space, limit }: { readonly space?: string; readonly limit?: number }): Promise<PatternList> {
+  patterns({ space, limit }: { readonly space?: string; readonly limit?: number }): Promise<Wire<'PatternsAnswer'>> {
     return this.#json('GET', `/api/v1/consolidations${query({ space, limit: limit?.toString() })}`);
   }
 
-  space(space: string): Promise<SpaceSummary> {
+  space(space: string): Promise<Wire<'SpaceAnswer'>> {
     return this.#json('GET', `/api/v1/spaces/${encodeURIComponent(space)}`);
   }
 
-  setSpacePolicy(space: string, policy: SpaceSummary['policy']): Promise<SpaceSummary> {
+  setSpacePolicy(space: string, policy: Wire<'SpacePolicy'>): Promise<Wire<'SpaceAnswer'>> {
     return this.#json('PUT', `/api/v1/spaces/${encodeURIComponent(space)}`, { body: policy });
   }
 
-  initializeCluster(): Promise<ClusterInitialized> {
+  initializeCluster(): Promise<Wire<'ClusterInitialized'>> {
     return this.#json('POST', '/api/v1/cluster/initialize');
   }
 
@@ -223,23 +221,23 @@ export class ApiClient {
     return this.#json('GET', '/api/v1/cluster/health');
   }
 
-  discoveryHealth(): Promise<DiscoveryHealth> {
+  discoveryHealth(): Promise<Wire<'DiscoveryHealth'>> {
     return this.#json('GET', '/api/v1/cluster/discovery/health');
   }
 
-  keys(): Promise<KeyList> {
+  keys(): Promise<Wire<'KeyList'>> {
     return this.#json('GET', '/api/v1/keys');
   }
 
-  createKey(request: KeyRequest): Promise<NewKey> {
+  createKey(request: Wire<'KeyRequest'>): Promise<Wire<'NewKey'>> {
     return this.#json('POST', '/api/v1/keys', { body: request });
   }
 
-  rotateKey(id: string, overlap: string | undefined): Promise<NewKey> {
+  rotateKey(id: string, overlap: string | undefined): Promise<Wire<'NewKey'>> {
     return this.#json('POST', `/api/v1/keys/${encodeURIComponent(id)}/rotate`, { body: { overlap } });
   }
 
-  revokeKey(id: string): Promise<KeySummary> {
+  revokeKey(id: string): Promise<Wire<'KeySummary'>> {
     return this.#json('DELETE', `/api/v1/keys/${encodeURIComponent(id)}`);
   }
 
@@ -247,7 +245,7 @@ export class ApiClient {
     await this.#request('POST', '/api/v1/audit/accept');
   }
 
-  audit(limit: number | undefined): Promise<Audit> {
+  audit(limit: number | undefined): Promise<Wire<'Audit'>> {
     return this.#json('GET', `/api/v1/audit${query({ limit: limit?.toString() })}`);
   }
 

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { defaultCommand } from './default-command.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
-import type { Audit } from './wire-types.js';
 
 interface ListOptions extends RemoteOptions {
   readonly limit?: number;
@@ -43,13 +43,13 @@ export function auditCommand(program: Command, cli: Cli, exit: (code: number) =>
 }
 
 /** @returns the exit code */
-function warn(cli: Cli, { node, problem }: Audit): number {
+function warn(cli: Cli, { node, problem }: Wire<'Audit'>): number {
   if (problem === undefined) return exitCodes.ok;
   print(cli.stderr, `the audit log of ${node} was changed: ${problem}`);
   return exitCodes.failed;
 }
 
-function renderEntries({ entries }: Audit): string {
+function renderEntries({ entries }: Wire<'Audit'>): string {
   return renderTable(
     ['at', 'key', 'what', 'concerns', 'result'],
     entries.map(({ at, key, name, what, path, space, result, left_out: leftOut }) => [

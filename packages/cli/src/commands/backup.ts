@@ -1,13 +1,13 @@
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import type { BackupFiles } from '@engram/backup/backup-files';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import type { DrillOptions } from './backup-drill.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { readCount, readDuration, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { oneLine, readableBytes, renderTable } from './tables.js';
-import type { BackupFields, BackupListFields } from './wire-types.js';
 import { verifyWithProgress } from './backup-verify.js';
 
 /** How often the progress of a backup is asked for. */
@@ -120,7 +120,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
 }
 
 async function create(cli: Cli, client: ApiClient, { description, wait, json }: CreateOptions): Promise<void> {
-  let backup = await client.postCluster<BackupFields>('backup/snapshot', { ...(description && { description }) });
+  let backup = await client.postCluster<Wire<'Backup'>>('backup/snapshot', { ...(description && { description }) });
   if (wait) {
     const { Progress } = await import('./progress.js');
     const progress = new Progress(cli, { label: 'backing up', total: backup.partitions, format: String });
@@ -151,14 +151,14 @@ async function create(cli: Cli, client: ApiClient, { description, wait, json }: 
 }
 
 async function list(cli: Cli, client: ApiClient, { json }: RemoteOptions): Promise<void> {
-  const { snapshots } = await client.getCluster<BackupListFields>('backup/snapshots');
+  const { snapshots } = await client.getCluster<Wire<'BackupList'>>('backup/snapshots');
   if (json === true) return print(cli.stdout, jsonText(snapshots));
   if (snapshots.length === 0) return print(cli.stdout, 'this node has no backups; `engram backup create` makes one');
   print(cli.stdout, tableOf(snapshots));
 }
 
 async function status(cli: Cli, client: ApiClient, id: string | undefined, { json }: RemoteOptions): Promise<number> {
-  const backup = await client.getCluster<BackupFields>(
+  const backup = await client.getCluster<Wire<'Backup'>>(
     `backup/snapshot/${id === undefined ? (await latest(client, () => true)).snapshot_id : idOf(id)}/status`,
   );
   print(cli.stdout, json === true ? jsonText(backup) : tableOf([backup]));
@@ -248,7 +248,7 @@ async function prune(
   { keep, olderThan = 0, dryRun = false, json }: PruneOptions,
 ): Promise<void> {
   if (keep < 1) throw new UsageError('--keep 0 would remove the last backup, too', 'Keep one at least: --keep 1.');
-  const { snapshots } = await client.getCluster<BackupListFields>('backup/snapshots');
+  const { snapshots } = await client.getCluster<Wire<'BackupList'>>('backup/snapshots');
   const complete = snapshots.filter((each) => each.status === 'complete');
   const old = complete.slice(keep).filter((each) => Date.now() - Date.parse(each.started_at) >= olderThan);
   const removed = [...old, ...snapshots.filter((each) => each.status === 'interrupted')];
@@ -268,8 +268,8 @@ export function filesOnNode(client: ApiClient, id: string): BackupFiles {
   return { where: `${client.url} (${id})`, read: (file, from) => client.readBackup(id, file, from) };
 }
 
-async function latest(client: ApiClient, isWanted: (backup: BackupFields) => boolean): Promise<BackupFields> {
-  const { snapshots } = await client.getCluster<BackupListFields>('backup/snapshots');
+async function latest(client: ApiClient, isWanted: (backup: Wire<'Backup'>) => boolean): Promise<Wire<'Backup'>> {
+  const { snapshots } = await client.getCluster<Wire<'BackupList'>>('backup/snapshots');
   const found = snapshots.find(isWanted);
   if (found) return found;
   throw new EngramError('invalid_argument', 'The node that was asked has no such backup.', {
@@ -282,7 +282,7 @@ function idOf(text: string): string {
   throw new UsageError(`${JSON.stringify(text)} is not the id of a backup`, '`engram backup list` shows them.');
 }
 
-function tableOf(backups: readonly BackupFields[]): string {
+function tableOf(backups: readonly Wire<'Backup'>[]): string {
   return renderTable(
     ['backup', 'state', 'taken at', 'size', 'description'],
     backups.map(({ snapshot_id, status: state, taken_at, bytes, description, partitions_done, partitions }) => [

@@ -1,9 +1,9 @@
 import { EngramError } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { operateOnNode, promote, rebalance } from './cluster-operations.js';
 import { fakeCli } from '../../test/fake-cli.js';
-import type { NodeDuties, RebalanceStatus } from './wire-types.js';
 
 /** A client whose node returns the given answers for each path in order, and records the requests. */
 function answering(answers: Readonly<Record<string, readonly object[]>>): ApiClient & { readonly asked: string[] } {
@@ -25,7 +25,7 @@ function answering(answers: Readonly<Record<string, readonly object[]>>): ApiCli
   } as unknown as ApiClient & { readonly asked: string[] };
 }
 
-const duties = (more: Partial<NodeDuties> = {}): NodeDuties => ({
+const duties = (more: Partial<Wire<'NodeDuties'>> = {}): Wire<'NodeDuties'> => ({
   node: 'n2',
   status: 'draining',
   state: 'draining',
@@ -34,7 +34,7 @@ const duties = (more: Partial<NodeDuties> = {}): NodeDuties => ({
   blocked_by: [],
   ...more,
 });
-const moves = (more: Partial<RebalanceStatus> = {}): RebalanceStatus => ({
+const moves = (more: Partial<Wire<'RebalanceStatus'>> = {}): Wire<'RebalanceStatus'> => ({
   state: 'in_progress',
   partitions_moved: 4,
   partitions_remaining: 8,

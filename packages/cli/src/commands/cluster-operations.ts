@@ -1,11 +1,11 @@
 /** The admin commands of a cluster: `engram cluster drain|undrain|decommission|rebalance|promote`. */
 import { Option, type Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { forPeople } from './hints.js';
 import { readDuration, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
-import type { NodeDuties, RebalancePlan, RebalanceStatus } from './wire-types.js';
 
 interface WaitOptions extends RemoteOptions {
   /** Milliseconds. */
@@ -71,7 +71,7 @@ export async function operateOnNode(
   options: WaitOptions & { readonly force?: boolean },
 ): Promise<number> {
   const path = `nodes/${encodeURIComponent(node)}/${verb}`;
-  let duties = await client.postCluster<NodeDuties>(options.force === true ? `${path}?force=true` : path);
+  let duties = await client.postCluster<Wire<'NodeDuties'>>(options.force === true ? `${path}?force=true` : path);
   if (options.wait === undefined)
     return told(
       cli,
@@ -82,7 +82,7 @@ export async function operateOnNode(
   const inTime = await until(
     cli,
     options,
-    async () => isDone((duties = await client.getCluster<NodeDuties>(`${path}/status`))),
+    async () => isDone((duties = await client.getCluster<Wire<'NodeDuties'>>(`${path}/status`))),
     () => describe(duties),
   );
   told(cli, options, duties, () => (inTime ? describe(duties) : `not done in time: ${describe(duties)}`));
@@ -91,17 +91,17 @@ export async function operateOnNode(
 
 export async function rebalance(cli: Cli, client: ApiClient, options: RebalanceOptions): Promise<number> {
   if (options.dryRun === true) {
-    const plan = await client.postCluster<RebalancePlan>('rebalance?dry_run=true');
+    const plan = await client.postCluster<Wire<'RebalancePlan'>>('rebalance?dry_run=true');
     return told(cli, options, plan, () => renderPlan(plan));
   }
   if (options.pause === true || options.resume === true) {
-    const answer = await client.postCluster<{ status: string; changed: boolean }>(
+    const answer = await client.postCluster<Wire<'MovesPaused'>>(
       options.pause === true ? 'rebalance/pause' : 'rebalance/resume',
     );
     return told(cli, options, answer, () => `moves are ${answer.status}${answer.changed ? '' : ', as they were'}`);
   }
   if (options.status !== true) await client.postCluster('rebalance');
-  let status = await client.getCluster<RebalanceStatus>('rebalance/status');
+  let status = await client.getCluster<Wire<'RebalanceStatus'>>('rebalance/status');
   if (options.wait === undefined) {
     told(cli, options, status, () => describeMoves(status));
     return options.status === true && (status.state === 'stuck' || status.state === 'paused')
@@ -111,7 +111,7 @@ export async function rebalance(cli: Cli, client: ApiClient, options: RebalanceO
   const inTime = await until(
     cli,
     options,
-    async () => (status = await client.getCluster<RebalanceStatus>('rebalance/status')).state === 'complete',
+    async () => (status = await client.getCluster<Wire<'RebalanceStatus'>>('rebalance/status')).state === 'complete',
     () => describeMoves(status),
   );
   told(cli, options, status, () => (inTime ? describeMoves(status) : `not done in time: ${describeMoves(status)}`));
@@ -125,7 +125,7 @@ export async function promote(
   node: string | undefined,
   options: RemoteOptions,
 ): Promise<void> {
-  const answer = await client.postCluster<{ status: string; partition: number; primary_node: string }>(
+  const answer = await client.postCluster<Wire<'PromotionStarted'>>(
     `spaces/${encodeURIComponent(space)}/promote-replica`,
     node === undefined ? {} : { node },
   );
@@ -161,11 +161,11 @@ export async function until(
   return true;
 }
 
-function isDone({ status }: NodeDuties): boolean {
+function isDone({ status }: Wire<'NodeDuties'>): boolean {
   return status === 'drained' || status === 'done';
 }
 
-function describe({ node, status, state, primaries, copies, eta_seconds, blocked_by }: NodeDuties): string {
+function describe({ node, status, state, primaries, copies, eta_seconds, blocked_by }: Wire<'NodeDuties'>): string {
   const rest =
     state === 'decommissioning'
       ? `${copies} copies to move`
@@ -193,7 +193,7 @@ function describeMoves({
   imbalance,
   imbalance_planned,
   blocked_by,
-}: RebalanceStatus): string {
+}: Wire<'RebalanceStatus'>): string {
   const rest =
     state === 'complete'
       ? ''
@@ -211,7 +211,7 @@ function renderPlan({
   primaries_total,
   imbalance,
   imbalance_planned,
-}: RebalancePlan): string {
+}: Wire<'RebalancePlan'>): string {
   const rows = [
     ...copies.map(({ partition, from, to }) => ['copy', String(partition), from ?? '(new)', to]),
     ...primaries.map(({ partition, from, to }) => ['primary', String(partition), from ?? '', to]),

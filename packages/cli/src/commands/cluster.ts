@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
-import type { ApiClient } from './api-client.js';
+import type { Wire } from '@engram/api/http/types';
+import type { ApiClient, ClusterHealth, SystemStatus } from './api-client.js';
 import { clusterOperations, until } from './cluster-operations.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { recoverCommand } from './recover.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { splitCommands } from './split.js';
 import { healthWord, oneLine, renderTable } from './tables.js';
-import type { ClusterHealth, ClusterInitialized, DiscoveryHealth, SystemStatus } from './wire-types.js';
 
 /** How long `init` waits until the new cluster accepts writes. Usually that takes a few round trips and syncs. */
 const formingMs = 30_000;
@@ -47,7 +47,7 @@ export async function initialize(cli: Cli, client: ApiClient, options: RemoteOpt
 }
 
 function describeFormed(
-  { cluster, cluster_id, created }: ClusterInitialized,
+  { cluster, cluster_id, created }: Wire<'ClusterInitialized'>,
   { durability }: SystemStatus,
   takesWrites: boolean,
 ): string {
@@ -95,7 +95,7 @@ function renderHealth(
     dead_nodes,
     nodes,
   }: ClusterHealth,
-  { sources }: DiscoveryHealth,
+  { sources }: Wire<'DiscoveryHealth'>,
 ): string {
   const counts = renderTable(
     ['cluster', 'id', 'health', 'nodes', 'alive', 'suspect', 'dead'],

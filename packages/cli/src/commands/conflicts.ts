@@ -1,11 +1,11 @@
 import { conflictStrategies } from '@engram/memory/choices';
 import { Argument, Option, type Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { defaultCommand } from './default-command.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
-import type { Conflict, ConflictList, ConflictsResolved } from './wire-types.js';
 
 interface ConflictOptions extends RemoteOptions {
   readonly space?: string;
@@ -61,7 +61,7 @@ export function conflictsCommand(program: Command, cli: Cli, exit: (code: number
 }
 
 async function listConflicts(cli: Cli, client: ApiClient, { all, limit, json }: ListOptions): Promise<number> {
-  const list = await client.getCluster<ConflictList>(`conflicts?limit=${limit ?? 100}&all=${all === true}`);
+  const list = await client.getCluster<Wire<'Conflicts'>>(`conflicts?limit=${limit ?? 100}&all=${all === true}`);
   if (json === true) print(cli.stdout, jsonText(list));
   else if (list.conflicts.length === 0) print(cli.stdout, 'no conflicts');
   else {
@@ -80,7 +80,7 @@ async function listConflicts(cli: Cli, client: ApiClient, { all, limit, json }: 
 }
 
 async function showConflict(cli: Cli, client: ApiClient, id: string, options: ConflictOptions): Promise<number> {
-  const { conflicts } = await client.getCluster<ConflictList>('conflicts?limit=1000&all=true');
+  const { conflicts } = await client.getCluster<Wire<'Conflicts'>>('conflicts?limit=1000&all=true');
   const space = options.space ?? 'default';
   const same = conflicts.filter((conflict) => conflict.id === id);
   const found = same.find((conflict) => conflict.memory_space === space);
@@ -96,7 +96,7 @@ async function showConflict(cli: Cli, client: ApiClient, id: string, options: Co
   return exitCodes.ok;
 }
 
-function described({ kept, others, decision }: Conflict): string {
+function described({ kept, others, decision }: Wire<'Conflict'>): string {
   const rows = [kept, ...others].flatMap((memory, number) =>
     memory === undefined
       ? []
@@ -115,7 +115,7 @@ async function resolveConflicts(
   id: string | undefined,
   { space, strategy, choice, json }: ResolveOptions,
 ): Promise<void> {
-  const answer = await client.postCluster<ConflictsResolved>('conflicts/resolve', {
+  const answer = await client.postCluster<Wire<'ConflictsResolved'>>('conflicts/resolve', {
     strategy,
     ...(id !== undefined && { id }),
     ...(space !== undefined && { memory_space: space }),

@@ -4,10 +4,10 @@ import { arch, cpus, platform, release, totalmem } from 'node:os';
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import { version } from '@engram/api/version';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
-import type { ClusterMember } from './wire-types.js';
 
 interface DiagnosticsOptions extends RemoteOptions {
   readonly output?: string;
@@ -47,7 +47,7 @@ interface Diagnostics {
   readonly at: string;
   /** The program that asked, and its machine. */
   readonly asked_by: Readonly<Record<string, string | number>>;
-  readonly members: readonly ClusterMember[];
+  readonly members: readonly Wire<'ClusterNode'>[];
   readonly nodes: Readonly<Record<string, NodeReport>>;
 }
 
@@ -93,7 +93,7 @@ export async function diagnostics(cli: Cli, client: ApiClient, options: Diagnost
   return silent.length === 0 ? exitCodes.ok : exitCodes.partial;
 }
 
-async function reportOf(client: ApiClient, { id, self, http }: ClusterMember): Promise<NodeReport> {
+async function reportOf(client: ApiClient, { id, self, http }: Wire<'ClusterNode'>): Promise<NodeReport> {
   if (!self && http === undefined) return { error: { code: 'unavailable', message: `no address of ${id} is known` } };
   const node = self ? client : client.at(http!);
   try {

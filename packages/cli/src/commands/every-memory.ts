@@ -1,15 +1,15 @@
 /** Reads all memories of a cluster while nodes fail and recover. */
 import { EngramError } from '@engram/kernel';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import type { Cli } from './cli.js';
-import type { MissingSpaces, SpaceList, WireMemory } from './wire-types.js';
 
 /** What could not be read. The export is complete when `missing` and `spaces` are empty. */
 export interface Unread {
   /** Number of spaces that were read completely. */
   readonly spacesRead: number;
   /** Partitions whose spaces could not be listed. */
-  readonly missing: readonly MissingSpaces[];
+  readonly missing: readonly Wire<'SpacesAnswer'>['missing'][number][];
   /** Spaces that were read only in part, or only from a replica that may lack the latest memories. */
   readonly spaces: readonly { readonly space: string; readonly reason: string }[];
 }
@@ -45,10 +45,10 @@ const failuresInARowMax = 8;
 export async function* everyMemory(
   cli: Cli,
   client: ApiClient,
-  first: SpaceList,
-  list: () => Promise<SpaceList>,
-): AsyncGenerator<WireMemory, Unread> {
-  if ((first as Partial<SpaceList>).missing === undefined)
+  first: Wire<'SpacesAnswer'>,
+  list: () => Promise<Wire<'SpacesAnswer'>>,
+): AsyncGenerator<Wire<'Memory'>, Unread> {
+  if ((first as Partial<Wire<'SpacesAnswer'>>).missing === undefined)
     throw new EngramError(
       'precondition_failed',
       `the node at ${client.url} runs the release af5a3e8, which lists only the spaces that it holds`,
@@ -83,7 +83,7 @@ async function* readAll(
   client: ApiClient,
   readings: readonly Reading[],
   isLast: boolean,
-): AsyncGenerator<WireMemory, Reading[]> {
+): AsyncGenerator<Wire<'Memory'>, Reading[]> {
   const failures = new Map<string, number>();
   const untried: Reading[] = [];
   const failed: Reading[] = [];
@@ -108,7 +108,7 @@ async function* readAll(
   return [...untried, ...failed];
 }
 
-async function* readRest(client: ApiClient, reading: Reading, mayStandIn: boolean): AsyncGenerator<WireMemory> {
+async function* readRest(client: ApiClient, reading: Reading, mayStandIn: boolean): AsyncGenerator<Wire<'Memory'>> {
   let doubt: string | undefined;
   for (;;) {
     const { memories, next, partial } = await client.list({

@@ -4,12 +4,12 @@ import { finished } from 'node:stream/promises';
 import { EngramError } from '@engram/kernel';
 import { removePath, replaceFile } from '@engram/kernel/node';
 import type { Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, printLine, type Cli } from './cli.js';
 import { everyMemory, type Unread } from './every-memory.js';
 import { counted, describeMissing, firstOf } from './missing.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
-import type { SpaceList } from './wire-types.js';
 
 interface ExportOptions extends RemoteOptions {
   readonly space?: string;
@@ -36,7 +36,7 @@ export async function exportMemories(
   client: ApiClient,
   { space, output, json }: ExportOptions,
 ): Promise<number> {
-  const list = async (): Promise<SpaceList> =>
+  const list = async (): Promise<Wire<'SpacesAnswer'>> =>
     space === undefined ? client.spaces() : { spaces: [await client.space(space)], partial: false, missing: [] };
   const first = await list();
   const { Progress } = await import('./progress.js');
@@ -88,7 +88,7 @@ export async function exportMemories(
 
 async function countConflicts(client: ApiClient): Promise<number> {
   try {
-    return (await client.getCluster<{ readonly total: number }>('conflicts?limit=1')).total;
+    return (await client.getCluster<Wire<'Conflicts'>>('conflicts?limit=1')).total;
   } catch (error) {
     // A node of af5a3e8 keeps no conflicts.
     if (error instanceof EngramError && error.code === 'route_not_found') return 0;

@@ -1,10 +1,10 @@
 import { metadataKeys } from '@engram/memory/choices';
 import type { Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { oneLine } from './tables.js';
-import type { WireMemory } from './wire-types.js';
 
 interface HistoryOptions extends RemoteOptions {
   readonly space?: string;
@@ -27,7 +27,7 @@ async function history(cli: Cli, client: ApiClient, id: string, { space, json }:
   for (const reason of answer.missing) print(cli.stderr, `there may be more: ${reason}`);
 }
 
-function describeVersion({ id, stored_at, content, metadata = {} }: WireMemory): string {
+function describeVersion({ id, stored_at, content, metadata = {} }: Wire<'Memory'>): string {
   const { writtenBy, source, supersedes } = metadataKeys;
   const facts = Object.entries({ [writtenBy]: 'by', [source]: 'from', [supersedes]: 'supersedes' }).flatMap(
     ([key, label]) => (typeof metadata[key] === 'string' ? [`${label} ${oneLine(metadata[key], 80)}`] : []),

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import { jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
-import type { ClusterMember } from './wire-types.js';
 
 interface ChangeOptions extends RemoteOptions {
   readonly force?: boolean;
@@ -68,7 +68,7 @@ export function keyringCommand(program: Command, cli: Cli): void {
       });
 }
 
-function tableOf(members: readonly ClusterMember[]): string {
+function tableOf(members: readonly Wire<'ClusterNode'>[]): string {
   return renderTable(
     ['node', 'state', 'encrypts with', 'also accepts'],
     members.map(({ id, state, keys: [used = '-', ...others] = [] }) => [id, state, used, others.join(', ') || '-']),

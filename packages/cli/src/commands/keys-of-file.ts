@@ -3,8 +3,8 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
 import { replaceFileSync } from '@engram/kernel/node';
 import { generateKey, Keyring } from '@engram/swim';
+import type { Wire } from '@engram/api/http/types';
 import { UsageError } from './failures.js';
-import type { ClusterMember } from './wire-types.js';
 
 /** Adds a new key at the end of the file. @returns its id */
 export function addKey(file: string): string {
@@ -35,8 +35,8 @@ export function changeKeys(change: 'use' | 'remove', file: string, id: string): 
  *
  * @throws EngramError `precondition_failed` naming the nodes that are not ready
  */
-export function checkKeyOnNodes(change: 'use' | 'remove', id: string, members: readonly ClusterMember[]): void {
-  const isReady = ({ keys = [] }: ClusterMember): boolean =>
+export function checkKeyOnNodes(change: 'use' | 'remove', id: string, members: readonly Wire<'ClusterNode'>[]): void {
+  const isReady = ({ keys = [] }: Wire<'ClusterNode'>): boolean =>
     change === 'use' ? keys.includes(id) : keys.length > 0 && keys[0] !== id;
   const waiting = members.filter((member) => ['alive', 'suspect'].includes(member.state) && !isReady(member));
   if (waiting.length === 0) return;

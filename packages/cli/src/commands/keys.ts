@@ -1,17 +1,17 @@
 import { writeFile } from 'node:fs/promises';
 import { replaceFile } from '@engram/kernel/node';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { roleNames } from '@engram/api/access/roles';
+import { roleNames, type Role } from '@engram/api/access/roles';
+import type { Wire } from '@engram/api/http/types';
 import { jsonText, print, type Cli } from './cli.js';
 import { defaultCommand } from './default-command.js';
 import { collect, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
-import type { KeySummary, NewKey } from './wire-types.js';
 
 interface CreateOptions extends RemoteOptions {
   readonly name: string;
-  readonly role: readonly string[];
-  readonly space?: readonly string[];
+  readonly role: Role[];
+  readonly space?: string[];
   readonly expires?: string;
   readonly output?: string;
 }
@@ -89,7 +89,7 @@ function collectRoles(value: string, before: readonly string[] | undefined): rea
 /** Prints the key alone on standard output, so that a script can store it. */
 async function show(
   cli: Cli,
-  key: NewKey,
+  key: Wire<'NewKey'>,
   { json, output }: RemoteOptions & { readonly output?: string },
   said: string,
 ): Promise<void> {
@@ -110,11 +110,11 @@ async function show(
   print(cli.stdout, key.key);
 }
 
-function describe({ name, id }: KeySummary): string {
+function describe({ name, id }: Wire<'KeySummary'>): string {
   return `the key ${name} (${id})`;
 }
 
-function renderKeys(keys: readonly KeySummary[]): string {
+function renderKeys(keys: readonly Wire<'KeySummary'>[]): string {
   if (keys.length === 0) return 'there are no keys; `engram keys create` makes one';
   return renderTable(
     ['id', 'name', 'roles', 'spaces', 'created', 'expires'],

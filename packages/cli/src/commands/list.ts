@@ -1,10 +1,9 @@
 import { InvalidArgumentError, type Command } from 'commander';
-import type { ApiClient } from './api-client.js';
+import type { ApiClient, ListPage } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { oneLine, renderTable, widthLeft } from './tables.js';
-import type { ListPage } from './wire-types.js';
 
 interface ListOptions extends RemoteOptions, FilterOptions {
   readonly space?: string;

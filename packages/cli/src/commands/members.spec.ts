@@ -1,11 +1,11 @@
 import { EngramError } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { fakeCli } from '../../test/fake-cli.js';
 import { members } from './members.js';
-import type { ClusterMember, ClusterMembers } from './wire-types.js';
 
-const member = (id: string, state: ClusterMember['state']): ClusterMember => ({
+const member = (id: string, state: Wire<'ClusterNode'>['state']): Wire<'ClusterNode'> => ({
   id,
   state,
   self: id === 'node-1',
@@ -16,14 +16,14 @@ const member = (id: string, state: ClusterMember['state']): ClusterMember => ({
   incarnation: 0,
   changed_at: '2024-05-01T10:00:00.000Z',
 });
-const three: ClusterMembers = {
+const three: Wire<'ClusterMembers'> = {
   mode: 'distributed',
   cluster: 'orders',
   members: [member('node-1', 'alive'), member('node-2', 'suspect'), member('node-3', 'left')],
 };
 
 /** A client whose node returns the given answers in order. */
-function answering(...answers: (ClusterMembers | EngramError)[]): ApiClient {
+function answering(...answers: (Wire<'ClusterMembers'> | EngramError)[]): ApiClient {
   const next = () => (answers.length > 1 ? answers.shift()! : answers[0]!);
   return {
     url: 'http://node',
@@ -53,7 +53,7 @@ test('the table shows the cluster and a line for each node', async () => {
 
 test('a drained node shows that it is drained until somebody undrains it', async () => {
   const cli = fakeCli();
-  const drained: ClusterMember = { ...member('node-2', 'alive'), roster: 'draining' };
+  const drained: Wire<'ClusterNode'> = { ...member('node-2', 'alive'), roster: 'draining' };
   await members(cli, answering({ ...three, members: [{ ...member('node-1', 'alive'), roster: 'active' }, drained] }), {
     timeout: 1,
   });

@@ -1,10 +1,10 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { coloured, jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
-import type { ClusterMember, ClusterMembers } from './wire-types.js';
 
 interface MembersOptions extends RemoteOptions {
   readonly watch?: boolean;
@@ -47,7 +47,7 @@ async function answerOf(cli: Cli, client: ApiClient, { json, watch }: MembersOpt
   }
 }
 
-function renderMembers(cli: Cli, { mode, cluster, members: found }: ClusterMembers): string {
+function renderMembers(cli: Cli, { mode, cluster, members: found }: Wire<'ClusterMembers'>): string {
   const rows = found.map((member) => [
     `${member.id}${member.self ? ' (this node)' : ''}`,
     stateWords(cli, member),
@@ -61,7 +61,7 @@ function renderMembers(cli: Cli, { mode, cluster, members: found }: ClusterMembe
 }
 
 /** A node that takes no primaries or no replicas says so, because nothing ends a forgotten drain, or a forgotten minority mode. */
-function stateWords(cli: Cli, { state, roster = 'active', minority_mode }: ClusterMember): string {
+function stateWords(cli: Cli, { state, roster = 'active', minority_mode }: Wire<'ClusterNode'>): string {
   const colour = { alive: 32, suspect: 33, dead: 31, left: 90 }[state];
   const word = coloured(cli.stdout, cli.env) ? `\u001b[${colour}m${state}\u001b[39m` : state;
   return [word, ...(roster === 'active' ? [] : [roster]), ...(minority_mode === true ? ['minority mode'] : [])].join(

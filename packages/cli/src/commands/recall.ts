@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
 import { parseMetadataFilter } from '@engram/api/metadata-filter';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { describeMissing, firstOf, type MissingPart } from './missing.js';
 import { collect, readCount, readFraction, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { oneLine, renderTable, widthLeft } from './tables.js';
-import type { PlacedSpaces, RecallAnswer, RecallHit, RecallRequest } from './wire-types.js';
 
 interface RecallOptions extends RemoteOptions, FilterOptions {
   readonly space?: readonly string[];
-  readonly tag?: readonly string[];
+  readonly tag?: string[];
   readonly superseded?: boolean;
   readonly limit?: number;
   readonly minConfidence?: number;
@@ -52,7 +52,7 @@ export async function recall(cli: Cli, client: ApiClient, cue: string, options: 
   return answer.partial ? exitCodes.partial : exitCodes.ok;
 }
 
-async function describePartial(client: ApiClient, { missing, penalty }: RecallAnswer): Promise<string> {
+async function describePartial(client: ApiClient, { missing, penalty }: Wire<'RecallAnswer'>): Promise<string> {
   const spaces = await spacesIn(client, missing);
   return [
     `partial: not everything was asked; the confidence is lowered by ${penalty < 0.01 ? 'less than 0.01' : penalty.toFixed(2)}`,
@@ -65,15 +65,15 @@ async function describePartial(client: ApiClient, { missing, penalty }: RecallAn
  * The names of the spaces that were not searched. The answer names them only if the request did. For `*` they come
  * from the list of spaces, if it is available.
  */
-async function spacesIn(client: ApiClient, missing: RecallAnswer['missing']): Promise<readonly string[]> {
+async function spacesIn(client: ApiClient, missing: Wire<'RecallAnswer'>['missing']): Promise<readonly string[]> {
   const named = missing.flatMap(({ space }) => space ?? []);
   if (named.length > 0) return [...new Set(named)];
   const partitions = new Set(missing.map(({ partition }) => partition));
-  const { spaces } = await client.getCluster<PlacedSpaces>('spaces').catch(() => ({ spaces: [] }));
+  const { spaces } = await client.getCluster<Wire<'PlacedSpaces'>>('spaces').catch(() => ({ spaces: [] }));
   return spaces.filter(({ partition }) => partitions.has(partition)).map(({ space_id }) => space_id);
 }
 
-function byReason(missing: RecallAnswer['missing']): readonly MissingPart[] {
+function byReason(missing: Wire<'RecallAnswer'>['missing']): readonly MissingPart[] {
   const parts = new Map<string, MissingPart & { readonly partitions: number[] }>();
   for (const { partition, node, reason } of missing) {
     const key = `${node} ${reason}`;
@@ -84,7 +84,7 @@ function byReason(missing: RecallAnswer['missing']): readonly MissingPart[] {
   return [...parts.values()];
 }
 
-function requestOf(text: string, options: RecallOptions): RecallRequest {
+function requestOf(text: string, options: RecallOptions): Wire<'RecallBody'> {
   const { space, tag, after, before, superseded, limit, minConfidence } = options;
   const fields = metadataFields(options);
   return {
@@ -102,7 +102,7 @@ function requestOf(text: string, options: RecallOptions): RecallRequest {
   };
 }
 
-function renderAnswer(cli: Cli, { memories, confidence, took_ms }: RecallAnswer): string {
+function renderAnswer(cli: Cli, { memories, confidence, took_ms }: Wire<'RecallAnswer'>): string {
   if (memories.length === 0) return 'nothing comes to mind';
   const explained = memories.some(({ parts }) => parts !== undefined);
   const head = ['score', 'confidence', 'when', 'space', 'id', ...(explained ? ['because'] : []), 'content'];
@@ -129,7 +129,7 @@ function renderAnswer(cli: Cli, { memories, confidence, took_ms }: RecallAnswer)
   return `${renderTable(head, rows)}\nconfidence ${confidence.toFixed(2)}, took ${took_ms.toFixed(1)} ms`;
 }
 
-function renderAsked(asked: NonNullable<RecallAnswer['asked']>): string {
+function renderAsked(asked: NonNullable<Wire<'RecallAnswer'>['asked']>): string {
   const rows = asked.map(({ node, partitions, after_ms, took_ms }) => [
     node,
     `${partitions}`,
@@ -139,7 +139,7 @@ function renderAsked(asked: NonNullable<RecallAnswer['asked']>): string {
   return renderTable(['node', 'partitions', 'asked after', 'took'], rows);
 }
 
-function renderPatterns(cli: Cli, { patterns }: RecallAnswer): string {
+function renderPatterns(cli: Cli, { patterns }: Wire<'RecallAnswer'>): string {
   if (patterns === undefined) return 'the topics were not found in time; ask again in a moment';
   if (patterns.length === 0) return 'no topic in common';
   return patterns
@@ -150,7 +150,7 @@ function renderPatterns(cli: Cli, { patterns }: RecallAnswer): string {
 }
 
 /** The parts of the score that are not zero, the largest first. */
-function because({ parts = {} }: RecallHit): string {
+function because({ parts = {} }: Wire<'RecallAnswer'>['memories'][number]): string {
   const telling = Object.entries(parts).filter(([, share]) => share !== 0);
   return telling
     .sort(([, a], [, b]) => b - a)

@@ -2,12 +2,12 @@ import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import pRetry from 'p-retry';
 import type { RestorePlan } from '@engram/backup/restore-plan';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { verifyWithProgress } from './backup-verify.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { readableBytes } from './tables.js';
-import type { RestoreFields } from './wire-types.js';
 
 interface RestoreOptions extends RemoteOptions {
   readonly from: string;
@@ -64,7 +64,7 @@ export async function restorePlan(cli: Cli, client: ApiClient, plan: RestorePlan
   // Fails at once when the node is unreachable.
   await client.status();
   for (const { files } of plan.sources) await verifyWithProgress(cli, files);
-  const note = (body: object): Promise<RestoreFields> =>
+  const note = (body: object): Promise<Wire<'Restore'>> =>
     retrying(cli, () =>
       client.postCluster('restore', { snapshot_id: plan.backup, ...(plan.to && { to: plan.to }), ...body }),
     );

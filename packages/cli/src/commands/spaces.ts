@@ -1,13 +1,13 @@
 import { ackLevels, partitionPolicies } from '@engram/memory/choices';
 import { EngramError } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { defaultCommand } from './default-command.js';
 import { describeMissing } from './missing.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { readableBytes, renderTable } from './tables.js';
-import type { SpaceSummary } from './wire-types.js';
 
 interface PolicyOptions extends RemoteOptions {
   readonly ack?: string;
@@ -72,7 +72,7 @@ async function setPolicy(
   print(cli.stdout, json === true ? jsonText(summary) : `${space}: ${describePolicy(summary)}`);
 }
 
-function describePolicy({ policy }: Pick<SpaceSummary, 'policy'>): string {
+function describePolicy({ policy }: Pick<Wire<'SpaceAnswer'>, 'policy'>): string {
   const named = Object.entries(policy).map(([name, value]) => `${name}=${value}`);
   return named.join(' ') || 'as the cluster has it';
 }

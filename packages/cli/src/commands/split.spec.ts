@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { fakeCli } from '../../test/fake-cli.js';
 import { setMinorityMode, showPartition } from './split.js';
-import type { PartitionSplit } from './wire-types.js';
 
-const well: PartitionSplit = {
+const well: Wire<'PartitionSplit'> = {
   node: 'n1',
   partitioned: false,
   is_majority: true,
@@ -16,7 +16,7 @@ const well: PartitionSplit = {
   partitions_total: 0,
 };
 const asked: unknown[] = [];
-const answering = (more: Partial<PartitionSplit>): ApiClient =>
+const answering = (more: Partial<Wire<'PartitionSplit'>>): ApiClient =>
   ({
     getCluster: async () => ({ ...well, ...more }),
     postCluster: async (path: string, body: object) => (asked.push([path, body]), { ...well, ...more }),

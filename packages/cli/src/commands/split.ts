@@ -1,10 +1,10 @@
 /** A split network: `engram cluster partition|minority-mode`. */
 import { Argument, type Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { oneLine, renderTable } from './tables.js';
-import type { PartitionSplit } from './wire-types.js';
 
 export function splitCommands(cluster: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(cluster.command('partition'))
@@ -23,7 +23,7 @@ export function splitCommands(cluster: Command, cli: Cli, exit: (code: number) =
 }
 
 export async function showPartition(cli: Cli, client: ApiClient, { json }: RemoteOptions): Promise<number> {
-  const split = await client.getCluster<PartitionSplit>('partition/status');
+  const split = await client.getCluster<Wire<'PartitionSplit'>>('partition/status');
   print(cli.stdout, json === true ? jsonText(split) : describe(split));
   if (!split.is_majority) return exitCodes.noQuorum;
   if (split.coordinator?.problem !== undefined) return exitCodes.degraded;
@@ -36,7 +36,7 @@ export async function setMinorityMode(
   enabled: boolean,
   { json }: RemoteOptions,
 ): Promise<void> {
-  const split = await client.postCluster<PartitionSplit>('force-minority-mode', { enabled });
+  const split = await client.postCluster<Wire<'PartitionSplit'>>('force-minority-mode', { enabled });
   print(cli.stdout, json === true ? jsonText(split) : describe(split));
 }
 
@@ -53,7 +53,7 @@ const reasonWords = {
   primary_unheard: 'its primary is not heard from',
 } as const;
 
-function describe(split: PartitionSplit): string {
+function describe(split: Wire<'PartitionSplit'>): string {
   const { node, is_majority, minority_mode, unheard_nodes, provisional_writes, partitions, partitions_total } = split;
   const { name = 'builtin', problem } = split.coordinator ?? {};
   const words = name === 'builtin' ? reasonWords : { ...reasonWords, no_majority: `${name} grants no lease` };

@@ -1,9 +1,8 @@
 import { EngramError } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import type { ApiClient } from './api-client.js';
+import type { ApiClient, SystemStatus } from './api-client.js';
 import { fakeCli, run } from '../../test/fake-cli.js';
 import { status } from './status.js';
-import type { SystemStatus } from './wire-types.js';
 
 const healthy: SystemStatus = {
   node: 'node-1',

@@ -1,11 +1,10 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
-import type { ApiClient } from './api-client.js';
+import type { ApiClient, SystemStatus } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { forPeople } from './hints.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { healthWord, readableBytes, readableDuration, renderTable } from './tables.js';
-import type { SystemStatus } from './wire-types.js';
 
 interface StatusOptions extends RemoteOptions {
   readonly watch?: boolean;

@@ -3,15 +3,15 @@ import { metadataKeys } from '@engram/memory/choices';
 import type { Command } from 'commander';
 import { refuseRoundedIntegers } from '@engram/api/exact-json';
 import { dateAsTimestamp } from '@engram/api/http/rfc3339';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { collect, readFraction, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
-import type { Draft } from './wire-types.js';
 
 interface StoreOptions extends RemoteOptions {
   readonly space?: string;
-  readonly tag?: readonly string[];
+  readonly tag?: string[];
   readonly when?: string;
   readonly confidence?: number;
   readonly id?: string;
@@ -55,7 +55,7 @@ export async function store(cli: Cli, client: ApiClient, content: string, option
   );
 }
 
-function draftOf(content: string, options: StoreOptions): Draft {
+function draftOf(content: string, options: StoreOptions): Wire<'MemoryDraft'> {
   const { space, tag, when, confidence, id, supersedes, expiresAt } = options;
   const metadata = {
     ...(options.metadata !== undefined && readMetadata(options.metadata)),

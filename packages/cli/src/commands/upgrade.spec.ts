@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import type { ApiClient } from './api-client.js';
+import type { ApiClient, ClusterHealth } from './api-client.js';
 import { fakeCli } from '../../test/fake-cli.js';
 import { finalizeUpgrade, upgradeChecks } from './upgrade.js';
-import type { ClusterHealth } from './wire-types.js';
 
 const node = (id: string, more: object = {}) => ({ id, state: 'alive', version: '0.1.0', roster: 'active', ...more });
 const health = (more: object = {}): ClusterHealth =>

@@ -1,12 +1,12 @@
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
-import type { ApiClient } from './api-client.js';
+import type { Wire } from '@engram/api/http/types';
+import type { ApiClient, ClusterHealth } from './api-client.js';
 import { UsageError } from './failures.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
-import type { ClusterHealth } from './wire-types.js';
 
 interface CheckOptions extends RemoteOptions {
   readonly to: string;
@@ -48,15 +48,13 @@ export function upgradeCommand(program: Command, cli: Cli, exit: (code: number) 
 }
 
 export async function finalizeUpgrade(cli: Cli, client: ApiClient, { json }: RemoteOptions): Promise<void> {
-  const answer = await client
-    .postCluster<{ status: string; format: number }>('finalize-upgrade')
-    .catch((error: unknown) => {
-      if (!(error instanceof EngramError && error.code === 'route_not_found')) throw error;
-      throw new EngramError('precondition_failed', `the node at ${client.url} is not upgraded yet`, {
-        hint: 'Upgrade it first. `engram members` shows the version of each node.',
-        cause: error,
-      });
+  const answer = await client.postCluster<Wire<'UpgradeFinalized'>>('finalize-upgrade').catch((error: unknown) => {
+    if (!(error instanceof EngramError && error.code === 'route_not_found')) throw error;
+    throw new EngramError('precondition_failed', `the node at ${client.url} is not upgraded yet`, {
+      hint: 'Upgrade it first. `engram members` shows the version of each node.',
+      cause: error,
     });
+  });
   const words =
     answer.status === 'finalized'
       ? `finalized: the cluster writes format ${answer.format} from now on`

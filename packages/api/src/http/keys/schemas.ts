@@ -1,13 +1,15 @@
-import { Type } from 'typebox';
+import { Type, type Static } from 'typebox';
 import { permissions, roleNames, roles } from '../../access/roles.js';
 
-const Role = Type.Union(
-  roleNames.map((role) => Type.Literal(role)),
-  {
-    description: roleNames
-      .map((role) => `\`${role}\`: may ${roles[role].map((permission) => permissions[permission]).join('; ')}.`)
-      .join(' '),
-  },
+const Role = Type.Unsafe<(typeof roleNames)[number]>(
+  Type.Union(
+    roleNames.map((role) => Type.Literal(role)),
+    {
+      description: roleNames
+        .map((role) => `\`${role}\`: may ${roles[role].map((permission) => permissions[permission]).join('; ')}.`)
+        .join(' '),
+    },
+  ),
 );
 const Roles = Type.Array(Role, { minItems: 1, maxItems: roleNames.length });
 const Spaces = Type.Array(Type.String({ minLength: 1, maxLength: 65 }), {
@@ -55,7 +57,7 @@ export const NewKey = Type.Object(
 );
 
 export const KeyList = Type.Object(
-  { keys: Type.Array(Type.Ref('KeySummary')) },
+  { keys: Type.Array(Type.Unsafe<Static<typeof KeySummary>>(Type.Ref('KeySummary'))) },
   { $id: 'KeyList', description: 'All keys, by name.' },
 );
 

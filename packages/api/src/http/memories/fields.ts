@@ -15,7 +15,7 @@ export function draftOf(body: Wire<'MemoryDraft'>, space: SpaceId): MemoryDraft 
   if (confidence !== undefined) draft.confidence = confidence;
   if (embedding !== undefined) draft.embedding = Float32Array.from(embedding);
   if (when !== undefined) draft.whenMs = parseTimestamp('when', when);
-  if (metadata !== undefined) draft.metadata = metadata;
+  if (metadata !== undefined) draft.metadata = metadata as NonNullable<MemoryDraft['metadata']>;
   return draft;
 }
 
@@ -31,7 +31,7 @@ export function memoryFields(memory: Memory, include: 'embedding' | undefined): 
     when: whenMs === storedAtMs ? storedAt : formatTimestamp(whenMs),
     stored_at: storedAt,
   };
-  if (metadata !== undefined) fields.metadata = metadata as Record<string, never>;
+  if (metadata !== undefined) fields.metadata = metadata;
   if (include === 'embedding' && embedding !== undefined) fields.embedding = Array.from(embedding);
   return fields;
 }

@@ -14,7 +14,7 @@ export const Embedding = (description: string) =>
     description: `${description} Kept as 32-bit floats, not all of them zero.`,
     examples: [[0.12, -0.5, 0.33]],
   });
-const Metadata = Type.Unsafe<Record<string, never>>({
+const Metadata = Type.Unsafe<Record<string, unknown>>({
   type: 'object',
   additionalProperties: true,
   description: `Carried along untouched. Its words are not searched, but lists and recalls can filter by its values. \`written_by\` and \`source\` say who wrote the memory and where it is from. \`engram.supersedes\` is the id of an earlier memory, which recalls then leave out. \`engram.expires_at\` is an RFC 3339 time at which the memory is forgotten for good. At most ${memoryLimits.metadataBytesMax} bytes, nested at most ${memoryLimits.metadataDepthMax} deep.`,

@@ -6,13 +6,13 @@ import { readJson } from '@engram/api/http/json-body';
 import { parseTimestamp } from '@engram/api/http/rfc3339';
 import { MemoryDraft } from '@engram/api/http/memories/schemas';
 import { requestValidators, validationError } from '@engram/api/http/validation';
-import type { ApiClient } from '../api-client.js';
-import type { BatchLine, SpaceSummary, WireMemory } from '../wire-types.js';
+import type { Wire } from '@engram/api/http/types';
+import type { ApiClient, BatchLine } from '../api-client.js';
 import { remark, type Remark } from './entries.js';
 import { defaultConfidence, recordIdOf } from './ids.js';
 
 /** A line that has passed the schema. */
-type Body = Partial<WireMemory> & Pick<WireMemory, 'id' | 'content'>;
+type Body = Partial<Wire<'Memory'>> & Pick<Wire<'Memory'>, 'id' | 'content'>;
 
 /** What a second memory with the same id is compared with. A line without a time matches any time. */
 interface Fingerprint {
@@ -98,7 +98,7 @@ export class DryRun {
   }
 
   async #look(space: string): Promise<{ readonly exists: boolean; dimension: number | undefined }> {
-    const summary = await this.#ask<SpaceSummary>(`spaces/${space}`);
+    const summary = await this.#ask<Wire<'SpaceAnswer'>>(`spaces/${space}`);
     if (summary !== undefined && summary.forgotten > 0)
       this.#remark(
         remark(`space ${space} has forgotten memories; a dry run counts them as to store, the import refuses them`),
@@ -111,7 +111,7 @@ export class DryRun {
   /** The node may have added the vector of a line that has none. */
   async #stored(space: string, { id, embedding }: Body): Promise<Fingerprint | undefined> {
     const include = embedding === undefined ? '' : '&include=embedding';
-    const memory = await this.#ask<WireMemory>(`memory/${encodeURIComponent(id)}?space=${space}${include}`);
+    const memory = await this.#ask<Wire<'Memory'>>(`memory/${encodeURIComponent(id)}?space=${space}${include}`);
     return memory && fingerprintOf(memory);
   }
 

@@ -2,8 +2,8 @@
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { metadataFilterLimits } from '@engram/memory/core';
+import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from '../api-client.js';
-import type { WireMemory } from '../wire-types.js';
 import { remark, type Draft, type NotesFile, type Remark } from './entries.js';
 import { mem0IdOf, noteTextOf, recordIdOf } from './ids.js';
 
@@ -79,7 +79,7 @@ export class EarlierIds {
   async #each(
     where: { readonly space: string; readonly metadata?: readonly string[] },
     prefix: string,
-    visit: (memory: WireMemory) => void,
+    visit: (memory: Wire<'Memory'>) => void,
   ): Promise<boolean> {
     try {
       let cursor: string | undefined = prefix;

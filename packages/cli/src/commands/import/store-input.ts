@@ -1,10 +1,9 @@
 /** Sends an input to a node, chunk by chunk. A dry run takes the same path, so that it counts the same. */
-import type { ApiClient } from '../api-client.js';
+import type { ApiClient, BatchLine, WireError } from '../api-client.js';
 import { print, type Cli } from '../cli.js';
 import type { ImportOptions } from '../import.js';
 import { Progress } from '../progress.js';
 import { oneLine, readableBytes } from '../tables.js';
-import type { BatchLine, WireError } from '../wire-types.js';
 import { chunksOf, type Chunk, type Line } from './chunks.js';
 import { EarlierIds } from './earlier-ids.js';
 import { failure, remark } from './entries.js';
