@@ -10,7 +10,7 @@ import { readWhole } from '../bodies.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { toEngramError } from '../errors.js';
 import { spaceOfBody, spaceOfRequest, writeOptionsOf } from '../fields.js';
-import { readArray, type ArrayItem } from '../json-array.js';
+import { readArray, type ArrayItem } from './json-array.js';
 import { readJson, readShortJson } from '../json-body.js';
 import { readLines, type Line } from '../lines.js';
 import { draftOf } from '../memories/fields.js';

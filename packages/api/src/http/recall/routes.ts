@@ -6,7 +6,7 @@ import { Type, type Static } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { errorFields } from '../errors.js';
 import { spaceOf } from '../fields.js';
-import { jsonInTurns } from '../json-in-turns.js';
+import { jsonInTurns } from './json-in-turns.js';
 import { filterIn } from '../memories/fields.js';
 import { measured } from '../route-helpers.js';
 import { ReadHeaders, ref } from '../schemas.js';

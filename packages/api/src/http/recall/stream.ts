@@ -1,7 +1,7 @@
 /** A recall as server-sent events. */
 import type { RecallAnswer } from '@engram/engine/node';
 import { eventText } from '../event-stream.js';
-import { jsonInTurns } from '../json-in-turns.js';
+import { jsonInTurns } from './json-in-turns.js';
 import { recallFields } from './fields.js';
 
 /**

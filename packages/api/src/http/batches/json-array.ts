@@ -5,9 +5,9 @@
  */
 import { EngramError, describeValue, textStart } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/node';
-import { decode, lengthOfBom, notJson, parseUtf8, refuseForeignBytes, scanBytes } from './json-body.js';
-import { findJsonFault } from './json-position.js';
-import { JsonScan } from './json-scan.js';
+import { decode, lengthOfBom, notJson, parseUtf8, refuseForeignBytes, scanBytes } from '../json-body.js';
+import { findJsonFault } from '../json-position.js';
+import { JsonScan } from '../json-scan.js';
 
 /** The result or the error of an item, and its size in the body. */
 export type ArrayItem<Taken> = { readonly bytes: number } & (Taken | { readonly error: EngramError });

@@ -2,8 +2,8 @@ import type { EngramError } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readArray } from './json-array.js';
-import { parseJson, readJson } from './json-body.js';
-import { jsonLevelsMax, jsonWeightMax } from './json-scan.js';
+import { parseJson, readJson } from '../json-body.js';
+import { jsonLevelsMax, jsonWeightMax } from '../json-scan.js';
 
 const limits = { itemsMax: 100, itemBytesMax: 100_000 };
 const items = async (text: string, given = limits): Promise<unknown[]> =>
