@@ -7,6 +7,7 @@ import type { Figure } from './figure.js';
 import { LatencyHistogram } from './histogram.js';
 import { interleavedRatio, median, noiseOf } from './ratio.js';
 import type { BenchContext } from './bench-context.js';
+import { fromSource } from '../e2e/harness/server-process.js';
 
 // The server is an application without exports, so the measured code is imported by path.
 const server = resolve(import.meta.dirname, '../../apps/server');
@@ -148,11 +149,11 @@ function firstCallMs(): number {
     resolveConfig(given);
     console.log(Number(process.hrtime.bigint() - startedAt) / 1e6);`;
   return Number(
-    execFileSync(
-      process.execPath,
-      ['--conditions=@engram/source', '--import', 'tsx', '--input-type=module', '-e', script],
-      { cwd: server, encoding: 'utf8', timeout: 60_000 },
-    ),
+    execFileSync(process.execPath, [fromSource, '--input-type=module', '-e', script], {
+      cwd: server,
+      encoding: 'utf8',
+      timeout: 60_000,
+    }),
   );
 }
 

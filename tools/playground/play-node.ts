@@ -3,12 +3,11 @@ import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { fromSource } from '../e2e/harness/server-process.js';
 
 const root = resolve(import.meta.dirname, '../..');
 const command = [
-  '--conditions=@engram/source',
-  '--import',
-  'tsx',
+  fromSource,
   '--import',
   new URL('cut-off.mjs', import.meta.url).href,
   join(root, 'apps/server/src/main.ts'),

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { quoteCommand } from '@engram/kernel/node';
 import { root } from './ensure-installed.mjs';
 import { lock, lockedDependencies, pack, published } from './pack.mjs';
 import { requireBuild } from './require-build.mjs';
@@ -71,8 +72,7 @@ function packageNamed(name) {
 }
 
 function installLines(names) {
-  const quote = process.platform === 'win32' ? (word) => `"${word}"` : (word) => `'${word.replaceAll("'", `'\\''`)}'`;
-  const lineOf = (words) => words.map((word) => (/^[\w@=:./-]+$/.test(word) ? word : quote(word))).join(' ');
+  const lineOf = (words) => quoteCommand(words, process.platform === 'win32' ? 'cmd' : 'sh');
   const [npm, pnpm] = ['npm', 'pnpm'].map((manager) => lineOf([manager, ...installArguments(manager, names)]));
   return `# ${names.join(', ')}: in your project, run one of these lines\n${npm}\n${pnpm}\n`;
 }

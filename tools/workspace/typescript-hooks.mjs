@@ -1,6 +1,7 @@
 /**
- * Module hooks with which tests run as native modules. Vite's module runner turns every use of an import into a getter
- * call, and tsx names every closure at run time; both slow the simulations down. Compiled files are cached by content.
+ * Module hooks with which tests and tools run from source, as native modules. Vite's module runner turns every use of an
+ * import into a getter call, and tsx names every closure at run time; both slow the simulations down. Compiled files are
+ * cached by content.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -13,14 +14,14 @@ const { version } = createRequire(import.meta.url)('esbuild/package.json');
 const cache = join(import.meta.dirname, '../../node_modules/.cache/typescript-hooks');
 mkdirSync(cache, { recursive: true });
 
-/** Sources import `./name.js` and mean `./name.ts`. */
+/** Sources import `./name.js` and mean `./name.ts`. Our packages resolve to their sources. */
 export function resolve(specifier, context, nextResolve) {
   const { parentURL = '' } = context;
   if (/^\..*\.js$/.test(specifier) && /^file:.*\.ts(\?|$)/.test(parentURL)) {
     const url = new URL(specifier.replace(/js$/, 'ts'), parentURL);
     if (existsSync(url)) return { url: url.href, format: 'module', shortCircuit: true };
   }
-  return nextResolve(specifier, context);
+  return nextResolve(specifier, { ...context, conditions: [...context.conditions, '@engram/source'] });
 }
 
 export async function load(url, context, nextLoad) {

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { missingSmallDisk, SmallDisk } from '../harness/small-disk.js';
+import { fromSource } from '../harness/server-process.js';
 
 const sources = new URL('../../../packages/memory/src/node/', import.meta.url).href;
 
@@ -41,7 +42,7 @@ test.runIf(missingSmallDisk === undefined)(
     onTestFinished(() => disk.remove());
     const { signal, stdout, stderr } = spawnSync(
       process.execPath,
-      ['--conditions=@engram/source', '--import=tsx', '--input-type=module', '--eval', program, disk.directory],
+      [fromSource, '--input-type=module', '--eval', program, disk.directory],
       { cwd: import.meta.dirname, encoding: 'utf8', timeout: 120_000 },
     );
     expect({ signal, stdout }, stderr).toEqual({ signal: null, stdout: 'disk_full stored\n' });

@@ -2,8 +2,9 @@
  * Kills a real server with SIGKILL at random moments under load, restarts it, and compares its memories with a
  * ledger that this process has kept: no acknowledged memory is lost, and none is duplicated or invented.
  *
- * `npm run durability -- --kills 100 --seed 7`. It proves that a crash of the process loses nothing. A power failure
- * also loses data that was written but not synced; it is simulated in the property tests of @engram/replication.
+ * `node tools/run.mjs tools/e2e/durability/main.ts --kills 100 --seed 7`.
+ * It proves that a crash of the process loses nothing. A power failure also loses data that was written but not synced;
+ * it is simulated in the property tests of @engram/replication.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -222,7 +223,9 @@ console.log(
     `${attempts.filter(({ forgotten }) => forgotten === 'ok').length} forgotten · slowest start ${Math.round(startMsMax)} ms · ${violations} violations`,
 );
 if (violations > 0)
-  console.log(`Replay: npm run durability -- --seed ${values.seed} --kills ${kills} --workers ${workers}`);
+  console.log(
+    `Replay: node tools/run.mjs tools/e2e/durability/main.ts --seed ${values.seed} --kills ${kills} --workers ${workers}`,
+  );
 // A run with too few writes or too few unanswered requests proves nothing.
 const empty = count('ok') < kills * acknowledgedPerKill || unanswered < kills;
 if (empty)

@@ -9,6 +9,9 @@ import { freePorts } from './free-ports.js';
 
 const root = resolve(import.meta.dirname, '../../..');
 
+/** The option of Node with which it runs our sources. */
+export const fromSource = `--import=${new URL('../../workspace/typescript.mjs', import.meta.url).href}`;
+
 /**
  * `build` runs what users install; `source` needs no build; `checkout` is the root of another one that was built; `project` has installed
  * the package.
@@ -116,7 +119,7 @@ export function engramCommand(from: Program): readonly string[] {
       : [resolve(from.project, 'node_modules/@engram/server/bin/engram.js')];
   return from === 'build'
     ? [resolve(root, 'apps/server/bin/engram.js')]
-    : ['--conditions=@engram/source', '--import', 'tsx', resolve(root, 'apps/server/src/main.ts')];
+    : [fromSource, resolve(root, 'apps/server/src/main.ts')];
 }
 
 /** The process of the node that the agents of a data directory share. It is no child of this one. */

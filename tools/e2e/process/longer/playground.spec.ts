@@ -14,6 +14,7 @@ import { missingBrowser, startBrowser } from '../../harness/browser.js';
 import { endWithThisProcess } from '../../harness/end-with-this-process.js';
 import { freePorts } from '../../harness/free-ports.js';
 import type { Count } from '../../../playground/writer.js';
+import { fromSource } from '../../harness/server-process.js';
 
 const root = resolve(import.meta.dirname, '../../../..');
 const directory = mkdtempSync(join(tmpdir(), 'engram-playground-'));
@@ -25,7 +26,7 @@ let page: Page;
 beforeAll(async () => {
   if (missingBrowser !== undefined) return;
   const [port] = await freePorts(1);
-  const source = ['--conditions=@engram/source', '--import', 'tsx', join(root, 'tools/playground/main.ts')];
+  const source = [fromSource, join(root, 'tools/playground/main.ts')];
   playground = spawn(process.execPath, [...source, '--port', `${port}`, '--data-dir', directory], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'inherit'],
