@@ -1,14 +1,14 @@
-import type { ClusterDriver } from '@engram/cluster/node';
-import { SpacePartitions } from '@engram/engine/node';
-import { backgroundClock, systemRandom, wallClockMs, within } from '@engram/kernel/node';
-import type { Config } from '@engram/cli/config';
-import type { OpenedNode } from './node.js';
 import { version } from '@engram/api/version';
 import { NodesOfCluster } from '@engram/backup/backup-nodes';
 import { Backups, type BackupCounters, type BackupsOptions } from '@engram/backup/backups';
 import { LogArchive } from '@engram/backup/log-archive';
 import { agreedRecord, recordOfNode } from '@engram/backup/restore-record';
 import { Restores } from '@engram/backup/restores';
+import type { Config } from '@engram/cli/config';
+import type { ClusterDriver } from '@engram/cluster/node';
+import type { OpenedNode } from '@engram/engine/internal/open-node';
+import { SpacePartitions } from '@engram/engine/node';
+import { backgroundClock, systemRandom, wallClockMs, within } from '@engram/kernel/node';
 
 /** How long a backup that is stopped may take to end. */
 const closeMs = 2_000;

@@ -2,37 +2,18 @@
 import {
   awsSource,
   consulSource,
-  createDiscovery,
   dnsSource,
   etcdSource,
   kubernetesSource,
   multicastSource,
   staticSource,
-  type Discovery,
   type DiscoverySource,
 } from '@engram/discovery';
-import { EngramError, formatAddress, type Clock, type Log, type Random } from '@engram/kernel';
+import { EngramError, formatAddress, type Clock } from '@engram/kernel';
 import type { Config } from '@engram/cli/config';
-import { DiscoveryLog } from '@engram/cluster/internal/membership';
-
-/** Undefined if the configuration names no source. The node then waits until another node contacts it. */
-export function peerDiscovery(
-  config: Config['cluster'],
-  log: Log,
-  ports?: { readonly clock: Clock; readonly random: Random },
-): Discovery | undefined {
-  const sources = sourcesOf(config, ports?.clock);
-  if (sources.length === 0) return undefined;
-  const discoveryLog = new DiscoveryLog(log);
-  return createDiscovery({
-    sources,
-    onEvent: (event) => discoveryLog.note(event),
-    ...(ports && { clock: ports.clock, random: ports.random.fork('discovery') }),
-  });
-}
 
 /** Static seeds are used whether or not `static` is listed. */
-function sourcesOf({ name, discovery }: Config['cluster'], clock: Clock | undefined): DiscoverySource[] {
+export function discoverySources({ name, discovery }: Config['cluster'], clock?: Clock): DiscoverySource[] {
   const listed = new Set<string>(discovery.sources);
   if (discovery.static.seeds.length > 0) listed.add('static');
   else listed.delete('static');

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { startupGraceMs } from '@engram/cluster';
 import { machineHost, PeerTls } from '@engram/cluster/node';
 import { EngramError, parseClusterId, parseNodeId } from '@engram/kernel';
-import { systemRandom } from '@engram/kernel/node';
 import { encodePacket, packetHeader, parseAddress } from '@engram/swim/core';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -14,8 +13,16 @@ import { FakePlacement, mapOf } from '@engram/api/test/fake-placement';
 import { createCertificates } from '@engram/cli/certs/certificate-directory';
 import { resolveConfig } from '@engram/cli/config';
 import { clusterSummaryOf, nodeHealthOf } from '@engram/api/health/node-health';
-import { openSwimMembership, type SwimMembershipOptions } from '../src/swim-membership.js';
-import { healthOfCluster, peersOf, type MembershipLifecycle } from '@engram/cluster/internal/membership';
+import { openClusterKeys } from '../src/keys-file.js';
+import { membershipSettings } from '../src/node-options.js';
+import {
+  healthOfCluster,
+  NodeMembership,
+  peersOf,
+  ReportedMembership,
+  type MembershipLifecycle,
+  type MembershipParts,
+} from '@engram/cluster/internal/membership';
 
 // The tests use real sockets on a machine that may be busy. The expected events come soon, but the timeouts are
 // generous.
@@ -57,7 +64,7 @@ interface Asked {
 function withoutReplication(
   id: string,
   { roster, hearMap = () => Promise.resolve(), belongTo = () => Promise.resolve(), members = () => undefined }: Asked,
-): SwimMembershipOptions['replicated'] {
+): MembershipParts['driver'] {
   const card = { id: parseNodeId(id), storageId: `disk-of-${id}`, addresses: {}, zone: '', rack: '', capacity: 1 };
   return {
     card,
@@ -94,17 +101,23 @@ async function member(id: string, asked: Asked = {}): Promise<MembershipLifecycl
     flags: {},
   });
   const note = (_details: object, message: string): void => void warned.push(message);
-  const opened = await openSwimMembership({
-    config: config.cluster,
-    nodeId: parseNodeId(id),
-    dataDirectory: dataOf(id),
-    holdsMemories,
-    random: systemRandom(),
-    replicated: withoutReplication(id, asked),
+  const log = { info: () => undefined, warn: note, error: note };
+  const host = machineHost();
+  const membership = await NodeMembership.open(
+    membershipSettings(config, { host, keyring: openClusterKeys(config, log).keyring, tls: asked.tls }),
+    {
+      host,
+      driver: withoutReplication(id, asked),
+      directory: dataOf(id),
+      hasData: holdsMemories,
+      random: host.random,
+      log,
+    },
+  );
+  const opened = new ReportedMembership(membership, {
     removed: () => new Set(removed.map(parseNodeId)),
-    tls: asked.tls,
     wallClockMs: () => Date.now() + aheadMs(),
-    log: { info: () => undefined, warn: note, error: note },
+    log,
   });
   open.push(opened);
   return Object.assign(opened, { warned });

@@ -11,7 +11,14 @@
  */
 export { startClusterNode } from './node/start-cluster-node.js';
 export type { ClusterNodeLog, ClusterNodeOptions, NodeCertificateFiles } from './node/cluster-node-options.js';
-export { ClusterNode, type AppendOptions, type ReplicaView, type RunningNode } from './node/cluster-node.js';
+export {
+  ClusterNode,
+  type AppendOptions,
+  type ClusterMember,
+  type ReplicaView,
+  type RunningNode,
+} from './node/cluster-node.js';
+export { ClusterKeyring } from './node/cluster-keyring.js';
 export type { ClusterNodeEvents } from './node/node-events.js';
 export type { Durability } from './node/replicated-log.js';
 export type { ReplicatedValue, ValueOptions } from './node/replicated-value.js';

@@ -1,15 +1,14 @@
+import { settingsOfOptions } from '@engram/cluster/internal/membership';
 import {
   checkTimeout,
   machineHost,
   messageBytesMax,
   NodeHandle,
-  ReplicatingNode,
   resolveClusterNodeOptions,
   type Host,
-  type ResolvedClusterNodeOptions,
 } from '@engram/cluster/node';
 import type { ClusterNodeOptions, RunningNode } from '@engram/cluster';
-import { sleep } from '@engram/kernel/node';
+import { CloseStack, sleep } from '@engram/kernel/node';
 import {
   checkOptions,
   describeValue,
@@ -19,6 +18,7 @@ import {
   parseMemoryId,
   parseSpaceId,
   UlidFactory,
+  type Log,
   type SpaceId,
 } from '@engram/kernel';
 import {
@@ -36,19 +36,16 @@ import {
 } from '@engram/memory';
 import { MemoryDefinition, sessionHeader, SessionTracker, toCallHandler } from '@engram/rpc';
 import {
-  clusterViewOf,
   memoryCalls,
   nothingRecalled,
-  openEngine,
-  PeerRequests,
-  RoutedEngine,
   unlessAbsent,
   type AckLevel,
-  type Engine,
   type MemoryOperations,
   type RecallAnswer,
+  type RoutedEngine,
   type SpaceList,
 } from './node/index.js';
+import { openNode, type OpenedNode } from './node/open-node.js';
 
 /** Options of `openMemoryNode`. Only `id` and `dataDirectory` are required. */
 export interface MemoryNodeOptions extends ClusterNodeOptions {
@@ -152,28 +149,38 @@ export async function openMemoryNode(options: MemoryNodeOptions): Promise<Memory
   const { maxMemories, maxSpaces, ...cluster } = options ?? {};
   const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces });
   const host = machineHost();
-  let node: ReplicatingNode | undefined;
-  const engine = await openEngine({
-    dataDirectory: options.dataDirectory,
-    nodeId: resolved.id,
-    version: 'embedded',
-    random: host.random.fork('engine'),
-    wallClockMs: host.wallClockMs,
-    partitions: resolved.policies.partitions,
-    log: resolved.log,
-    memory: { ...(maxMemories !== undefined && { maxMemories }), ...(maxSpaces !== undefined && { maxSpaces }) },
-    commitLog: async ({ log, state }) => {
-      node = await ReplicatingNode.open(host, resolved, { log, state, directory: options.dataDirectory });
-      return node.driver;
-    },
+  return CloseStack.opening(async (stack) => {
+    const node = await openNode(host, {
+      engine: {
+        dataDirectory: options.dataDirectory,
+        nodeId: resolved.id,
+        version: 'embedded',
+        partitions: resolved.policies.partitions,
+        log: resolved.log,
+        memory: { ...(maxMemories !== undefined && { maxMemories }), ...(maxSpaces !== undefined && { maxSpaces }) },
+      },
+      cluster: settingsOfOptions(host, resolved),
+      // Each call has its own time limit.
+      routing: { service: 'grpc', retry, budgetMs: Infinity },
+      // A program learns of changes through `on`. Their warnings would go to its console.
+      reports: { ...infoOf(resolved.log), error: (details, message) => resolved.log.error(details, message) },
+    });
+    const { engine, cluster, routed } = stack.use(node);
+    const calls = memoryCalls({
+      areForwarded: true,
+      operationsFor: (caller) => routed!.for(caller),
+      recallTimeoutMs: engine.recallTimeoutMs,
+      messageBytesMax,
+    });
+    const answer = toCallHandler(MemoryDefinition, calls, { messageBytesMax, node: resolved.id });
+    await cluster!.listenAt(resolved.listenPeers, answer);
+    return new ClusteredMemories(host, node);
   });
-  try {
-    return await ClusteredMemories.listen(host, resolved, engine, node!);
-  } catch (error) {
-    await node!.close();
-    await engine.close();
-    throw error;
-  }
+}
+
+function infoOf(log: Log): Pick<Log, 'info' | 'warn'> {
+  const info: Log['info'] = (details, message) => log.info(details, message);
+  return { info, warn: info };
 }
 
 /** Attempts are limited by time, so that a write outlasts a failover. */
@@ -186,50 +193,17 @@ const limitMax = 1_000;
 
 class ClusteredMemories extends NodeHandle implements MemoryNode {
   readonly #host: Host;
-  readonly #engine: Engine;
-  readonly #requests: PeerRequests;
+  readonly #opened: OpenedNode;
   readonly #routed: RoutedEngine;
   readonly #ids: UlidFactory;
   readonly #session = new SessionTracker();
 
-  static async listen(
-    host: Host,
-    options: ResolvedClusterNodeOptions,
-    engine: Engine,
-    node: ReplicatingNode,
-  ): Promise<MemoryNode> {
-    const memories = new ClusteredMemories(host, options, engine, node);
-    const calls = memoryCalls({
-      areForwarded: true,
-      operationsFor: (caller) => memories.#routed.for(caller),
-      recallTimeoutMs: engine.recallTimeoutMs,
-      messageBytesMax,
-    });
-    await node.listen(toCallHandler(MemoryDefinition, calls, { messageBytesMax, node: node.id }));
-    return memories;
-  }
-
-  private constructor(host: Host, options: ResolvedClusterNodeOptions, engine: Engine, node: ReplicatingNode) {
-    super(node);
+  constructor(host: Host, opened: OpenedNode) {
+    super(opened.cluster!);
     this.#host = host;
-    this.#engine = engine;
+    this.#opened = opened;
+    this.#routed = opened.routed!;
     this.#ids = new UlidFactory(host.random.fork('ids'));
-    const clusterId = () => {
-      const { clusterId: id } = node.membership.formation();
-      return id;
-    };
-    this.#requests = new PeerRequests({ clusterId, dialer: node.driver.links.dialer, clock: host.clock });
-    this.#routed = new RoutedEngine(engine, {
-      cluster: clusterViewOf(node.driver, clusterId),
-      partitionOf: options.partitionOf,
-      requests: this.#requests,
-      addressOf: (id) => node.driver.addressOf(id, 'grpc'),
-      random: host.random.fork('routing'),
-      retry,
-      // Each call has its own time limit.
-      budgetMs: Infinity,
-      clock: host.clock,
-    });
   }
 
   async remember(content: string, given: MemoryDetails & AtLevel & WithinTime = {}): Promise<Memory> {
@@ -334,9 +308,7 @@ class ClusteredMemories extends NodeHandle implements MemoryNode {
 
   protected async runClose(): Promise<void> {
     this.node.beginClose();
-    await this.#requests.close();
-    await this.node.close();
-    await this.#engine.close();
+    await this.#opened.close();
   }
 
   /** Runs a call of this process as if it were one of a client with a session. */

@@ -2,7 +2,7 @@ import type { Clock, Instant, Random, SpaceId } from '@engram/kernel';
 import { runAsync } from '@engram/kernel/node';
 import { SimWorld, type KillKind, type SimNode } from '@engram/kernel/sim';
 import { replicasOf, type ClusterMap } from '@engram/placement';
-import type { NodePorts } from '../../src/node.js';
+import type { NodeHost } from '@engram/engine/internal/open-node';
 import { configOf, EngramProcess, startFailed, type ClusterSettings } from './engram-process.js';
 import { Machine } from './machine.js';
 
@@ -17,7 +17,7 @@ export interface ClusterOptions {
   /** How often replicas are compared. @default '5s' */
   readonly compareEvery?: string;
   /** Replaces the ports of a node, for planted bugs. */
-  readonly ports?: ((right: NodePorts) => NodePorts) | undefined;
+  readonly ports?: ((right: NodeHost) => NodeHost) | undefined;
 }
 
 /** The machines of a cluster, their nodes, and the faults that can be applied to both. */

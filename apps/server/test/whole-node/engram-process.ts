@@ -6,7 +6,9 @@ import { readinessOf } from '@engram/api/health/node-health';
 import { resolveConfig, type Config } from '@engram/cli/config';
 import type { Engine } from '@engram/engine/node';
 import { startGrpcServer, type GrpcServer } from '@engram/api/grpc/grpc-server';
-import { openNode, stopNode, type NodePorts, type OpenedNode } from '../../src/node.js';
+import { closeInTime, leaveCluster, openNode, type NodeHost, type OpenedNode } from '@engram/engine/internal/open-node';
+import { openClusterKeys } from '../../src/keys-file.js';
+import { nodeOptions } from '../../src/node-options.js';
 import type { Caller, MemoryOperations } from '@engram/engine/node';
 import type { Server } from '@grpc/grpc-js';
 import type { Answer } from './clients.js';
@@ -40,19 +42,14 @@ export class EngramProcess {
   readonly #env: SimEnv;
   readonly #machine: Machine;
   readonly #config: Config;
-  readonly #ports: (right: NodePorts) => NodePorts;
+  readonly #ports: (right: NodeHost) => NodeHost;
 
   get id(): string {
     return this.#machine.id;
   }
 
   /** @param ports Replaces the ports of the node, for planted bugs. */
-  constructor(
-    env: SimEnv,
-    machine: Machine,
-    config: Config,
-    ports: (right: NodePorts) => NodePorts = (right) => right,
-  ) {
+  constructor(env: SimEnv, machine: Machine, config: Config, ports: (right: NodeHost) => NodeHost = (right) => right) {
     this.#env = env;
     this.#machine = machine;
     this.#config = config;
@@ -72,7 +69,12 @@ export class EngramProcess {
     // A process that is still starting exits at once.
     const stopped =
       node && grpc
-        ? stopNode(node, { closeHttp: async () => undefined, closeGrpc: (ms) => grpc.close(ms) }, 10_000, clock)
+        ? leaveCluster(
+            node,
+            { closeHttp: async () => undefined, closeGrpc: (ms) => grpc.close(ms) },
+            10_000,
+            clock,
+          ).then(() => closeInTime(node, 10_000, clock))
         : Promise.resolve(true);
     this.node = undefined;
     void stopped.then((flushed) =>
@@ -123,7 +125,8 @@ export class EngramProcess {
     const listeners = new Listeners(env.streams);
     const ports = this.#ports(portsOf(env, this.#machine, listeners));
     const log = { info: this.#note('info'), warn: this.#note('warn'), error: this.#note('error') };
-    const node = await openNode(this.#config, noMetrics, log, ports);
+    const { keyring } = openClusterKeys(this.#config, log);
+    const node = await openNode(ports, nodeOptions(this.#config, { host: ports, metrics: noMetrics, log, keyring }));
     const { engine, replicated, routed, membership } = node;
     this.grpc = await startGrpcServer({
       bind: grpcAddress,

@@ -2,7 +2,7 @@ import { LeaseGranter } from '@engram/placement/core';
 import type { LogFile, LogFileSystem } from '@engram/replication';
 import { ClusterDriver } from '@engram/cluster/node';
 import { deliverLastMessageLate, keepFirstVoteOnly, patched } from '@engram/cluster/testing';
-import type { NodePorts } from '../../src/node.js';
+import type { NodeHost } from '@engram/engine/internal/open-node';
 import { Router } from '@engram/engine/node';
 import type { Habit } from './habits.js';
 
@@ -17,7 +17,7 @@ export interface PlantedBug {
   readonly shows: RegExp;
   /** The habits that the bug needs to show. @default those that the seed draws */
   readonly habits?: readonly Habit[];
-  readonly ports?: (ports: NodePorts) => NodePorts;
+  readonly ports?: (ports: NodeHost) => NodeHost;
   /** Plants the bug in the whole process. Returns the function that removes it. */
   readonly plant?: () => () => void;
 }

@@ -109,13 +109,6 @@ export function drainBlockers(
   return alone === 0 ? [] : [`${alone} partitions have no other copy on a node that is alive and takes primaries`];
 }
 
-/** Nodes that were permanently removed from the roster and have not rejoined with another disk. */
-export function removedFrom(map: ClusterMap | undefined): ReadonlySet<NodeId> {
-  const removed = new Set(map?.removed?.map(({ id }) => id));
-  for (const { id } of map?.roster ?? []) removed.delete(id);
-  return removed;
-}
-
 /** `removed`: decommissioned, and no longer in the roster. */
 export type RosterState = NodeState | 'removed';
 

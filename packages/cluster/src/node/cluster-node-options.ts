@@ -1,3 +1,4 @@
+import type { DiscoverySource } from '@engram/discovery';
 import {
   checkOptions,
   describeValue,
@@ -10,6 +11,7 @@ import {
 import { followersMax, partitionOf } from '@engram/placement';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
+import { checkKeys, ClusterKeyring } from './cluster-keyring.js';
 
 /** Options of `startClusterNode`. Only `id` and `dataDirectory` are required. */
 export interface ClusterNodeOptions {
@@ -19,6 +21,8 @@ export interface ClusterNodeOptions {
   readonly dataDirectory: string;
   /** `host:port` for membership, over UDP and TCP. Port 0 lets the system choose. @default '127.0.0.1:0' */
   readonly listen?: string;
+  /** Where other nodes reach `listen`: a host, or `host:port`. They use its host for `listenPeers` too. @default `listen` */
+  readonly advertise?: string;
   /** `host:port` for log entries and requests. @default the host of `listen` and any free port */
   readonly listenPeers?: string;
   /**
@@ -28,14 +32,21 @@ export interface ClusterNodeOptions {
    */
   readonly join?: readonly string[];
   /**
+   * Sources of `@engram/discovery` that find other nodes, in addition to `join`. The node registers with them, closes them, and
+   * remembers the peers that it has met. Set `expect` too, or the node only joins an existing cluster. @default []
+   */
+  readonly discovery?: readonly DiscoverySource[];
+  /**
    * Number of nodes that form a new cluster together. Must be more than half of all nodes, and the same on each.
-   * @default 1 without `join`; the number of addresses in `join` if this node is among them; else none
+   * @default 1 without `join` and `discovery`; the number of addresses in `join` if this node is among them; else none
    */
   readonly expect?: number;
   /** Name of the cluster. Nodes of other clusters are refused, so give each service its own. @default 'engram' */
   readonly cluster?: string;
   /** Keys of 32 bytes in base64, with which nodes encrypt and authenticate. The first one encrypts. @default none */
   readonly keys?: readonly string[];
+  /** In place of `keys`, to rotate them while the node runs. */
+  readonly keyring?: ClusterKeyring;
   /**
    * Certificates with which nodes encrypt what they send each other and prove who they are. Each must contain the URI
    * `engram://cluster/<cluster>/node/<id>`. Changed files are used without a restart. Set it on all nodes or on none.
@@ -101,7 +112,10 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     id: true,
     dataDirectory: true,
     listen: true,
+    advertise: true,
     listenPeers: true,
+    discovery: true,
+    keyring: true,
     join: true,
     expect: true,
     cluster: true,
@@ -123,7 +137,17 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
   if (listenPeers !== undefined) checkAddress('listenPeers', listenPeers);
   if (!Array.isArray(join)) throw new OptionsError('join', `must be an array of addresses, not ${describeValue(join)}`);
   for (const address of join) checkAddress('join', address);
+  const { advertise, discovery = [], keyring } = options;
+  if (advertise !== undefined) checkText('advertise', advertise);
+  if (!Array.isArray(discovery) || discovery.some((source) => typeof source?.lookUp !== 'function'))
+    throw new OptionsError(
+      'discovery',
+      'must be an array of sources of @engram/discovery, such as [dnsSource({ name })]',
+    );
   checkKeys(keys);
+  if (keyring !== undefined && !(keyring instanceof ClusterKeyring))
+    throw new OptionsError('keyring', `must be a ClusterKeyring of @engram/cluster, not ${describeValue(keyring)}`);
+  if (keyring !== undefined && keys.length > 0) throw new OptionsError('keyring', 'cannot be combined with keys');
   const { tls } = options;
   if (tls !== undefined) {
     checkOptions('tls', tls, { caFile: true, certFile: true, keyFile: true, crlFile: true });
@@ -133,7 +157,8 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
   if (!ackLevels.includes(ack)) throw new OptionsError('policies.ack', `must be one of ${ackLevels.join(', ')}`);
   if (['info', 'warn', 'error'].some((name) => typeof log[name as keyof ClusterNodeLog] !== 'function'))
     throw new OptionsError('log', 'must have the methods info, warn and error');
-  const expect = options.expect ?? (join.length === 0 ? 1 : join.includes(listen) ? join.length : undefined);
+  const isListed = join.includes(listen) || (advertise !== undefined && join.includes(advertise));
+  const expect = options.expect ?? (join.length + discovery.length === 0 ? 1 : isListed ? join.length : undefined);
   for (const [name, value] of Object.entries({
     ...(expect !== undefined && { expect }),
     'policies.replicas': replicas,
@@ -142,7 +167,12 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     if (!Number.isSafeInteger(value) || value < 1) throw new OptionsError(name, 'must be a whole number from 1 on');
   if (replicas > followersMax + 1) throw new OptionsError('policies.replicas', `must be at most ${followersMax + 1}`);
   const host = listen.slice(0, listen.lastIndexOf(':'));
-  if (keys.length === 0 && options.allowUnauthenticated !== true && !/^(127\.|localhost$|\[::1\]$)/.test(host))
+  if (
+    keys.length === 0 &&
+    !keyring &&
+    options.allowUnauthenticated !== true &&
+    !/^(127\.|localhost$|\[::1\]$)/.test(host)
+  )
     throw new OptionsError(
       'keys',
       `must have a key, because ${listen} can be reached from other machines; set allowUnauthenticated if only trusted nodes can reach it`,
@@ -153,6 +183,9 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     listen,
     listenPeers: listenPeers ?? `${host}:0`,
     join,
+    ...(advertise !== undefined && { advertise }),
+    ...(discovery.length > 0 && { discovery: discovery as readonly DiscoverySource[] }),
+    ...(keyring && { keyring }),
     expect,
     keys: keys.map((key) => Buffer.from(key, 'base64')),
     tls,
@@ -163,15 +196,6 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     /** The partition of a key. */
     partitionOf: partitionsOfKeys(partitions),
   };
-}
-
-function checkKeys(keys: readonly string[]): void {
-  const problem = !Array.isArray(keys)
-    ? `must be an array of keys, not ${describeValue(keys)}`
-    : keys.some((key) => typeof key !== 'string' || Buffer.from(key, 'base64').length !== keyBytes)
-      ? `must be ${keyBytes} random bytes in base64 each, such as the output of: openssl rand -base64 ${keyBytes}`
-      : undefined;
-  if (problem !== undefined) throw new OptionsError('keys', problem);
 }
 
 function checkText(option: string, value: unknown): void {
@@ -196,4 +220,3 @@ function partitionsOfKeys(partitions: number): (key: string) => number {
 }
 
 const keysMax = 100_000;
-const keyBytes = 32;

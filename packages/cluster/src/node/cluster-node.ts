@@ -1,5 +1,6 @@
 import type { NodeId } from '@engram/kernel';
 import type { AckLevel, SessionToken } from '@engram/replication/core';
+import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { Durability } from './replicated-log.js';
@@ -23,6 +24,16 @@ export interface ReplicaView {
   readonly isReplica: boolean;
   /** Number of entries that the replica here lacks. Undefined if that cannot be known. */
   readonly entriesMissing: number | undefined;
+}
+
+/** A node of the cluster, as this node sees it. */
+export interface ClusterMember {
+  readonly id: NodeId;
+  /** `host:port` of its membership. */
+  readonly address: string;
+  /** `alive`, `suspect`, `dead` or `left`. */
+  readonly state: MemberState;
+  readonly isSelf: boolean;
 }
 
 /** A node of a cluster that is running, whatever it replicates. */
@@ -50,6 +61,8 @@ export interface RunningNode extends AsyncDisposable {
    * ```
    */
   value<Value>(name: string): ReplicatedValue<Value>;
+  /** The nodes that this one knows of, itself included, sorted by id. Nodes that are gone stay listed for some time. */
+  members(): readonly ClusterMember[];
   /** Calls the listener for each event. Returns a function that removes it. */
   on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void;
   /**

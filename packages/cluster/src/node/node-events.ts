@@ -1,4 +1,5 @@
 import { OptionsError, type NodeId } from '@engram/kernel';
+import type { SwimMember } from '@engram/swim';
 
 /** What a node reports while it runs. */
 export interface ClusterNodeEvents {
@@ -20,6 +21,7 @@ export const clusterNodeEventNames = [
 export class NodeEvents {
   readonly #listeners = new Map<keyof ClusterNodeEvents, Set<(about: never) => void>>();
   readonly #waiting = new Set<() => void>();
+  readonly #alive = new Set<NodeId>();
   readonly #onThrown: (name: string, error: unknown) => void;
 
   /** @param onThrown Called when a listener has thrown. The other listeners are called all the same. */
@@ -43,6 +45,18 @@ export class NodeEvents {
         this.#onThrown(name, error);
       }
     }
+  }
+
+  /** Emits `member-changed` for each member whose liveness differs from the last call. */
+  membersSeen(members: readonly Pick<SwimMember, 'name' | 'state'>[]): void {
+    for (const { name: member, state } of members) {
+      const isAlive = state === 'alive' || state === 'suspect';
+      if (this.#alive.has(member) === isAlive) continue;
+      if (isAlive) this.#alive.add(member);
+      else this.#alive.delete(member);
+      this.emit('member-changed', { member, isAlive });
+    }
+    this.changed();
   }
 
   /** Wakes everything that waits for a change of the node. */

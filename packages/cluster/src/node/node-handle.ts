@@ -1,5 +1,5 @@
 import { EngramError, type NodeId } from '@engram/kernel';
-import type { RunningNode } from './cluster-node.js';
+import type { ClusterMember, RunningNode } from './cluster-node.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { ReplicatedValue } from './replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
@@ -32,6 +32,10 @@ export abstract class NodeHandle implements RunningNode {
 
   ready(options?: { readonly signal?: AbortSignal }): Promise<void> {
     return this.node.ready(options);
+  }
+
+  members(): readonly ClusterMember[] {
+    return this.node.members();
   }
 
   value<Value>(name: string): ReplicatedValue<Value> {

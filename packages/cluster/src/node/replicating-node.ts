@@ -1,24 +1,31 @@
-import { after, describeValue, EngramError, nowMs, OptionsError, parseNodeId, type NodeId } from '@engram/kernel';
-import { abortAfter, sleep } from '@engram/kernel/node';
+import {
+  after,
+  describeValue,
+  EngramError,
+  nowMs,
+  OptionsError,
+  parseNodeId,
+  type NodeId,
+  type SpaceId,
+} from '@engram/kernel';
+import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
 import { PeerKeys, type CallHandler } from '@engram/rpc';
-import { createSwim, Keyring, type SwimNode } from '@engram/swim';
-import { ClusterDriver } from './cluster-driver.js';
-import { ClusterMembership, startedAt } from './cluster-membership.js';
-import type { ReplicaView } from './cluster-node.js';
+import { ClusterDriver, type ReplicatedNodeOptions } from './cluster-driver.js';
+import type { ClusterMembership } from './cluster-membership.js';
+import type { ClusterMember, ReplicaView } from './cluster-node.js';
 import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
 import type { Host } from './host.js';
-import { findNamesake } from './id-conflict.js';
-import { memberMetadata, type MemberMetadata } from './member-metadata.js';
+import { NodeMembership } from './membership/node-membership.js';
+import { settingsOfOptions, type NodeSettings } from './node-settings.js';
 import type { NodeTuning } from './node-tuning.js';
 import { NodeEvents, type ClusterNodeEvents } from './node-events.js';
 import { OpenCalls } from './open-calls.js';
 import { Readiness } from './readiness.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { ReplicatedValues, type ReplicatedValue } from './replicated-value.js';
-import { PeerTls } from './tls/peer-tls.js';
-import { FormationFile } from './storage/formation-file.js';
+import type { ReplicatedParts } from './replication-performer.js';
 
 /** What a node replicates: its log, the state behind it, and the directory with the votes and the cluster id. */
 export interface ReplicatingNodeParts {
@@ -28,17 +35,23 @@ export interface ReplicatingNodeParts {
   readonly tuning?: NodeTuning;
 }
 
-/** The largest message between nodes, in bytes. */
-export const messageBytesMax = 16 * 1024 * 1024;
+/** Receives what happens to replication. @internal */
+export type ReplicationObserver = Partial<
+  Pick<ReplicatedNodeOptions, 'onMapChanged' | 'onLeaseChanged' | 'onMinorityModeChanged' | 'onLagChanged'>
+>;
+
+/** A node whose driver is open. The owner of the state finishes its own start, then binds the port of membership. @internal */
+export interface OpeningNode {
+  readonly driver: ClusterDriver;
+  /** @throws EngramError `address_in_use`, `store_damaged`. The driver stays open then. */
+  bind(hasData: boolean): Promise<ReplicatingNode>;
+}
+
 /** A node that is not ready by then says what it waits for. */
 const waitingReportedMs = 10_000;
 const removedReason =
   'this node was removed from its cluster and can be stopped; with an empty data directory it joins as a new one';
-const handOverMs = 2_000;
-const leaveMs = 5_000;
-const joinMs = 10_000;
-/** How long the seeds may take to say whether the id of this node is taken. */
-const idCheckMs = 5_000;
+const leaveMs = 7_000;
 
 /**
  * A node of a cluster, whatever it replicates: membership, formation, replication, and the server for other nodes.
@@ -50,147 +63,115 @@ export class ReplicatingNode {
   readonly membership: ClusterMembership;
   /** The calls of this process. They are rejected once the node is closed. */
   readonly calls: OpenCalls;
+  /** SWIM, discovery and the keys. @internal */
+  readonly peers: NodeMembership;
   readonly #host: Host;
-  readonly #tls: PeerTls | undefined;
-  readonly #options: ResolvedClusterNodeOptions;
-  readonly #swim: SwimNode<MemberMetadata>;
+  readonly #settings: NodeSettings;
   readonly #events: NodeEvents;
   readonly #readiness: Readiness;
   readonly #values: ReplicatedValues;
   readonly #stopping = new AbortController();
+  #listenPeers = '';
   #stopListening: () => void = () => undefined;
 
   /** @throws EngramError `address_in_use`, `store_damaged`. Nothing stays open then, except the log. */
-  static async open(
+  static open(
     machine: Host,
     options: ResolvedClusterNodeOptions,
-    { log, state, directory, tuning = {} }: ReplicatingNodeParts,
+    { log, state, directory, tuning }: ReplicatingNodeParts,
   ): Promise<ReplicatingNode> {
-    const { id, keys, policies, zone, cluster } = options;
-    const tls = options.tls && new PeerTls({ cluster, node: id, files: options.tls, log: options.log });
-    const host = tls ? tls.over(machine) : machine;
-    const events = new NodeEvents((name, error) =>
-      options.log.error({ err: error }, `a listener of ${name} has thrown`),
-    );
-    let doubt: (peer: NodeId) => void = () => undefined;
-    const driver = await ClusterDriver.open(
-      { nodeId: id, log, state },
-      {
-        nodeId: id,
-        dataDirectory: directory,
-        random: host.random.fork('driver'),
-        log: options.log,
-        ...(keys.length > 0 && { keys: new PeerKeys(keys, host.nonce) }),
-        ...(host.connect && {
-          ports: { clock: host.clock, wallClockMs: host.wallClockMs, files: host.files, connect: host.connect },
-        }),
-        founding: {
-          partitions: policies.partitions,
-          factor: policies.replicas - 1,
-          ack: policies.ack,
-          partition: tuning.partitionPolicy ?? 'majority',
-          strategy: 'zone_aware',
-          expect: options.expect ?? 1,
+    return CloseStack.opening(async (stack) => {
+      const settings = settingsOfOptions(machine, options, tuning);
+      stack.use(settings.membership.tls);
+      const opening = await ReplicatingNode.openDriver(
+        machine,
+        settings,
+        directory,
+        { nodeId: options.id, log, state },
+        {
+          onLagChanged: ({ peer, entries }, isHigh) =>
+            options.log.info({ peer, entries }, isHigh ? 'a replica has fallen behind' : 'a replica has caught up'),
         },
-        replication: tuning.replication ?? {},
-        ...(tuning.core && { timing: tuning.core }),
-        formats: tuning.formats,
-        engine: tuning.engine?.(id, host.clock),
-        ack: policies.ack,
-        maxMessageBytes: messageBytesMax,
-        zone,
-        rack: '',
-        partitionOf: options.partitionOf,
-        onMapChanged: (_map, changes) => {
-          for (const change of changes) if (change.kind === 'primary-changed') events.emit('primary-changed', change);
-          events.changed();
-        },
-        onLeaseChanged: (isHeld) => {
-          events.emit('lease-changed', { isHeld });
-          events.changed();
-        },
-        onStreamLost: (peer) => doubt(peer),
-        onLagChanged: ({ peer, entries }, isHigh) =>
-          options.log.info({ peer, entries }, isHigh ? 'a replica has fallen behind' : 'a replica has caught up'),
+      );
+      stack.use(opening.driver);
+      const node = await opening.bind(log.recovery.nextLsn > 1);
+      node.peers.observe({ onJoined: (clusterId) => options.log.info({ clusterId }, 'joined cluster') });
+      node.#listenPeers = options.listenPeers;
+      return node;
+    });
+  }
+
+  /** The first half of every start: of a library node, of the server, and in simulations. @internal */
+  static async openDriver(
+    machine: Host,
+    settings: NodeSettings,
+    directory: string,
+    parts: ReplicatedParts,
+    observer: ReplicationObserver,
+  ): Promise<OpeningNode> {
+    const { membership, random, log } = settings;
+    const host = membership.tls?.over(machine) ?? machine;
+    const peerKeys = membership.keyring && new PeerKeys(membership.keyring.secrets(), host.nonce);
+    const events = new NodeEvents((name, error) => log.error({ err: error }, `a listener of ${name} has thrown`));
+    let peers: NodeMembership | undefined;
+    const driver = await ClusterDriver.open(parts, {
+      ...settings.replication,
+      nodeId: parts.nodeId,
+      dataDirectory: directory,
+      random: random.replication,
+      log,
+      keys: peerKeys,
+      ports: host,
+      onMapChanged: (map, changes) => {
+        observer.onMapChanged?.(map, changes);
+        for (const change of changes) if (change.kind === 'primary-changed') events.emit('primary-changed', change);
+        events.changed();
       },
-    );
-    try {
-      const file = new FormationFile(directory, options.cluster, driver.card.storageId, host.files);
-      const record = await file.read();
-      const swim = await createSwim<MemberMetadata>({
-        cluster: options.cluster,
-        ...(record.clusterId !== undefined && { clusterId: record.clusterId }),
-        name: id,
-        bind: options.listen,
-        seeds: options.join,
-        preset: options.preset,
-        metadataCodec: memberMetadata,
-        ...(keys.length > 0 ? { keyring: new Keyring(keys[0]!, ...keys.slice(1)) } : { security: 'none' }),
-        dataDirectory: directory,
-        clock: host.clock,
-        ...(host.swim && { machine: host.swim }),
-      });
-      doubt = (peer) => swim.doubt(peer);
-      const alive = new Set<NodeId>();
-      const membership = new ClusterMembership({
-        swim,
-        driver,
-        file,
-        record,
-        expect: options.expect,
-        hasData: log.recovery.nextLsn > 1,
-        random: host.random.fork('formation'),
-        clock: host.clock,
-        log: options.log,
-        onJoined: (clusterId) => {
-          options.log.info({ clusterId }, 'joined cluster');
-          events.changed();
-        },
-        onMembers: (members) => {
-          for (const { name, state } of members) {
-            const member = name as NodeId;
-            const isAlive = state === 'alive' || state === 'suspect';
-            if (alive.has(member) === isAlive) continue;
-            if (isAlive) alive.add(member);
-            else alive.delete(member);
-            events.emit('member-changed', { member, isAlive });
-          }
-          events.changed();
-        },
-      });
-      return new ReplicatingNode(host, options, driver, swim, membership, events, tls);
-    } catch (error) {
-      tls?.close();
-      await driver.close();
-      throw error;
-    }
+      onLeaseChanged: (isHeld) => {
+        observer.onLeaseChanged?.(isHeld);
+        events.emit('lease-changed', { isHeld });
+        events.changed();
+      },
+      onMinorityModeChanged: (isOn) => {
+        observer.onMinorityModeChanged?.(isOn);
+        void peers?.publish();
+      },
+      onStreamLost: (peer) => peers?.swim.doubt(peer),
+      onLagChanged: (lag, isHigh) => observer.onLagChanged?.(lag, isHigh),
+    });
+    return {
+      driver,
+      async bind(hasData) {
+        const shared = { host, driver, directory, hasData, peerKeys, random: random.membership, log };
+        peers = await NodeMembership.open(membership, shared);
+        return new ReplicatingNode(host, settings, driver, peers, events);
+      },
+    };
   }
 
   private constructor(
     host: Host,
-    options: ResolvedClusterNodeOptions,
+    settings: NodeSettings,
     driver: ClusterDriver,
-    swim: SwimNode<MemberMetadata>,
-    membership: ClusterMembership,
+    peers: NodeMembership,
     events: NodeEvents,
-    tls: PeerTls | undefined,
   ) {
-    this.id = options.id;
+    this.id = driver.card.id;
     this.driver = driver;
-    this.membership = membership;
+    this.peers = peers;
+    this.membership = peers.cluster;
     this.calls = new OpenCalls(host.clock);
     this.#host = host;
-    this.#tls = tls;
-    this.#options = options;
-    this.#swim = swim;
+    this.#settings = settings;
     this.#events = events;
     this.#values = new ReplicatedValues(driver, host.clock, this.calls, host.random.fork('values'));
-    this.#readiness = new Readiness(options.id, driver, membership);
+    this.#readiness = new Readiness(this.id, driver, this.membership);
+    peers.observe({ onJoined: () => events.changed(), onMembers: (others) => events.membersSeen(others) });
   }
 
   /** `host:port` for the `join` option of other nodes. */
   get address(): string {
-    return this.#swim.address;
+    return this.peers.swim.address;
   }
 
   /** Why this node takes no part in the cluster any more. Undefined while it does. */
@@ -215,8 +196,13 @@ export class ReplicatingNode {
    * @throws EngramError `address_in_use`, `id_conflict` when another process runs under the id of this node
    */
   async listen(answer: CallHandler): Promise<void> {
-    await this.#checkIdIsUnique();
-    const { listenPeers, log, join: seeds } = this.#options;
+    await this.peers.checkIdIsUnique();
+    return this.listenAt(this.#listenPeers, answer);
+  }
+
+  /** `listen` after the id was checked. @internal */
+  async listenAt(listenPeers: string, answer: CallHandler): Promise<void> {
+    const { log, membership } = this.#settings;
     this.driver.answerForwarded({ answer, stopping: this.#stopping.signal });
     const { port, close } = await this.#host
       .listen(listenPeers, (connection, from, certified) => this.driver.links.accept(connection, from, certified))
@@ -224,13 +210,14 @@ export class ReplicatingNode {
         throw new EngramError('address_in_use', `Cannot listen on ${listenPeers}: ${cause.message}`, { cause });
       });
     this.#stopListening = close;
-    const { address } = this.#swim;
-    await this.membership.announce({ grpc: `${address.slice(0, address.lastIndexOf(':'))}:${port}`, version: '1' });
+    const { address } = this;
+    await this.peers.announce({ grpc: `${address.slice(0, address.lastIndexOf(':'))}:${port}`, version: '1' });
     // Seeds that do not answer are contacted again and again, so a start does not wait for them.
-    void this.#swim
-      .join({ signal: abortAfter(this.#host.clock, joinMs) })
+    void this.peers
+      .contactSeeds()
       .catch((error: unknown) => {
-        if (!this.isClosing) log.warn({ seeds, err: error }, 'no seed answered; retrying until one does');
+        if (!this.isClosing)
+          log.warn({ seeds: membership.seeds, err: error }, 'no seed answered; retrying until one does');
       })
       .finally(() => {
         if (!this.isClosing) this.membership.meet();
@@ -240,22 +227,6 @@ export class ReplicatingNode {
       if (waitsFor !== undefined && !this.isClosing)
         log.warn({ waitsFor }, `node ${this.id} is not ready yet; it waits for: ${waitsFor}`);
     });
-  }
-
-  /** Without an answer the node starts: its seeds may start later than this one. */
-  async #checkIdIsUnique(): Promise<void> {
-    const signal = abortAfter(this.#host.clock, idCheckMs);
-    const other = await findNamesake(this.#swim, this.#tls, this.#options.log, signal).catch(() => undefined);
-    if (other === undefined) return;
-    const { address, generation } = other;
-    throw new EngramError(
-      'id_conflict',
-      `Another process runs as ${this.id}, and answers at ${address}; it was started ${startedAt(generation)}.`,
-      {
-        hint: 'Give each node an id and a data directory of its own. A node that moves is stopped before it is started elsewhere.',
-        details: { node: this.id, address },
-      },
-    );
   }
 
   /** Resolves when the node is ready. @throws EngramError when it has failed or is closed, or the reason of the signal */
@@ -268,9 +239,16 @@ export class ReplicatingNode {
     }
   }
 
+  /** The nodes that this one knows of, itself included, by id. */
+  members(): readonly ClusterMember[] {
+    return this.peers.swim.members.all
+      .map(({ name, address, state }) => ({ id: name, address, state, isSelf: name === this.id }))
+      .sort((one, other) => (one.id < other.id ? -1 : 1));
+  }
+
   /** Which node takes writes for a key, and how complete the replica on this node is. */
   replica(key: string): ReplicaView {
-    const partition = this.#options.partitionOf(key);
+    const partition = this.#settings.replication.partitionOf(key as SpaceId);
     const placement = this.driver.map()?.table[partition];
     const isPrimary = this.driver.leads(partition);
     return {
@@ -325,12 +303,13 @@ export class ReplicatingNode {
 
   /** Hands partitions over to other nodes and announces that this node leaves. `close` must follow. */
   async handOver(): Promise<void> {
-    const endsAtMs = nowMs(this.#host.clock) + handOverMs + leaveMs;
-    await this.driver.leave(handOverMs);
-    await this.#swim
-      .leave({ signal: abortAfter(this.#host.clock, endsAtMs - nowMs(this.#host.clock)) })
+    const { clock } = this.#host;
+    const endsAtMs = nowMs(clock) + leaveMs;
+    await this.peers.handOver(leaveMs);
+    await this.peers
+      .leave(leaveMs, abortAfter(clock, endsAtMs - nowMs(clock)))
       .catch((error: unknown) =>
-        this.#options.log.warn({ err: error }, 'left the cluster without a confirmation; the other nodes will notice'),
+        this.#settings.log.warn({ err: error }, 'left the cluster without a confirmation; the other nodes will notice'),
       );
   }
 
@@ -345,9 +324,9 @@ export class ReplicatingNode {
   /** Closes the connections and the store of votes. The log and the state belong to the caller. */
   async close(): Promise<void> {
     this.beginClose();
-    await this.#swim.close();
+    await this.peers.close();
     await this.driver.close();
     this.#stopListening();
-    this.#tls?.close();
+    this.#settings.membership.tls?.close();
   }
 }

@@ -1,11 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { staticSource } from '@engram/discovery';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { PageViews, pageView } from '../../test/page-views.js';
 import type { ClusterNodeOptions } from './cluster-node-options.js';
 import type { ClusterNode } from './cluster-node.js';
 import { startClusterNode } from './start-cluster-node.js';
+import { ClusterKeyring } from './cluster-keyring.js';
 
 interface Member {
   readonly node: ClusterNode;
@@ -171,4 +173,56 @@ test('options that cannot work are refused by name, and nothing stays open', asy
   await expect(startClusterNode(options, new PageViews())).rejects.toMatchObject({ code: 'data_directory_locked' });
   await expect(start('b', { listen: node.address })).rejects.toMatchObject({ code: 'address_in_use' });
   await expect(start('b')).resolves.toBeDefined();
+});
+
+const membersOf = ({ node }: Member) =>
+  node.members().map(({ id, state, isSelf }) => `${id} ${state}${isSelf ? ' self' : ''}`);
+
+test('nodes find each other through discovery, and list their members', async () => {
+  const first = await start('a', { expect: 2 });
+  const second = await start('b', { expect: 2, discovery: [staticSource({ seeds: [first.node.address] })] });
+  await Promise.all([first.node.ready(), second.node.ready()]);
+  expect(membersOf(second)).toEqual(['a alive', 'b alive self']);
+  expect(second.node.members()[0]!.address).toBe(first.node.address);
+  await second.node.leave();
+  await expect.poll(() => membersOf(first)).toEqual(['a alive self', 'b left']);
+});
+
+test('a node with discovery and without expect forms no cluster of its own', async () => {
+  const gone = await start('a');
+  await gone.node.close();
+  const { node } = await start('b', { discovery: [staticSource({ seeds: [gone.node.address] })] });
+  await expect(node.ready({ signal: AbortSignal.timeout(1_000) })).rejects.toMatchObject({ name: 'TimeoutError' });
+});
+
+test('other nodes reach a node that listens on all addresses at the one that it advertises', async () => {
+  const options = { expect: 2, keys: [Buffer.alloc(32, 1).toString('base64')] };
+  const first = await start('a', { ...options, listen: '0.0.0.0:0', advertise: '127.0.0.1' });
+  expect(first.node.address).toMatch(/^127\.0\.0\.1:\d+$/);
+  const second = await start('b', { ...options, join: [first.node.address] });
+  await Promise.all([first.node.ready(), second.node.ready()]);
+  expect(await second.node.append('/home', pageView('/home', 'w', 1), { ack: 'quorum' })).toMatchObject({ copies: 2 });
+});
+
+test('keys are rotated while the nodes run, and a node with only the new key joins', async () => {
+  const [old, next] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64'));
+  const keyrings = [new ClusterKeyring(old), new ClusterKeyring(old)];
+  const first = await start('a', { expect: 2, keyring: keyrings[0] });
+  const join = [first.node.address];
+  const second = await start('b', { expect: 2, join, keyring: keyrings[1] });
+  await Promise.all([first.node.ready(), second.node.ready()]);
+  for (const keys of [[old, next], [next, old], [next]]) for (const keyring of keyrings) keyring.replace(...keys);
+  expect(() => keyrings[0].replace('too short')).toThrow(/32 random bytes/);
+  const third = await start('c', { join, keys: [next] });
+  await third.node.ready();
+  await third.node.append('/home', pageView('/home', 'w', 5));
+  await expect.poll(() => [first, second, third].map(({ views }) => views.of('/home'))).toEqual([5, 5, 5]);
+});
+
+test.each([
+  [{ discovery: ['10.0.0.1:7946'] }, /discovery.*sources of @engram\/discovery/],
+  [{ keyring: ['a key'] }, /keyring.*ClusterKeyring/],
+  [{ advertise: 7946 }, /advertise.*text/],
+])('the options %j are refused', async (options, message) => {
+  await expect(start('a', options)).rejects.toThrow(message);
 });

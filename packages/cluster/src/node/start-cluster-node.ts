@@ -1,4 +1,5 @@
 import { checkOptions, describeValue, EngramError, every, HybridClock, nowMs, OptionsError } from '@engram/kernel';
+import { CloseStack } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/rpc';
@@ -42,8 +43,8 @@ export async function startClusterNodeOn(
   const resolved = resolveClusterNodeOptions(options);
   checkStateMachineMethods(state);
   const directory = await host.openDirectory(options.dataDirectory, resolved.id, tuning.formats);
-  const opened: (() => Promise<unknown>)[] = [() => directory.release()];
-  try {
+  return CloseStack.opening(async (opened) => {
+    opened.defer(() => directory.release());
     const log = await openWriteAheadLog({
       directory: directory.walPath,
       fileSystem: host.files,
@@ -51,12 +52,9 @@ export async function startClusterNodeOn(
       random: host.random.fork('log'),
       ...tuning.log,
     });
-    opened.push(() => log.close());
-    return await StateMachineNode.start(host, resolved, directory, log, state, tuning, opened);
-  } catch (error) {
-    for (const close of opened.reverse()) await close().catch(() => undefined);
-    throw error;
-  }
+    opened.use(log);
+    return StateMachineNode.start(host, resolved, directory, log, state, tuning, opened);
+  });
 }
 
 /** The largest entry that fits into a message between nodes. */
@@ -84,7 +82,7 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
     log: WriteAheadLog,
     machine: StateMachine,
     tuning: NodeTuning,
-    opened: (() => Promise<unknown>)[],
+    opened: CloseStack,
   ): Promise<StateMachineNode> {
     const clock = new HybridClock();
     clock.observe(log.recovery.hlcHighWater, host.wallClockMs());
@@ -96,9 +94,9 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
       observe: (hlc) => void clock.observe(hlc, host.wallClockMs()),
     });
     const replicating = await ReplicatingNode.open(host, options, { log, state, directory: directory.path, tuning });
-    opened.push(() => replicating.close());
+    opened.use(replicating);
     const node = new StateMachineNode(host, options, directory, log, state, replicating, clock, tuning);
-    opened.push(async () => node.#stopCheckpoints());
+    opened.defer(() => node.#stopCheckpoints());
     await replicating.listen((method, request) => node.#answer(method, request));
     return node;
   }

@@ -7,7 +7,7 @@ export {
   healthOfCluster,
   isAliveIn,
   isLostIn,
-  noNodes,
+  removedFrom,
   SingleNodeMembership,
   peersOf,
   formationBlocker,
@@ -16,8 +16,7 @@ export {
   type MembershipLifecycle,
   type Membership,
 } from './membership.js';
-export { summarizeMapChanges } from './map-change-summary.js';
-export { DiscoveryLog } from './discovery-log.js';
-export { IncompatibleNodes } from './incompatible-nodes.js';
-export { KeysFile } from './keys-file.js';
-export { KnownPeersFile, withKnownPeers } from './known-peers-file.js';
+export { NodeMembership, type MembershipParts } from './node-membership.js';
+export { ReportedMembership } from './reported-membership.js';
+export { replicationReports } from './replication-log.js';
+export { settingsOfOptions, type MembershipSettings, type NodeSettings } from '../node-settings.js';

@@ -1,7 +1,8 @@
-/** What the rest of the server knows about the cluster: its nodes, their state, and what changes. */
+/** What the APIs of a node know about the cluster: its nodes, their state, and what changes. */
 import type { DiscoveryHealth, DiscoveryMetrics } from '@engram/discovery';
 import { EngramError, type NodeId } from '@engram/kernel';
 import { wallClockMs } from '@engram/kernel/node';
+import type { ClusterMap } from '@engram/placement';
 import type { MemberState, SwimMetrics } from '@engram/swim';
 import { clusterHealth, countStates, type ClusterHealth } from './cluster-health.js';
 import type { MemberView } from './member-view.js';
@@ -136,7 +137,7 @@ export interface MembershipLifecycle extends Membership {
   /**
    * Asks the reachable nodes whether another process runs under the id of this node. This node does not join yet.
    *
-   * @throws EngramError `invalid_config` with the address of that process.
+   * @throws EngramError with the address of that process.
    */
   checkIdIsUnique(): Promise<void>;
   /** Publishes the addresses of this node and joins the cluster. Never rejects. */
@@ -147,12 +148,13 @@ export interface MembershipLifecycle extends Membership {
   close(): Promise<void>;
   /** Appends an event about this node to the event log. */
   recordEvent(type: ClusterEventType, detail: string): void;
-  /** Reports a broken connection to a node, which may have failed. */
-  doubt(node: NodeId): void;
-  /** Tells the other nodes that the state of this one has changed. Never rejects. */
-  publish(): Promise<void>;
-  /** Why the keys in `cluster.swim.keys_file` are not in use. Undefined if they are. */
-  readonly keysProblem?: string | undefined;
+}
+
+/** Nodes that were permanently removed from the roster and have not rejoined with another disk. */
+export function removedFrom(map: ClusterMap | undefined): ReadonlySet<NodeId> {
+  const removed = new Set(map?.removed?.map(({ id }) => id));
+  for (const { id } of map?.roster ?? []) removed.delete(id);
+  return removed;
 }
 
 /** The removed nodes of a cluster that has removed none. */
@@ -224,8 +226,4 @@ export class SingleNodeMembership implements MembershipLifecycle {
   async close(): Promise<void> {}
 
   recordEvent(): void {}
-
-  doubt(): void {}
-
-  async publish(): Promise<void> {}
 }

@@ -1,31 +1,22 @@
 import { expect, test } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
-import { peerDiscovery } from '../src/peer-discovery.js';
-
-const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
+import { discoverySources } from './peer-discovery.js';
 
 function discoveryFrom(env: Record<string, string>) {
-  return peerDiscovery(
-    resolveConfig({ env: { ENGRAM_CLUSTER_ENABLED: 'true', ...env }, flags: {} }).config.cluster,
-    log,
-  );
+  const { config } = resolveConfig({ env: { ENGRAM_CLUSTER_ENABLED: 'true', ...env }, flags: {} });
+  return discoverySources(config.cluster).map(({ name }) => name);
 }
 
 test('without sources in the configuration there is no discovery', () => {
-  expect(discoveryFrom({})).toBeUndefined();
+  expect(discoveryFrom({})).toEqual([]);
 });
 
-test('static seeds are used in addition to the listed sources', async () => {
-  await using discovery = discoveryFrom({
+test('static seeds are used in addition to the listed sources', () => {
+  const sources = discoveryFrom({
     ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'multicast',
     ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: '10.0.0.5:7946',
   });
-  expect(
-    discovery
-      ?.health()
-      .sources.map(({ source }) => source)
-      .sort(),
-  ).toEqual(['multicast', 'static']);
+  expect(sources.sort()).toEqual(['multicast', 'static']);
 });
 
 test('a source that does not work on this machine is refused, and the error names its configuration key', () => {

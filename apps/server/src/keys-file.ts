@@ -1,9 +1,23 @@
 import { readFile } from 'node:fs/promises';
-import { every, type Clock, type Log } from '@engram/kernel';
+import type { Config } from '@engram/cli/config';
+import { ClusterKeyring } from '@engram/cluster';
+import { every, type Log } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 
-/** Options of `KeysFile`. */
-export interface KeysFileOptions {
+/** The keys of the cluster, if it has any. They follow `cluster.swim.keys_file`, if that is set. */
+export function openClusterKeys(
+  { cluster: { enabled, swim } }: Config,
+  log: Pick<Log, 'warn'>,
+  everyMs?: number,
+): { readonly keyring?: ClusterKeyring; readonly file?: KeysFile } {
+  const { keys, keys_file: path } = swim;
+  if (!enabled || keys.length === 0) return {};
+  const keyring = new ClusterKeyring(keys[0]!, ...keys.slice(1));
+  const apply = ([first, ...others]: readonly string[]): void => keyring.replace(first!, ...others);
+  return { keyring, ...(path !== undefined && { file: new KeysFile({ path, keys, apply, log, everyMs }) }) };
+}
+
+interface KeysFileOptions {
   readonly path: string;
   /** The keys in use. */
   readonly keys: readonly string[];
@@ -12,7 +26,6 @@ export interface KeysFileOptions {
   readonly log: Pick<Log, 'warn'>;
   /** @default 5000 */
   readonly everyMs?: number | undefined;
-  readonly clock?: Clock | undefined;
 }
 
 /**
@@ -29,7 +42,7 @@ export class KeysFile {
   constructor(options: KeysFileOptions) {
     this.#options = options;
     this.#applied = this.#seen = options.keys.join('\n');
-    this.#stop = every(options.clock ?? backgroundClock, options.everyMs ?? 5_000, () => void this.#read());
+    this.#stop = every(backgroundClock, options.everyMs ?? 5_000, () => void this.#read());
   }
 
   /** Why the keys that are in the file now are not in use. */
@@ -79,6 +92,6 @@ export class KeysFile {
 }
 
 /** The keys of a file, one on each line. */
-export function keysIn(text: string): readonly string[] {
+function keysIn(text: string): readonly string[] {
   return text.split(/\s+/).filter((key) => key !== '');
 }

@@ -1,0 +1,135 @@
+/** Puts HTTP and gRPC in front of a node. MCP and the page are routes of HTTP. */
+import { forNodes, type Access } from '@engram/api/access/access';
+import { startGrpcServer, type GrpcServer } from '@engram/api/grpc/grpc-server';
+import { readinessOf } from '@engram/api/health/node-health';
+import { Admission } from '@engram/api/http/admission';
+import type { HttpServer } from '@engram/api/http/context';
+import type { HttpLimits } from '@engram/api/http/limits';
+import { createHttpServer, unplaced } from '@engram/api/http/server';
+import type { ServerMetrics } from '@engram/api/metrics';
+import type { Models } from '@engram/api/models/models';
+import type { NodeCertificates } from '@engram/api/tls/node-certificates';
+import type { Tracing } from '@engram/api/tracing/tracing';
+import { printableConfig, type Config, type LoadedConfig } from '@engram/cli/config';
+import type { OpenedNode } from '@engram/engine/internal/open-node';
+import { operationsAlone, type OperationsFor } from '@engram/engine/node';
+import { formatAddress, isLoopback, parseAddress } from '@engram/kernel';
+import type { CloseStack } from '@engram/kernel/node';
+import type { Logger } from 'pino';
+import { connectionLimit } from './connection-limit.js';
+import { listenHttp } from './listen.js';
+import type { OpenedBackups } from './open-backups.js';
+
+export interface ApiParts {
+  readonly node: OpenedNode;
+  readonly access: Access | undefined;
+  readonly models: Models;
+  readonly backup: OpenedBackups;
+  readonly certificates: NodeCertificates;
+  readonly metrics: ServerMetrics;
+  readonly tracing: Tracing | undefined;
+  readonly log: Logger;
+  /** What health reports besides the state of the node. */
+  readonly warnings: () => readonly string[];
+  readonly onShutdownRequested: () => void;
+}
+
+export interface Apis {
+  readonly http: HttpServer;
+  /** `host:port` with the port that was bound. */
+  readonly httpAddress: string;
+  readonly grpc: GrpcServer;
+}
+
+export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: CloseStack): Promise<Apis> {
+  const { config } = loaded;
+  const { node, access, models, backup, certificates, metrics, tracing, log } = parts;
+  const { engine, membership, replicated, routed } = node;
+
+  // A request passes the keys, the models and tracing, and then reaches the router or the engine.
+  const ofNode: OperationsFor = routed
+    ? (caller) => routed.for(caller)
+    : operationsAlone(tracing?.followRecalls(engine) ?? engine);
+  const traced = tracing?.beside(ofNode) ?? ofNode;
+  const withModels = models.addTo(traced);
+  const shared = {
+    engine,
+    operationsFor: access ? access.forClients(withModels) : withModels,
+    admission: new Admission(config.limits.stores_in_flight, config.limits.request_bytes_in_flight),
+    answers: new Admission(Infinity, config.limits.request_bytes_in_flight),
+    log,
+    metrics,
+    tracing,
+  };
+
+  const connections = connectionLimit(config.limits.connections);
+  if (connections < config.limits.connections)
+    log.warn(
+      { connections, configured: config.limits.connections },
+      'the open file limit of this process is too low for limits.connections; raise it with ulimit -n',
+    );
+
+  const http = createHttpServer({
+    ...shared,
+    access,
+    membership,
+    limits: httpLimits(config, connections),
+    allowedHosts: ownHosts(config),
+    tls: certificates.clients,
+    warnings: parts.warnings,
+    models: models.status,
+    isLocal: isLoopback(config.server.http_bind.host),
+    effectiveConfig: () => printableConfig(loaded),
+    ...(replicated && { placement: replicated, operator: replicated }),
+    backups: backup.backups,
+    restores: backup.restores,
+    onShutdownRequested: parts.onShutdownRequested,
+  });
+  stack.use(http);
+  const httpAddress = await listenHttp(http, config.server.http_bind);
+
+  const grpc = await startGrpcServer({
+    ...shared,
+    bind: formatAddress(config.server.grpc_bind),
+    authorize: access && ((path, authorization) => access.authorizeCall(path, authorization)),
+    isReady: () => readinessOf(engine.ready(), membership, replicated ?? unplaced).ready,
+    forwardedFor: forNodes(traced, access),
+    limits: {
+      maxMessageBytes: config.network.max_message_size,
+      connectionsMax: connections,
+      messageTimeoutMs: config.server.body_timeout_ms,
+    },
+    tls: certificates,
+    ...(replicated && { peers: backup.answering(replicated) }),
+    isNodeAt: (ip) =>
+      membership.nodes().some(({ address }) => address !== undefined && parseAddress(address)?.host === ip),
+  });
+  stack.defer(() => grpc.close(0));
+  return { http, httpAddress, grpc };
+}
+
+/** The host names under which clients and other nodes reach this node, including the configured ones. */
+function ownHosts({ server, cluster }: Config): readonly string[] {
+  return [
+    server.http_bind.host,
+    cluster.swim.bind.host,
+    ...(cluster.advertise ? [cluster.advertise.host] : []),
+    ...server.allowed_hosts,
+  ];
+}
+
+function httpLimits({ limits, server }: Config, connectionsMax: number): HttpLimits {
+  return {
+    bodyBytesMax: limits.body_bytes,
+    lineBytesMax: limits.line_bytes,
+    batchBodyBytesMax: limits.batch_body_bytes,
+    batchItemsMax: limits.batch_items,
+    storesInFlightMax: limits.stores_in_flight,
+    requestBytesInFlightMax: limits.request_bytes_in_flight,
+    connectionsMax,
+    headersTimeoutMs: server.headers_timeout_ms,
+    bodyTimeoutMs: server.body_timeout_ms,
+    requestTimeoutMs: server.request_timeout_ms,
+    keepAliveTimeoutMs: server.keep_alive_timeout_ms,
+  };
+}

@@ -1,0 +1,268 @@
+/**
+ * Finds the other nodes, joins them, and leaves at the end. Its callers report what happens, each in its own way.
+ *
+ * ```text
+ * discovery --seeds--> SWIM --live members--> formation --cluster id--> SWIM and cluster.json
+ * ```
+ */
+import { createDiscovery, type Discovery } from '@engram/discovery';
+import { EngramError, type Clock, type ClusterId, type Log, type NodeId, type Random } from '@engram/kernel';
+import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
+import type { PeerKeys } from '@engram/rpc';
+import { createSwim, Keyring, type SwimMember, type SwimNode } from '@engram/swim';
+import type { FormationRecord, JoinedHow } from '../../core/index.js';
+import type { ClusterDriver } from '../cluster-driver.js';
+import { ClusterMembership, startedAt, type ClusterMembershipOptions } from '../cluster-membership.js';
+import type { Host } from '../host.js';
+import { findNamesake } from '../id-conflict.js';
+import { memberMetadata, type MemberMetadata, type NodeServices } from '../member-metadata.js';
+import type { MembershipSettings } from '../node-settings.js';
+import { FormationFile } from '../storage/formation-file.js';
+import { DiscoveryLog } from './discovery-log.js';
+import { KnownPeersFile, withKnownPeers } from './known-peers-file.js';
+
+export interface MembershipParts {
+  readonly host: Pick<Host, 'clock' | 'files' | 'swim'>;
+  /** Starts to replicate once the node belongs to a cluster. */
+  readonly driver: ClusterMembershipOptions['driver'] & Pick<ClusterDriver, 'leave' | 'map'>;
+  /** Has the files `swim-epoch` (the generation), `cluster.json` (the cluster of the node) and `swim-peers.json`. */
+  readonly directory: string;
+  /** Whether the node has ever stored data. Before it belongs to a cluster, that is data from when it ran alone. */
+  readonly hasData: boolean;
+  /** The keys of the streams between nodes. They are replaced together with those of SWIM. */
+  readonly peerKeys?: PeerKeys | undefined;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+export interface MembershipObserver {
+  onJoined?(clusterId: ClusterId, how: JoinedHow): void;
+  /** Called with all other members, at most once per turn of the event loop after they have changed. */
+  onMembers?(others: readonly SwimMember<MemberMetadata>[]): void;
+}
+
+/** What `open` has read and bound. */
+interface Opened {
+  readonly swim: SwimNode<MemberMetadata>;
+  readonly keys: Keyring | undefined;
+  readonly discovery: Discovery | undefined;
+  readonly peers: KnownPeersFile | undefined;
+  readonly file: FormationFile;
+  readonly record: FormationRecord;
+}
+
+/** Time in which discovery may return the first addresses. After it, the known peers are contacted alone. */
+const knownAloneAfterMs = 1_000;
+/** Time for the check of the node id. It takes a few round trips if any node answers. */
+const idCheckMs = 5_000;
+/** Time for handing over partitions. It takes a few round trips. */
+const handOverMs = 2_000;
+const deregisterMs = 2_000;
+
+export class NodeMembership {
+  readonly swim: SwimNode<MemberMetadata>;
+  readonly discovery: Discovery | undefined;
+  readonly cluster: ClusterMembership;
+  readonly driver: MembershipParts['driver'];
+  readonly clock: Clock;
+  readonly #settings: MembershipSettings;
+  readonly #log: Log;
+  readonly #peers: KnownPeersFile | undefined;
+  readonly #observers: MembershipObserver[] = [];
+  readonly #stopFollowingKeys: (() => void) | undefined;
+  #services: NodeServices | undefined;
+
+  /**
+   * Binds the sockets. Nothing is sent yet.
+   *
+   * @throws EngramError `address_in_use`, `store_damaged`. Nothing stays bound then.
+   */
+  static open(settings: MembershipSettings, parts: MembershipParts): Promise<NodeMembership> {
+    const { cluster, advertise, protocol, keyring, reword = (error) => error } = settings;
+    const { host, driver, directory, log } = parts;
+    return CloseStack.opening(async (stack) => {
+      const file = new FormationFile(directory, cluster, driver.card.storageId, host.files);
+      const record = await file.read();
+      const peers = settings.remembersPeers ? new KnownPeersFile(directory, log, host) : undefined;
+      const known = (await peers?.read()) ?? [];
+      if (known.length > 0) log.info({ known }, 'the nodes that this node knew before its restart are contacted too');
+      const discovery = openDiscovery(settings, parts);
+      stack.defer(() => discovery?.stop());
+      const found = discovery?.seeds();
+      const keys = keyring && new Keyring(...keyring.secrets());
+      const swim = await createSwim<MemberMetadata>({
+        cluster,
+        ...(record.clusterId !== undefined && { clusterId: record.clusterId }),
+        name: driver.card.id,
+        bind: settings.bind,
+        ...(advertise !== undefined && { advertise }),
+        seeds:
+          known.length > 0
+            ? withKnownPeers(known, found, knownAloneAfterMs, host.clock)
+            : (found ?? settings.seeds ?? []),
+        preset: settings.preset,
+        ...(protocol && { protocol }),
+        metadataCodec: memberMetadata,
+        ...(keys ? { keyring: keys } : { security: 'none' }),
+        dataDirectory: directory,
+        clock: host.clock,
+        ...(host.swim && { machine: host.swim }),
+      }).catch((error: unknown) => Promise.reject(reword(error)));
+      return new NodeMembership(settings, parts, { swim, keys, discovery, peers, file, record });
+    });
+  }
+
+  private constructor(
+    settings: MembershipSettings,
+    { host, driver, hasData, peerKeys, random, log }: MembershipParts,
+    { swim, keys, discovery, peers, file, record }: Opened,
+  ) {
+    this.swim = swim;
+    this.discovery = discovery;
+    this.driver = driver;
+    this.#settings = settings;
+    this.clock = host.clock;
+    this.#log = log;
+    this.#peers = peers;
+    this.cluster = new ClusterMembership({
+      swim,
+      driver,
+      file,
+      record,
+      expect: settings.expect,
+      hasData,
+      random,
+      clock: host.clock,
+      keyIds: keys && settings.publishesKeyIds ? () => keys.ids : undefined,
+      log,
+      onJoined: (clusterId, how) => {
+        for (const observer of this.#observers) observer.onJoined?.(clusterId, how);
+        void this.#register();
+      },
+      onMembers: (others) => {
+        this.#saveAddresses(others);
+        for (const observer of this.#observers) observer.onMembers?.(others);
+      },
+    });
+    const { keyring } = settings;
+    this.#stopFollowingKeys = keyring?.onReplaced(() => {
+      keys!.replace(...keyring.secrets());
+      peerKeys?.replace(keyring.secrets());
+      const [encrypts, ...accepts] = keys!.ids;
+      log.info({ encrypts, accepts }, 'the new keys of the cluster are in use');
+      void this.publish();
+    });
+  }
+
+  observe(observer: MembershipObserver): void {
+    this.#observers.push(observer);
+  }
+
+  /**
+   * Asks the reachable nodes whether another process runs under the id of this node. Without an answer the node starts:
+   * its seeds may start later.
+   *
+   * @throws EngramError `id_conflict`
+   */
+  async checkIdIsUnique(onNoAnswer?: (error: unknown) => void): Promise<void> {
+    const { tls, joinTimeoutMs, reword = (error) => error } = this.#settings;
+    this.discovery?.start();
+    const signal = abortAfter(this.clock, Math.min(joinTimeoutMs, idCheckMs));
+    const other = await findNamesake(this.swim, tls, this.#log, signal).catch((error) => void onNoAnswer?.(error));
+    if (other === undefined) return;
+    const { address, generation } = other;
+    const node = this.swim.name as NodeId;
+    throw reword(
+      new EngramError(
+        'id_conflict',
+        `Another process runs as ${node}, and answers at ${address}; it was started ${startedAt(generation)}.`,
+        {
+          hint: 'Give each node an id and a data directory of its own. A node that moves is stopped before it is started elsewhere.',
+          details: { node, address, epoch: generation },
+        },
+      ),
+    );
+  }
+
+  /** Starts replication if the node belongs to a cluster already, and publishes where other nodes reach it. */
+  announce(services: NodeServices): Promise<void> {
+    this.#services = services;
+    return this.cluster.announce(services);
+  }
+
+  /** Settles once the seeds have answered or failed to. Those that did not answer are tried again in the background. */
+  contactSeeds(): ReturnType<SwimNode['join']> {
+    this.discovery?.start();
+    void this.#register();
+    return this.swim.join({ signal: abortAfter(this.clock, this.#settings.joinTimeoutMs) });
+  }
+
+  /** Tells the other nodes that the state of this one has changed. A node that is stopping tells nothing more. */
+  async publish(): Promise<void> {
+    await this.cluster.publish().catch(() => undefined);
+  }
+
+  /** This node chooses the next primaries and sends them the new map, so it hands over before it leaves SWIM. */
+  handOver(limitMs: number): Promise<void> {
+    return this.driver.leave(Math.min(limitMs / 2, handOverMs));
+  }
+
+  /** Announces to the other nodes and to the sources of discovery that this node leaves. `close` must follow. */
+  async leave(limitMs: number, signal: AbortSignal): ReturnType<SwimNode['leave']> {
+    const deregistered = this.#deregister(Math.min(limitMs, deregisterMs));
+    return this.swim.leave({ signal }).finally(() => deregistered);
+  }
+
+  /** Frees the port without announcing that this node leaves. */
+  async close(): Promise<void> {
+    this.#stopFollowingKeys?.();
+    this.cluster.close();
+    await Promise.all([this.swim.close(), this.discovery?.stop(), this.#peers?.flush()]);
+  }
+
+  async #register(): Promise<void> {
+    const { clusterId } = this.cluster.formation();
+    const http = this.#services?.http;
+    await this.discovery?.register({
+      cluster: this.swim.cluster,
+      nodeId: this.swim.name,
+      swim: this.swim.address,
+      ...(http !== undefined && { http, isHttps: this.#settings.isHttps ?? false }),
+      ...(clusterId !== undefined && { clusterId }),
+    });
+  }
+
+  async #deregister(limitMs: number): Promise<void> {
+    if (!this.discovery) return;
+    const failures = await Promise.race([
+      this.discovery.deregister(),
+      sleep(this.clock, limitMs).then(() => undefined),
+    ]);
+    if (failures === undefined || failures.length > 0)
+      this.#log.warn(
+        { failures },
+        'could not deregister this node from every source of discovery; its registration expires there',
+      );
+  }
+
+  #saveAddresses(others: readonly SwimMember<MemberMetadata>[]): void {
+    const isGone = ({ state }: SwimMember<MemberMetadata>): number => Number(state === 'dead' || state === 'left');
+    // Nodes that left are saved as well: when the whole cluster is stopped, every node leaves.
+    this.#peers?.save(others.toSorted((a, b) => isGone(a) - isGone(b)).map(({ address }) => address));
+  }
+}
+
+/** Undefined without sources. The node then contacts its seeds, or waits until another node contacts it. */
+function openDiscovery(
+  { discovery: sources }: MembershipSettings,
+  { host, random, log }: MembershipParts,
+): Discovery | undefined {
+  if (sources.length === 0) return undefined;
+  const discoveryLog = new DiscoveryLog(log);
+  return createDiscovery({
+    sources,
+    onEvent: (event) => discoveryLog.note(event),
+    clock: host.clock,
+    random: random.fork('discovery'),
+  });
+}

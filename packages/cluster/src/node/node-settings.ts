@@ -1,0 +1,101 @@
+/** How a node takes part in its cluster. The server derives this from its configuration, the libraries from their options. */
+import { staticSource, type DiscoverySource } from '@engram/discovery';
+import type { ClusterId, Log, Random } from '@engram/kernel';
+import type { SwimOptions, SwimPreset } from '@engram/swim';
+import type { ReplicatedNodeOptions } from './cluster-driver.js';
+import { ClusterKeyring } from './cluster-keyring.js';
+import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
+import type { Host } from './host.js';
+import type { NodeTuning } from './node-tuning.js';
+import { PeerTls } from './tls/peer-tls.js';
+
+/** The largest message between nodes, in bytes. */
+export const messageBytesMax = 16 * 1024 * 1024;
+const joinMs = 10_000;
+
+export interface MembershipSettings {
+  /** Name of the cluster. */
+  readonly cluster: ClusterId;
+  /** Number of nodes that form a new cluster by themselves. Without it somebody calls `initialize` on one node. */
+  readonly expect: number | undefined;
+  readonly bind: string;
+  readonly advertise?: string | undefined;
+  readonly preset: SwimPreset;
+  readonly protocol?: SwimOptions;
+  /** Contacted if there are no sources of discovery. */
+  readonly seeds?: readonly string[];
+  readonly discovery: readonly DiscoverySource[];
+  /** Whether the addresses of other nodes are saved, for a start at which no source of discovery answers. */
+  readonly remembersPeers: boolean;
+  readonly keyring: ClusterKeyring | undefined;
+  /** Whether other nodes learn which keys this one accepts, so that an operator can follow a rotation. */
+  readonly publishesKeyIds: boolean;
+  /** The certificate of this node, if nodes need one. */
+  readonly tls: PeerTls | undefined;
+  /** How long seeds may take to answer, in milliseconds. */
+  readonly joinTimeoutMs: number;
+  /** Whether this node serves HTTPS, for the health checks of a registry. */
+  readonly isHttps?: boolean;
+  /** Rewords an error of SWIM or of the check of the id, such as to name the keys of a configuration. */
+  readonly reword?: (error: unknown) => unknown;
+}
+
+export type ReplicationSettings = Omit<
+  ReplicatedNodeOptions,
+  'nodeId' | 'dataDirectory' | 'random' | 'log' | 'keys' | 'connect' | 'ports' | `on${string}`
+>;
+
+export interface NodeSettings {
+  readonly membership: MembershipSettings;
+  readonly replication: ReplicationSettings;
+  /** Each part has its own stream, so that a draw in one does not shift the draws in the other. */
+  readonly random: { readonly replication: Random; readonly membership: Random };
+  readonly log: Log;
+}
+
+/** Loads the certificate, if there is one. The node closes it. */
+export function settingsOfOptions(
+  host: Host,
+  options: ResolvedClusterNodeOptions,
+  tuning: NodeTuning = {},
+): NodeSettings {
+  const { id, cluster, expect, join, discovery = [], keyring, policies, log } = options;
+  const [key, ...otherKeys] = options.keys.map((each) => each.toString('base64'));
+  return {
+    membership: {
+      cluster,
+      expect,
+      bind: options.listen,
+      advertise: options.advertise,
+      preset: options.preset,
+      seeds: join,
+      discovery: discovery.length > 0 && join.length > 0 ? [staticSource({ seeds: join }), ...discovery] : discovery,
+      remembersPeers: discovery.length > 0,
+      keyring: keyring ?? (key === undefined ? undefined : new ClusterKeyring(key, ...otherKeys)),
+      publishesKeyIds: keyring !== undefined,
+      tls: options.tls && new PeerTls({ cluster, node: id, files: options.tls, log }),
+      joinTimeoutMs: joinMs,
+    },
+    replication: {
+      founding: {
+        partitions: policies.partitions,
+        factor: policies.replicas - 1,
+        ack: policies.ack,
+        partition: tuning.partitionPolicy ?? 'majority',
+        strategy: 'zone_aware',
+        expect: expect ?? 1,
+      },
+      replication: tuning.replication ?? {},
+      ...(tuning.core && { timing: tuning.core }),
+      formats: tuning.formats,
+      engine: tuning.engine?.(id, host.clock),
+      ack: policies.ack,
+      maxMessageBytes: messageBytesMax,
+      zone: options.zone,
+      rack: '',
+      partitionOf: options.partitionOf,
+    },
+    random: { replication: host.random.fork('driver'), membership: host.random.fork('formation') },
+    log,
+  };
+}

@@ -1,0 +1,163 @@
+/** Assembles a node without the servers in front of it. The server, `openMemoryNode` and the simulator all start here. */
+import {
+  formationBlocker,
+  removedFrom,
+  replicationReports,
+  ReportedMembership,
+  SingleNodeMembership,
+  type MembershipLifecycle,
+  type NodeSettings,
+} from '@engram/cluster/internal/membership';
+import {
+  clusterConflict,
+  ReplicatingNode,
+  type ClusterDriver,
+  type DataDirectory,
+  type Host,
+} from '@engram/cluster/node';
+import type { Clock, Log } from '@engram/kernel';
+import { CloseStack, within } from '@engram/kernel/node';
+import type { StoreDatabase } from '@engram/memory';
+import { openEngine, type Engine, type EngineOptions } from './engine/index.js';
+import { PeerRequests } from './requests/index.js';
+import { clusterViewOf, RoutedEngine, type RoutedEngineOptions } from './routing/index.js';
+import { stopServing, type Serving } from './stop-serving.js';
+
+/** Everything that a node uses of its machine. */
+export interface NodeHost extends Host {
+  /** On a simulated machine, the engine takes its time and its files from the host as well. */
+  readonly simulated?: { readonly directory: DataDirectory; readonly database: StoreDatabase };
+}
+
+export interface OpenNodeOptions {
+  readonly engine: Omit<EngineOptions, 'commitLog' | 'random' | 'wallClockMs'>;
+  /** Absent for a node that runs alone. */
+  readonly cluster?: NodeSettings | undefined;
+  readonly routing: Pick<RoutedEngineOptions, 'metrics' | 'retry' | 'budgetMs' | 'sessionWaitMs'> & {
+    /** Which address of a node a client is told that does not want its request forwarded. */
+    readonly service: 'http' | 'grpc';
+  };
+  /** Receives a line for each change of membership and replication. */
+  readonly reports: Log;
+  /** Wraps the parts that a request passes, such as to trace it. */
+  readonly around?:
+    | { followRecalls(engine: Engine): Engine; followRequests(requests: PeerRequests): PeerRequests }
+    | undefined;
+}
+
+export interface OpenedNode {
+  readonly engine: Engine;
+  readonly membership: MembershipLifecycle;
+  /** The following three are undefined for a node that runs alone. */
+  readonly cluster: ReplicatingNode | undefined;
+  readonly replicated: ClusterDriver | undefined;
+  readonly routed: RoutedEngine | undefined;
+  /** Closes everything without a handover. The store is flushed. */
+  close(): Promise<void>;
+}
+
+/**
+ * Opens the engine, and in a cluster replication, membership and routing. The node takes part once `membership.join` is called,
+ * when clients and other nodes can connect.
+ *
+ * @throws EngramError `data_directory_locked`, `log_damaged`, `store_damaged`, `address_in_use`, `id_conflict`. Nothing stays open
+ *   then.
+ */
+export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<OpenedNode> {
+  const { cluster: settings, reports } = options;
+  return CloseStack.opening(async (stack) => {
+    let opening: Awaited<ReturnType<typeof ReplicatingNode.openDriver>> | undefined;
+    let membership: MembershipLifecycle | undefined;
+    let cluster: ReplicatingNode | undefined;
+    stack.use(settings?.membership.tls);
+    // The port for other nodes closes after the engine, which completes its writes first.
+    stack.defer(() => cluster?.close());
+    const engine = stack.use(
+      await openEngine({
+        ...engineOn(host, options.engine),
+        ...(settings && {
+          commitLog: async (parts) => {
+            const observer = replicationReports(reports, (type, detail) => membership?.recordEvent(type, detail));
+            opening = await ReplicatingNode.openDriver(host, settings, options.engine.dataDirectory, parts, observer);
+            return opening.driver;
+          },
+        }),
+      }),
+    );
+    const close = (): Promise<void> => stack.close();
+
+    if (!settings || !opening) {
+      const elsewhere = await clusterConflict(engine.dataDirectory, host.files);
+      if (elsewhere !== undefined) reports.warn({}, `${elsewhere}; until then it takes no writes`);
+      engine.blockWritesWhile(() => elsewhere);
+      membership = new SingleNodeMembership(engine.nodeId, host.wallClockMs());
+      return { engine, membership, cluster, replicated: undefined, routed: undefined, close };
+    }
+
+    const { driver } = opening;
+    cluster = await opening.bind(engine.status().log.nextLsn > 1);
+    const reported = (membership = new ReportedMembership(cluster.peers, {
+      removed: () => removedFrom(driver.map()),
+      wallClockMs: host.wallClockMs,
+      log: reports,
+    }));
+    await stack.use(reported).checkIdIsUnique();
+    engine.blockWritesWhile(() => formationBlocker(reported) ?? driver.failure);
+    const { membership: formation } = cluster;
+    const clusterId = () => formation.formation().clusterId;
+    const requests = stack.use(new PeerRequests({ clusterId, dialer: driver.links.dialer, clock: host.clock }));
+
+    const { service, ...routing } = options.routing;
+    const routed = new RoutedEngine(options.around?.followRecalls(engine) ?? engine, {
+      ...routing,
+      cluster: {
+        ...clusterViewOf(driver, clusterId),
+        // Membership knows a new node earlier. For one that it suspects, replication knows more.
+        isAlive: (node) => {
+          const state = reported.stateOf(node);
+          return state === 'alive' || (state === 'suspect' && driver.isAlive(node));
+        },
+      },
+      partitionOf: settings.replication.partitionOf,
+      requests: options.around?.followRequests(requests) ?? requests,
+      addressOf: (node) => driver.addressOf(node, service),
+      random: host.random.fork('routing'),
+      clock: host.clock,
+    });
+    return { engine, membership, cluster, replicated: driver, routed, close };
+  });
+}
+
+function engineOn(host: NodeHost, options: OpenNodeOptions['engine']): EngineOptions {
+  const { clock, random, simulated } = host;
+  return {
+    ...options,
+    random: random.fork('engine'),
+    wallClockMs: host.wallClockMs,
+    ...(simulated && {
+      clock,
+      directory: simulated.directory,
+      wal: { ...options.wal, clock, fileSystem: host.files, random: random.fork('log') },
+      memory: { ...options.memory, clock, database: simulated.database },
+    }),
+  };
+}
+
+/** Leaves the cluster and ends the requests in flight. It gets the first half of the time for a stop. */
+export function leaveCluster(
+  { membership }: OpenedNode,
+  servers: Omit<Serving, 'leave'>,
+  graceMs: number,
+  clock?: Clock,
+): Promise<void> {
+  return stopServing({ ...servers, leave: (ms) => membership.leave(ms) }, graceMs / 2, clock);
+}
+
+/**
+ * Closes the node within the second half of the time for a stop.
+ *
+ * @returns Whether the store was flushed in time. The log has every entry either way.
+ */
+export function closeInTime(node: OpenedNode, graceMs: number, clock?: Clock): Promise<boolean> {
+  return within(graceMs / 2, node.close(), clock);
+}
