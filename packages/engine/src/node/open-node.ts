@@ -48,9 +48,10 @@ export interface OpenNodeOptions {
 export interface OpenedNode {
   readonly engine: Engine;
   readonly membership: MembershipLifecycle;
-  /** The following three are undefined for a node that runs alone. */
+  /** The following four are undefined for a node that runs alone. */
   readonly cluster: ReplicatingNode | undefined;
   readonly replicated: ClusterDriver | undefined;
+  readonly requests: PeerRequests | undefined;
   readonly routed: RoutedEngine | undefined;
   /** Closes everything without a handover. The store is flushed. */
   close(): Promise<void>;
@@ -91,7 +92,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       if (elsewhere !== undefined) reports.warn({}, `${elsewhere}; until then it takes no writes`);
       engine.blockWritesWhile(() => elsewhere);
       membership = new SingleNodeMembership(engine.nodeId, host.wallClockMs());
-      return { engine, membership, cluster, replicated: undefined, routed: undefined, close };
+      return { engine, membership, cluster, replicated: undefined, requests: undefined, routed: undefined, close };
     }
 
     const { driver } = opening;
@@ -124,7 +125,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       random: host.random.fork('routing'),
       clock: host.clock,
     });
-    return { engine, membership, cluster, replicated: driver, routed, close };
+    return { engine, membership, cluster, replicated: driver, requests, routed, close };
   });
 }
 
@@ -158,6 +159,7 @@ export function leaveCluster(
  *
  * @returns Whether the store was flushed in time. The log has every entry either way.
  */
-export function closeInTime(node: OpenedNode, graceMs: number, clock?: Clock): Promise<boolean> {
+export async function closeInTime(node: OpenedNode, graceMs: number, clock?: Clock): Promise<boolean> {
+  await node.requests?.close();
   return within(graceMs / 2, node.close(), clock);
 }
