@@ -1,7 +1,7 @@
 /** Lists the spaces of the whole cluster from the replicas on each node. */
 import { EngramError, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
-import type { LocalEngine } from './routed-operations.js';
+import type { LocalEngine } from './request-context.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import type { SpaceList } from './operations.js';
 import type { Route } from './route.js';

@@ -9,7 +9,7 @@ export type {
 } from './operations.js';
 export { operationNames, type OperationName } from './operation-names.js';
 export { RoutedEngine, type RoutedEngineOptions } from './routed-engine.js';
-export { consistencyHeader, noForwardHeader, type LocalEngine } from './routed-operations.js';
+export { consistencyHeader, noForwardHeader, type LocalEngine } from './request-context.js';
 export {
   requestRoutes,
   Router,

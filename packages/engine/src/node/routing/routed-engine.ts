@@ -15,7 +15,8 @@ import type { PeerRequests } from '../requests/peer-requests.js';
 import type { Caller, MemoryOperations } from './operations.js';
 import type { RetryOptions } from './retry.js';
 import { RecallSearch } from './recall-search.js';
-import { RoutedOperations, type LocalEngine, type OperationsParts } from './routed-operations.js';
+import type { LocalEngine, OperationsParts } from './request-context.js';
+import { RoutedOperations } from './routed-operations.js';
 import { Router, type ClusterView, type RoutingMetrics } from './router.js';
 
 /** How often a node that has clients learns the sizes of the partitions. */

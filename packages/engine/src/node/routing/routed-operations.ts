@@ -1,5 +1,5 @@
 /** The operations of one request, on any space of the cluster. */
-import { EngramError, describeValue, isNodeId, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
+import { EngramError, isNodeId, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import {
   checkCue,
   checkFilter,
@@ -13,14 +13,12 @@ import {
   type SpaceSummary,
   type MemoryDraft,
 } from '@engram/memory';
-import { partialHeader, sessionHeader } from '@engram/rpc';
 import { itemKey } from '../engine/idempotency-key.js';
 import type {
   BatchResult,
   ConflictList,
   ConflictsRequest,
   Durability,
-  Engine,
   ListRequest,
   MissingPart,
   RecallAnswer,
@@ -42,60 +40,20 @@ import {
   storeResultOf,
 } from '../messages/from-message.js';
 import { draftMessage, filterMessage, policyMessage, recallRequestMessage } from '../messages/to-message.js';
-import { clientHeader, ownRequest, provisionalHeader, readForwarded } from '../requests/forwarded.js';
-import type { ForwardedCall, PeerRequests } from '../requests/peer-requests.js';
+import { provisionalHeader } from '../requests/forwarded.js';
 import type { OperationName } from './operation-names.js';
-import type { RecallSearch } from './recall-search.js';
-import { ClientSession } from './session-token.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import { everySpace, spacesHere } from './every-space.js';
-import type { Caller, ListAnswer, MemoryOperations, ReadOptions, RecallOptions, SpaceList } from './operations.js';
+import type { ListAnswer, MemoryOperations, ReadOptions, RecallOptions, SpaceList } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
-import { consistencies, type Consistency } from './route.js';
-import type { Router, RoutedRequest } from './router.js';
-
-/** With the value 1, the client gets the address of the right node (421) instead of a forwarded answer. */
-export const noForwardHeader = 'x-engram-no-forward';
-/** Which replicas may answer a read: `primary` or `any`. */
-export const consistencyHeader = 'x-engram-consistency';
-
-/** The functions of the engine that the router uses. */
-export type LocalEngine = Pick<
-  Engine,
-  | 'nodeId'
-  | 'recallTimeoutMs'
-  | 'store'
-  | 'storeBatch'
-  | 'forget'
-  | 'get'
-  | 'list'
-  | 'recall'
-  | 'spaces'
-  | 'space'
-  | 'patterns'
-  | 'setSpacePolicy'
-  | 'listConflicts'
-  | 'decideConflict'
-  | 'newMemoryId'
-  | 'withoutPrimary'
->;
-
-export interface OperationsParts {
-  readonly engine: LocalEngine;
-  readonly router: Router;
-  readonly requests: PeerRequests;
-  readonly recalls: RecallSearch;
-  /** Time limit in milliseconds for a request without a deadline. */
-  readonly budgetMs: number;
-  /** How long a read waits until the local replica has the writes of the client, in milliseconds. */
-  readonly sessionWaitMs: number;
-  /** Maximum number of items of one batch that are in flight to one other node. */
-  readonly batchInFlightMax: number;
-}
-
-type Terms = Pick<RoutedRequest<unknown>, 'operation' | 'kind' | 'space'> &
-  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags'>>;
-type LocalAndRemote<Result> = Pick<RoutedRequest<Result>, 'local' | 'remote'>;
+import type { Consistency } from './route.js';
+import {
+  readMaybeStale,
+  RequestContext,
+  type LocalAndRemote,
+  type LocalEngine,
+  type Terms,
+} from './request-context.js';
 
 /** How a write happens on this node, on another one, and on this one without its primary. */
 interface WriteWays<Result> {
@@ -104,49 +62,16 @@ interface WriteWays<Result> {
   remote(node: NodeId, deadlineMs: number, isProvisional: boolean): Promise<Result>;
 }
 
-/** The file is long because each operation states how it is answered here and how elsewhere. */
-export class RoutedOperations implements MemoryOperations {
-  readonly #parts: OperationsParts;
-  readonly #caller: Caller;
-  /** A request is forwarded at most once. One that was forwarded is answered here or refused. */
-  readonly #mayForward: boolean;
-  /** Whether it comes from a client, and not from a node. */
-  readonly #isOfClient: boolean;
-  readonly #consistency: Consistency;
-  readonly #session: ClientSession;
-  #staleReason: string | undefined;
-
-  /**
-   * @throws EngramError `invalid_argument` for a request that a node of another cluster forwarded, for an unknown
-   *   consistency, and for a session token that is invalid or belongs to another cluster.
-   */
-  constructor(parts: OperationsParts, caller: Caller) {
-    this.#parts = parts;
-    this.#caller = caller;
-    const header = (name: string): string | undefined => caller.header(name);
-    const isForwarded = readForwarded(header, parts.router.cluster.clusterId()) !== undefined;
-    this.#mayForward = !isForwarded && caller.header(noForwardHeader) !== '1';
-    this.#isOfClient = !isForwarded && caller.header(clientHeader) !== ownRequest;
-    this.#consistency = consistencyOf(caller.header(consistencyHeader));
-    this.#session = new ClientSession(parts.router.cluster, caller.header(sessionHeader));
-  }
-
-  get session(): string | undefined {
-    return this.#session.token;
-  }
-
-  get staleReason(): string | undefined {
-    return this.#staleReason;
-  }
-
+/** Each operation states how it is answered on this node, and how by another. */
+export class RoutedOperations extends RequestContext implements MemoryOperations {
   store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
-    return this.#store('store', draft, options, this.#budgetMs());
+    return this.#store('store', draft, options, this.budgetMs());
   }
 
   /** Items for other nodes are forwarded one by one. Items for this node are stored together. */
   async storeBatch(drafts: readonly MemoryDraft[], options: WriteOptions = {}): Promise<readonly BatchResult[]> {
-    const { engine, router, batchInFlightMax } = this.#parts;
-    const endsAtMs = router.nowMs() + this.#budgetMs();
+    const { engine, router, batchInFlightMax } = this.parts;
+    const endsAtMs = router.nowMs() + this.budgetMs();
     const results = new Array<BatchResult>(drafts.length);
     const ours: number[] = [];
     const theirs = new Map<NodeId | undefined, number[]>();
@@ -186,10 +111,10 @@ export class RoutedOperations implements MemoryOperations {
           return ours.map(() => refusal(error));
         });
       for (const [place, index] of ours.entries()) results[index] = stored[place]!;
-      for (const result of stored) if (result.outcome !== 'refused') this.#wrote(result);
+      for (const result of stored) if (result.outcome !== 'refused') this.wrote(result);
       // The primary may have changed before the items reached the log. Items that were refused for this reason are
       // forwarded, or accepted provisionally.
-      const moved = ours.filter((index) => this.#mayForward && isMoved(results[index]!, drafts[index]!, engine));
+      const moved = ours.filter((index) => this.mayForward && isMoved(results[index]!, drafts[index]!, engine));
       await forEachConcurrent(batchInFlightMax, moved, alone);
     };
     await Promise.all([
@@ -200,17 +125,17 @@ export class RoutedOperations implements MemoryOperations {
   }
 
   forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
-    const { engine, requests } = this.#parts;
+    const { engine, requests } = this.parts;
     // Forgetting is idempotent: a forgotten memory stays forgotten.
     return this.#write({ operation: 'forget', kind: 'write', space, idempotent: true }, options, {
-      local: async () => this.#wrote(await engine.forget(space, id, options)),
+      local: async () => this.wrote(await engine.forget(space, id, options)),
       provisional: (replica) => replica.forget(space, id),
       remote: async (node, deadlineMs, isProvisional) => {
         const { durability } = await requests.forward(
           node,
           'forget',
           { memorySpace: space, id, ack: ackMessage(options.ack) },
-          this.#writing(deadlineMs, true, isProvisional),
+          this.writing(deadlineMs, true, isProvisional),
         );
         return { durability: durabilityOf(durability) };
       },
@@ -218,30 +143,24 @@ export class RoutedOperations implements MemoryOperations {
   }
 
   get(space: SpaceId, id: MemoryId): Promise<Memory> {
-    const { engine, requests } = this.#parts;
-    return this.#read(
+    const { engine, requests } = this.parts;
+    return this.read(
       { operation: 'get', kind: 'read', space },
       {
         local: () => engine.get(space, id),
         remote: async (node, deadlineMs, staleReason) =>
           memoryOf(
-            (
-              await requests.forward(
-                node,
-                'get',
-                { memorySpace: space, id },
-                this.#reading(deadlineMs, this.#asked(staleReason)),
-              )
-            ).memory,
+            (await requests.forward(node, 'get', { memorySpace: space, id }, this.reading(deadlineMs, staleReason)))
+              .memory,
           ),
       },
     );
   }
 
   list(space: SpaceId, request: ListRequest & ReadOptions): Promise<ListAnswer> {
-    const { engine, requests } = this.#parts;
-    const { tag, limit, after, embeddings = false, consistency = this.#consistency } = request;
-    return this.#read(
+    const { engine, requests } = this.parts;
+    const { tag, limit, after, embeddings = false, consistency = this.consistency } = request;
+    return this.read(
       { operation: 'list', kind: 'read', space, consistency },
       {
         local: () => engine.list(space, request),
@@ -252,7 +171,7 @@ export class RoutedOperations implements MemoryOperations {
             node,
             'list',
             { memorySpace: space, tag, limit, after, includeEmbeddings: embeddings, whenAfter, whenBefore, metadata },
-            this.#reading(deadlineMs, this.#asked(staleReason, consistency)),
+            this.reading(deadlineMs, staleReason, consistency),
           );
           return {
             memories: memories.map(memoryOf),
@@ -266,42 +185,37 @@ export class RoutedOperations implements MemoryOperations {
 
   async recall(request: RecallRequest & RecallOptions): Promise<RecallAnswer> {
     const answer = await this.#recall(request);
-    if (answer.partial && this.#isOfClient) this.#parts.router.metrics?.answeredPartially();
+    if (answer.partial && this.isOfClient) this.parts.router.metrics?.answeredPartially();
     return answer;
   }
 
   async #recall(request: RecallRequest & RecallOptions): Promise<RecallAnswer> {
     checkCue(request.cue);
     checkRecallOptions(request);
-    const { engine } = this.#parts;
-    const { consistency = this.#consistency, timeoutMs = engine.recallTimeoutMs } = request;
+    const { engine } = this.parts;
+    const { consistency = this.consistency, timeoutMs = engine.recallTimeoutMs } = request;
     const spaces = request.spaces === '*' ? '*' : [...new Set(request.spaces)];
     const [first, ...others] = spaces;
     // A request for some partitions comes from another node, and this one answers from its replicas.
     const isPart = request.partitions !== undefined;
     if (spaces === '*' || first === undefined || others.length > 0 || isPart)
-      return this.#recallEverywhere(request, spaces, consistency, this.#budgetMs(timeoutMs));
+      return this.#recallEverywhere(request, spaces, consistency, this.budgetMs(timeoutMs));
     const terms = {
       operation: 'recall',
       kind: 'read',
       space: first as SpaceId,
       consistency,
-      budgetMs: this.#budgetMs(timeoutMs),
+      budgetMs: this.budgetMs(timeoutMs),
     } as const;
     const remote = async (node: NodeId, deadlineMs: number, staleReason: string | undefined): Promise<RecallAnswer> => {
       // The other node gets less than the remaining time, so that its answer arrives before the deadline.
       const message = recallRequestMessage(request, spaces, Math.max(1, Math.floor(deadlineMs * 0.9)));
       const answer = recallAnswerOf(
-        await this.#parts.requests.forward(
-          node,
-          'recall',
-          message,
-          this.#reading(deadlineMs, this.#asked(staleReason, consistency)),
-        ),
+        await this.parts.requests.forward(node, 'recall', message, this.reading(deadlineMs, staleReason, consistency)),
       );
       return this.#markStale(first as SpaceId, staleReason, answer);
     };
-    return this.#read(terms, {
+    return this.read(terms, {
       local: async (staleReason) =>
         this.#markStale(first as SpaceId, staleReason, await this.#recallFromEngine(request, 1)),
       remote,
@@ -310,19 +224,19 @@ export class RoutedOperations implements MemoryOperations {
 
   /** Asks each node at most once. A request that was forwarded, or must not be, is answered from the local replicas. */
   async listSpaces(): Promise<SpaceList> {
-    const { engine, router } = this.#parts;
-    if (!this.#mayForward) return spacesHere(router, engine);
-    return everySpace(router, engine, (node, deadlineMs) => this.#spacesOf(node, deadlineMs), this.#budgetMs());
+    const { engine, router } = this.parts;
+    if (!this.mayForward) return spacesHere(router, engine);
+    return everySpace(router, engine, (node, deadlineMs) => this.#spacesOf(node, deadlineMs), this.budgetMs());
   }
 
   space(space: SpaceId): Promise<SpaceSummary> {
-    const { engine, requests } = this.#parts;
-    return this.#read(
+    const { engine, requests } = this.parts;
+    return this.read(
       { operation: 'spaces', kind: 'read', space },
       {
         local: () => engine.space(space),
         remote: async (node, deadlineMs, staleReason) => {
-          const call = this.#reading(deadlineMs, this.#asked(staleReason));
+          const call = this.reading(deadlineMs, staleReason);
           return spaceSummaryOf((await requests.forward(node, 'getSpace', { memorySpace: space }, call)).space);
         },
       },
@@ -330,13 +244,13 @@ export class RoutedOperations implements MemoryOperations {
   }
 
   patterns(space: SpaceId, limit: number): Promise<readonly Pattern[]> {
-    const { engine, requests } = this.#parts;
-    return this.#read(
+    const { engine, requests } = this.parts;
+    return this.read(
       { operation: 'patterns', kind: 'read', space },
       {
         local: () => engine.patterns(space, limit),
         remote: async (node, deadlineMs, staleReason) => {
-          const call = this.#reading(deadlineMs, this.#asked(staleReason));
+          const call = this.reading(deadlineMs, staleReason);
           return (await requests.forward(node, 'listPatterns', { memorySpace: space, limit }, call)).patterns.map(
             patternOf,
           );
@@ -349,15 +263,15 @@ export class RoutedOperations implements MemoryOperations {
     space: SpaceId,
     policy: SpacePolicy,
   ): Promise<{ readonly summary: SpaceSummary; readonly durability: Durability }> {
-    const { engine, requests } = this.#parts;
-    return this.#run(
+    const { engine, requests } = this.parts;
+    return this.run(
       // A policy is replaced as a whole, so the request is idempotent.
       { operation: 'set_space_policy', kind: 'write', space, idempotent: true },
       {
-        local: async () => this.#wrote(await engine.setSpacePolicy(space, policy)),
+        local: async () => this.wrote(await engine.setSpacePolicy(space, policy)),
         remote: async (node, deadlineMs) => {
           const request = { memorySpace: space, policy: policyMessage(policy) };
-          const answer = await requests.forward(node, 'setSpacePolicy', request, this.#writing(deadlineMs, true));
+          const answer = await requests.forward(node, 'setSpacePolicy', request, this.writing(deadlineMs, true));
           return { summary: spaceSummaryOf(answer.space), durability: durabilityOf(answer.durability) };
         },
       },
@@ -366,16 +280,16 @@ export class RoutedOperations implements MemoryOperations {
 
   /** Asks all nodes, because each knows only the conflicts in its replicas. */
   async listConflicts(request: ConflictsRequest): Promise<ConflictList> {
-    const { engine, requests, router } = this.#parts;
+    const { engine, requests, router } = this.parts;
     const here = engine.listConflicts(request);
     const map = router.cluster.map();
-    if (!this.#mayForward || map === undefined) return here;
+    if (!this.mayForward || map === undefined) return here;
     const answers = new Map<NodeId, readonly Conflict[]>([[engine.nodeId, here.conflicts]]);
     const missingNodes: NodeId[] = [];
     const others = map.roster.map(({ id }) => id).filter((id) => id !== engine.nodeId);
     await forEachConcurrent(4, others, async (node) => {
       const message = { limit: request.limit, includeDecided: request.which === 'all' };
-      const call = this.#reading(this.#budgetMs() / 2, 'any');
+      const call = this.reading(this.budgetMs() / 2, undefined, 'any');
       const answer = router.cluster.isAlive(node)
         ? await requests.forward(node, 'listConflicts', message, call).catch(() => undefined)
         : undefined;
@@ -394,14 +308,14 @@ export class RoutedOperations implements MemoryOperations {
   }
 
   decideConflict(space: SpaceId, id: MemoryId, resolution: Resolution): Promise<Conflict> {
-    const { engine, requests } = this.#parts;
-    return this.#run(
+    const { engine, requests } = this.parts;
+    return this.run(
       { operation: 'conflicts', kind: 'write', space, idempotent: true },
       {
         local: () => engine.decideConflict(space, id, resolution),
         remote: async (node, deadlineMs) => {
           const request = { memorySpace: space, id, ...resolutionMessage(resolution) };
-          const { conflict } = await requests.forward(node, 'decideConflict', request, this.#writing(deadlineMs, true));
+          const { conflict } = await requests.forward(node, 'decideConflict', request, this.writing(deadlineMs, true));
           return conflictOf(conflict);
         },
       },
@@ -410,11 +324,11 @@ export class RoutedOperations implements MemoryOperations {
 
   /** Lists the spaces in the replicas of another node. */
   async #spacesOf(node: NodeId, deadlineMs: number): Promise<SpaceList> {
-    const { requests, router } = this.#parts;
+    const { requests, router } = this.parts;
     const endsAtMs = router.nowMs() + deadlineMs;
     const spaces: SpaceSummary[] = [];
     for (let after: string | undefined; ; ) {
-      const call = this.#reading(endsAtMs - router.nowMs(), 'primary');
+      const call = this.reading(endsAtMs - router.nowMs(), undefined, 'primary');
       const page = await requests.forward(node, 'listSpaces', { limit: spacesPerRequest, after }, call);
       spaces.push(...page.spaces.map(spaceSummaryOf));
       after = page.next;
@@ -431,7 +345,7 @@ export class RoutedOperations implements MemoryOperations {
   }
 
   #store(operation: OperationName, given: MemoryDraft, options: WriteOptions, budgetMs: number): Promise<StoreResult> {
-    const { engine, requests } = this.#parts;
+    const { engine, requests } = this.parts;
     const { ack, idempotencyKey } = options;
     // With an id, a write that the primary may have taken can be taken provisionally as well.
     const needsId =
@@ -439,7 +353,7 @@ export class RoutedOperations implements MemoryOperations {
     const draft = needsId ? { ...given, id: engine.newMemoryId() } : given;
     const repeatable = draft.id !== undefined || idempotencyKey !== undefined;
     return this.#write({ operation, kind: 'write', space: draft.space, idempotent: repeatable, budgetMs }, options, {
-      local: async () => this.#wrote(await engine.store(draft, options)),
+      local: async () => this.wrote(await engine.store(draft, options)),
       provisional: (replica) => replica.store(draft, options),
       remote: async (node, deadlineMs, isProvisional) => {
         // Validates the draft like the engine does, with a placeholder id, so that an invalid one is refused
@@ -450,7 +364,7 @@ export class RoutedOperations implements MemoryOperations {
             node,
             'store',
             { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey },
-            this.#writing(deadlineMs, repeatable, isProvisional),
+            this.writing(deadlineMs, repeatable, isProvisional),
           ),
           draft,
         );
@@ -466,20 +380,20 @@ export class RoutedOperations implements MemoryOperations {
     const {
       engine: { withoutPrimary },
       router,
-    } = this.#parts;
-    const { space, budgetMs = this.#budgetMs() } = terms;
+    } = this.parts;
+    const { space, budgetMs = this.budgetMs() } = terms;
     const partition = router.partitionOf(space);
     const ordinary: LocalAndRemote<Result> = {
       local: ways.local,
       remote: (node, deadlineMs) => ways.remote(node, deadlineMs, false),
     };
-    if (withoutPrimary === undefined) return this.#run(terms, ordinary);
-    if (!this.#mayForward && this.#caller.header(provisionalHeader) === '1' && !router.cluster.leads(partition))
+    if (withoutPrimary === undefined) return this.run(terms, ordinary);
+    if (!this.mayForward && this.caller.header(provisionalHeader) === '1' && !router.cluster.leads(partition))
       return ways.provisional(withoutPrimary);
     const hasReplica = router.hasReplica(partition);
-    if (!this.#mayForward || (hasReplica && !withoutPrimary.accepts(space))) return this.#run(terms, ordinary);
+    if (!this.mayForward || (hasReplica && !withoutPrimary.accepts(space))) return this.run(terms, ordinary);
     if (ack !== undefined)
-      return this.#run(terms, ordinary).catch((error: unknown) => {
+      return this.run(terms, ordinary).catch((error: unknown) => {
         throw hasReplica && isWithoutPrimary(error, false) ? wouldBeAccepted(error as EngramError) : error;
       });
     const endsAtMs = router.nowMs() + budgetMs;
@@ -489,7 +403,7 @@ export class RoutedOperations implements MemoryOperations {
     try {
       // Without a replica, nobody knows yet whether one may take the write.
       const isPatient = !hasReplica && hasQuorum;
-      return await this.#run(terms, ordinary, isPatient ? budgetMs : waitMs);
+      return await this.run(terms, ordinary, isPatient ? budgetMs : waitMs);
     } catch (error) {
       if (!isWithoutPrimary(error, terms.idempotent === true)) throw error;
       // The primary may have the write all the same, and then a refusal here would say the wrong thing.
@@ -513,7 +427,7 @@ export class RoutedOperations implements MemoryOperations {
     consistency: Consistency,
     deadlineMs: number,
   ): Promise<RecallAnswer> {
-    const { engine, router, requests, recalls } = this.#parts;
+    const { engine, router, requests, recalls } = this.parts;
     const map = router.cluster.map();
     const named = new Map<number, SpaceId[]>();
     for (const space of asked === '*' ? [] : asked) {
@@ -522,7 +436,7 @@ export class RoutedOperations implements MemoryOperations {
     }
     const partitions = asked === '*' ? [...(map?.table.keys() ?? [])] : [...named.keys()];
     const isHere = consistency === 'any' && partitions.every((partition) => router.hasReplica(partition));
-    if (!this.#mayForward || map === undefined || partitions.length === 0 || isHere)
+    if (!this.mayForward || map === undefined || partitions.length === 0 || isHere)
       return this.#recallHere(request, asked);
     const self = engine.nodeId;
     // Asked once for each node, and not for each of a thousand partitions.
@@ -534,7 +448,7 @@ export class RoutedOperations implements MemoryOperations {
       partitions,
       named,
       deadlineMs,
-      signal: this.#caller.signal,
+      signal: this.caller.signal,
       onImproved: request.onImproved,
       partitionOf: (space) => router.partitionOf(space),
       order: (replicas) => {
@@ -551,10 +465,12 @@ export class RoutedOperations implements MemoryOperations {
           spaces,
           Math.max(1, Math.floor(leftMs * 0.9)),
         );
-        return recallAnswerOf(await requests.forward(node, 'recall', message, this.#reading(leftMs, consistency)));
+        return recallAnswerOf(
+          await requests.forward(node, 'recall', message, this.reading(leftMs, undefined, consistency)),
+        );
       },
     });
-    if (this.#isOfClient) router.metrics?.gathered(askedNodes.size, answer.tookMs / 1_000);
+    if (this.isOfClient) router.metrics?.gathered(askedNodes.size, answer.tookMs / 1_000);
     return answer;
   }
 
@@ -564,13 +480,13 @@ export class RoutedOperations implements MemoryOperations {
    * as missing.
    */
   async #recallHere(request: RecallRequest & ReadOptions, asked: readonly SpaceId[] | '*'): Promise<RecallAnswer> {
-    const { engine, router, recalls } = this.#parts;
+    const { engine, router, recalls } = this.parts;
     const map = router.cluster.map();
     if (map === undefined) return this.#recallWithoutMap(request, asked);
     const partitions =
       asked === '*' ? (request.partitions ?? [...map.table.keys()]) : asked.map((space) => router.partitionOf(space));
     const wanted = new Set(partitions);
-    const behind = await this.#behind(partitions, request.timeoutMs);
+    const behind = await this.behind(partitions, request.timeoutMs);
     const isAbsent = (partition: number): boolean => !router.hasReplica(partition) || behind.has(partition);
     const here = (asked === '*' ? spacesWithin(engine, request).map(({ space }) => space) : asked).filter(
       (space) => wanted.has(router.partitionOf(space)) && !isAbsent(router.partitionOf(space)),
@@ -586,7 +502,7 @@ export class RoutedOperations implements MemoryOperations {
     for (const [index, partition] of partitions.entries()) {
       const late = isAbsent(partition)
         ? undefined
-        : this.#staleness(partition, memories.get(partition) ?? 0, request.consistency ?? this.#consistency);
+        : this.#staleness(partition, memories.get(partition) ?? 0, request.consistency ?? this.consistency);
       const reason = !router.hasReplica(partition) ? notHeld : behind.has(partition) ? notWrittenYet : late?.reason;
       if (reason === undefined) continue;
       share += (late?.share ?? 1) * shareOf(partition);
@@ -616,7 +532,7 @@ export class RoutedOperations implements MemoryOperations {
     memories: number,
     consistency: Consistency,
   ): { readonly share: number; readonly reason: string } | undefined {
-    const { cluster } = this.#parts.router;
+    const { cluster } = this.parts.router;
     if (consistency === 'any' || cluster.leads(partition)) return undefined;
     const lacking = cluster.entriesLacking?.(partition);
     if (lacking === 0) return undefined;
@@ -627,7 +543,7 @@ export class RoutedOperations implements MemoryOperations {
   }
 
   async #recallFromEngine(request: RecallRequest, partitions: number): Promise<RecallAnswer> {
-    const { engine, router } = this.#parts;
+    const { engine, router } = this.parts;
     const beganMs = router.nowMs();
     const answer = await engine.recall(request);
     if (request.explain !== true) return answer;
@@ -636,7 +552,7 @@ export class RoutedOperations implements MemoryOperations {
 
   /** Numbers of memories in the local replicas, by partition. */
   #sizes(): ReadonlyMap<number, number> {
-    const { engine, router } = this.#parts;
+    const { engine, router } = this.parts;
     const sizes = new Map<number, number>();
     for (const { space, memories } of engine.spaces()) {
       const partition = router.partitionOf(space);
@@ -650,18 +566,17 @@ export class RoutedOperations implements MemoryOperations {
    * comes from the data at its last stop.
    */
   async #recallWithoutMap(request: RecallRequest, asked: readonly SpaceId[] | '*'): Promise<RecallAnswer> {
-    const { engine, router } = this.#parts;
+    const { engine, router } = this.parts;
     const route = router.chooseRoute(0, 'read', 'primary');
     const staleReason = 'staleReason' in route ? route.staleReason : undefined;
     if (staleReason === undefined) return this.#recallFromEngine(request, 1);
     const summaries = spacesWithin(engine, request).filter(({ space }) => asked === '*' || asked.includes(space));
     const spaces = asked === '*' ? summaries.map(({ space }) => space) : asked;
-    const behind = await this.#behind(
+    const behind = await this.behind(
       spaces.map((space) => router.partitionOf(space)),
       request.timeoutMs,
     );
-    for (const space of spaces)
-      if (behind.has(router.partitionOf(space))) throw this.#session.behind(space, router.partitionOf(space));
+    for (const space of spaces) if (behind.has(router.partitionOf(space))) throw this.behindError(space);
     const answer = await readMaybeStale(
       staleReason,
       asked === '*' ? defaultSpace : (asked[0] ?? defaultSpace),
@@ -678,21 +593,9 @@ export class RoutedOperations implements MemoryOperations {
     );
   }
 
-  /** The partitions whose local replica still lacks writes of the client after the wait. */
-  async #behind(partitions: readonly number[], timeoutMs: number | undefined): Promise<ReadonlySet<number>> {
-    const waitMs = this.#waitUntilMs(this.#budgetMs(timeoutMs)) - this.#parts.router.nowMs();
-    const lagging = partitions.filter(
-      (partition) => this.#session.isBehind(partition) && this.#parts.router.hasReplica(partition),
-    );
-    const late = await Promise.all(
-      lagging.map(async (partition) => ((await this.#session.waitUntilCurrent(partition, waitMs)) ? [] : [partition])),
-    );
-    return new Set(late.flat());
-  }
-
   #markStale(space: SpaceId, staleReason: string | undefined, answer: RecallAnswer): RecallAnswer {
     if (staleReason === undefined) return answer;
-    const { engine, router } = this.#parts;
+    const { engine, router } = this.parts;
     const partition = router.partitionOf(space);
     // A replica on another node has at least the memories in its answer.
     const share = router.hasReplica(partition)
@@ -710,124 +613,6 @@ export class RoutedOperations implements MemoryOperations {
       },
     ]);
   }
-
-  /**
-   * Reads from one space. The node that answers has all writes of the client to the space, or refuses. Only a node
-   * that has every write may answer that something does not exist.
-   */
-  #read<Result>(terms: Terms, given: LocalAndRemote<Result>): Promise<Result> {
-    const { space } = terms;
-    const partition = this.#parts.router.partitionOf(space);
-    const answered = async (staleReason: string | undefined, read: () => Promise<Result>): Promise<Result> => {
-      const result = await readMaybeStale(staleReason, space, read);
-      this.#staleReason ??= staleReason;
-      return result;
-    };
-    // The primary does not know the writes that wait for it.
-    if (this.#parts.engine.withoutPrimary?.isWaiting(space) === true && this.#parts.router.hasReplica(partition))
-      return answered(notHandedOver, async () => given.local(notHandedOver));
-    const ways: LocalAndRemote<Result> = {
-      local: (staleReason) => answered(staleReason, async () => given.local(staleReason)),
-      remote: (node, deadlineMs, staleReason) =>
-        answered(staleReason, () => given.remote(node, deadlineMs, staleReason)),
-    };
-    if (!this.#session.covers(partition)) return this.#run(terms, ways);
-    const waitUntilMs = this.#waitUntilMs(terms.budgetMs);
-    // A request that was forwarded to this node must be answered here, so this node can only wait.
-    const lags = this.#mayForward ? () => this.#session.isBehind(partition) : undefined;
-    return this.#run(
-      { ...terms, lags },
-      {
-        ...ways,
-        local: async (staleReason) => {
-          const { router } = this.#parts;
-          if (!(await this.#session.waitUntilCurrent(partition, waitUntilMs - router.nowMs())))
-            throw this.#session.behind(space, partition);
-          // Another node may have become primary during the wait.
-          const route = router.chooseRoute(partition, 'read', terms.consistency ?? this.#consistency);
-          return ways.local(
-            staleReason ?? (route.kind === 'local' ? route.staleReason : 'another node leads it by now'),
-          );
-        },
-      },
-    );
-  }
-
-  /** The wait ends early enough for a refusal to arrive within the time limit. */
-  #waitUntilMs(budgetMs: number = this.#budgetMs()): number {
-    return this.#parts.router.nowMs() + Math.min(this.#parts.sessionWaitMs, budgetMs * 0.9);
-  }
-
-  #run<Result>(
-    terms: Terms,
-    { local, remote }: LocalAndRemote<Result>,
-    budgetMs = terms.budgetMs ?? this.#budgetMs(),
-  ): Promise<Result> {
-    const { operation, kind, space, consistency = this.#consistency, idempotent = true, lags } = terms;
-    const [mayForward, caller] = [this.#mayForward, this.#caller];
-    return this.#parts.router.run({
-      operation,
-      kind,
-      space,
-      consistency,
-      idempotent,
-      mayForward,
-      budgetMs,
-      caller,
-      lags,
-      local,
-      remote,
-    });
-  }
-
-  #budgetMs(ms: number = this.#parts.budgetMs): number {
-    return Math.min(ms, this.#caller.remainingMs());
-  }
-
-  /** A replica that answers instead of its primary must not require the primary either. */
-  #asked(staleReason: string | undefined, consistency = this.#consistency): Consistency {
-    return staleReason === undefined ? consistency : 'any';
-  }
-
-  /** The session token is forwarded: the other node waits for the writes of the client, or refuses. */
-  #reading(deadlineMs: number, consistency: Consistency): ForwardedCall {
-    return this.#call(
-      deadlineMs,
-      true,
-      (name) => (name === consistencyHeader ? consistency : this.#caller.header(name)),
-      (header) => void (this.#staleReason ??= header(partialHeader)),
-    );
-  }
-
-  /** The session token is not forwarded, because a write does not depend on earlier writes of the client. */
-  #writing(deadlineMs: number, idempotent: boolean, isProvisional = false): ForwardedCall {
-    return this.#call(
-      deadlineMs,
-      idempotent,
-      (name) => {
-        if (name === provisionalHeader) return isProvisional ? '1' : undefined;
-        return name === consistencyHeader || name === sessionHeader ? undefined : this.#caller.header(name);
-      },
-      (header) => this.#session.mergeToken(header(sessionHeader)),
-    );
-  }
-
-  #call(
-    deadlineMs: number,
-    idempotent: boolean,
-    header: ForwardedCall['header'],
-    onAnswer: NonNullable<ForwardedCall['onAnswer']>,
-  ): ForwardedCall {
-    const { requestId, signal } = this.#caller;
-    return { header, deadlineMs, requestId, idempotent, signal, onAnswer };
-  }
-
-  /** Adds the position of the write to the session. */
-  #wrote<Written extends { readonly durability: Durability }>(written: Written): Written {
-    const { token } = written.durability;
-    if (token !== undefined) this.#session.recordWrite(token);
-    return written;
-  }
 }
 
 /** How long a write without a majority looks for its primary, if a replica may take it. */
@@ -837,33 +622,8 @@ const withoutMajorityMs = 300;
 const spacesPerRequest = 10_000;
 
 const notHeld = 'the node that was asked has no copy of it';
-const notHandedOver = 'writes that this node has accepted are on their way to the primary';
 const notHeard = 'a copy was searched that has no recent report from its primary, and may lack the latest memories';
 const notWrittenYet = 'the copy that was searched does not have the writes of the session token yet';
-
-/** A replica that may lack the latest writes must not report that something does not exist. */
-async function readMaybeStale<Result>(
-  staleReason: string | undefined,
-  space: SpaceId,
-  read: () => Promise<Result>,
-): Promise<Result> {
-  try {
-    return await read();
-  } catch (error) {
-    if (staleReason === undefined) throw error;
-    if (!(error instanceof EngramError) || (error.code !== 'memory_not_found' && error.code !== 'space_not_found'))
-      throw error;
-    throw new EngramError(
-      'unavailable',
-      `It was not found in the only copy of space ${space} that can be read, which may lack the latest writes: ${staleReason}.`,
-      {
-        hint: 'Try again in a moment; a copy that has every write becomes the primary.',
-        cause: error,
-        details: { space },
-      },
-    );
-  }
-}
 
 /** The spaces that `*` stands for, as far as this node has a replica of them. */
 function spacesWithin(engine: LocalEngine, { spaces, within }: RecallRequest): readonly SpaceSummary[] {
@@ -907,15 +667,4 @@ function isWithoutPrimary(error: unknown, isRepeatable: boolean): boolean {
 
 function isIndeterminate(error: unknown): boolean {
   return error instanceof EngramError && error.details['indeterminate'] === true;
-}
-
-function consistencyOf(value: string | undefined): Consistency {
-  if (value === undefined) return 'primary';
-  const known = consistencies.find((one) => one === value);
-  if (known !== undefined) return known;
-  throw new EngramError(
-    'invalid_argument',
-    `${consistencyHeader} is ${describeValue(value)}; it must be ${consistencies.join(' or ')}.`,
-    { details: { field: consistencyHeader } },
-  );
 }

@@ -1,0 +1,258 @@
+import { EngramError, describeValue, type SpaceId } from '@engram/kernel';
+import { partialHeader, sessionHeader } from '@engram/rpc';
+import type { Durability, Engine } from '../engine/index.js';
+import { clientHeader, ownRequest, provisionalHeader, readForwarded } from '../requests/forwarded.js';
+import type { ForwardedCall, PeerRequests } from '../requests/peer-requests.js';
+import type { RecallSearch } from './recall-search.js';
+import { ClientSession } from './session-token.js';
+import type { Caller } from './operations.js';
+import { consistencies, type Consistency } from './route.js';
+import type { Router, RoutedRequest } from './router.js';
+
+/** With the value 1, the client gets the address of the right node (421) instead of a forwarded answer. */
+export const noForwardHeader = 'x-engram-no-forward';
+/** Which replicas may answer a read: `primary` or `any`. */
+export const consistencyHeader = 'x-engram-consistency';
+
+/** The functions of the engine that the router uses. */
+export type LocalEngine = Pick<
+  Engine,
+  | 'nodeId'
+  | 'recallTimeoutMs'
+  | 'store'
+  | 'storeBatch'
+  | 'forget'
+  | 'get'
+  | 'list'
+  | 'recall'
+  | 'spaces'
+  | 'space'
+  | 'patterns'
+  | 'setSpacePolicy'
+  | 'listConflicts'
+  | 'decideConflict'
+  | 'newMemoryId'
+  | 'withoutPrimary'
+>;
+
+export interface OperationsParts {
+  readonly engine: LocalEngine;
+  readonly router: Router;
+  readonly requests: PeerRequests;
+  readonly recalls: RecallSearch;
+  /** Time limit in milliseconds for a request without a deadline. */
+  readonly budgetMs: number;
+  /** How long a read waits until the local replica has the writes of the client, in milliseconds. */
+  readonly sessionWaitMs: number;
+  /** Maximum number of items of one batch that are in flight to one other node. */
+  readonly batchInFlightMax: number;
+}
+
+export type Terms = Pick<RoutedRequest<unknown>, 'operation' | 'kind' | 'space'> &
+  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags'>>;
+export type LocalAndRemote<Result> = Pick<RoutedRequest<Result>, 'local' | 'remote'>;
+
+const notHandedOver = 'writes that this node has accepted are on their way to the primary';
+
+/** What the headers of one request say, and what its reads and writes add to them: the session, and why it may be stale. */
+export class RequestContext {
+  readonly parts: OperationsParts;
+  readonly caller: Caller;
+  /** A request is forwarded at most once. One that was forwarded is answered here or refused. */
+  readonly mayForward: boolean;
+  /** Whether it comes from a client, and not from a node. */
+  readonly isOfClient: boolean;
+  readonly consistency: Consistency;
+  readonly #session: ClientSession;
+  #staleReason: string | undefined;
+
+  /**
+   * @throws EngramError `invalid_argument` for a request that a node of another cluster forwarded, for an unknown
+   *   consistency, and for a session token that is invalid or belongs to another cluster.
+   */
+  constructor(parts: OperationsParts, caller: Caller) {
+    this.parts = parts;
+    this.caller = caller;
+    const header = (name: string): string | undefined => caller.header(name);
+    const isForwarded = readForwarded(header, parts.router.cluster.clusterId()) !== undefined;
+    this.mayForward = !isForwarded && caller.header(noForwardHeader) !== '1';
+    this.isOfClient = !isForwarded && caller.header(clientHeader) !== ownRequest;
+    this.consistency = consistencyOf(caller.header(consistencyHeader));
+    this.#session = new ClientSession(parts.router.cluster, caller.header(sessionHeader));
+  }
+
+  get session(): string | undefined {
+    return this.#session.token;
+  }
+
+  get staleReason(): string | undefined {
+    return this.#staleReason;
+  }
+
+  /**
+   * Reads from one space. The node that answers has all writes of the client to the space, or refuses. Only a node
+   * that has every write may answer that something does not exist.
+   */
+  read<Result>(terms: Terms, given: LocalAndRemote<Result>): Promise<Result> {
+    const { space } = terms;
+    const partition = this.parts.router.partitionOf(space);
+    const answered = async (staleReason: string | undefined, read: () => Promise<Result>): Promise<Result> => {
+      const result = await readMaybeStale(staleReason, space, read);
+      this.#staleReason ??= staleReason;
+      return result;
+    };
+    // The primary does not know the writes that wait for it.
+    if (this.parts.engine.withoutPrimary?.isWaiting(space) === true && this.parts.router.hasReplica(partition))
+      return answered(notHandedOver, async () => given.local(notHandedOver));
+    const ways: LocalAndRemote<Result> = {
+      local: (staleReason) => answered(staleReason, async () => given.local(staleReason)),
+      remote: (node, deadlineMs, staleReason) =>
+        answered(staleReason, () => given.remote(node, deadlineMs, staleReason)),
+    };
+    if (!this.#session.covers(partition)) return this.run(terms, ways);
+    const waitUntilMs = this.#waitUntilMs(terms.budgetMs);
+    // A request that was forwarded to this node must be answered here, so this node can only wait.
+    const lags = this.mayForward ? () => this.#session.isBehind(partition) : undefined;
+    return this.run(
+      { ...terms, lags },
+      {
+        ...ways,
+        local: async (staleReason) => {
+          const { router } = this.parts;
+          if (!(await this.#session.waitUntilCurrent(partition, waitUntilMs - router.nowMs())))
+            throw this.#session.behind(space, partition);
+          // Another node may have become primary during the wait.
+          const route = router.chooseRoute(partition, 'read', terms.consistency ?? this.consistency);
+          return ways.local(
+            staleReason ?? (route.kind === 'local' ? route.staleReason : 'another node leads it by now'),
+          );
+        },
+      },
+    );
+  }
+
+  /** The partitions whose local replica still lacks writes of the client after the wait. */
+  async behind(partitions: readonly number[], timeoutMs: number | undefined): Promise<ReadonlySet<number>> {
+    const waitMs = this.#waitUntilMs(this.budgetMs(timeoutMs)) - this.parts.router.nowMs();
+    const lagging = partitions.filter(
+      (partition) => this.#session.isBehind(partition) && this.parts.router.hasReplica(partition),
+    );
+    const late = await Promise.all(
+      lagging.map(async (partition) => ((await this.#session.waitUntilCurrent(partition, waitMs)) ? [] : [partition])),
+    );
+    return new Set(late.flat());
+  }
+
+  /** The refusal of a read from a replica that lacks writes of the client. */
+  behindError(space: SpaceId): EngramError {
+    return this.#session.behind(space, this.parts.router.partitionOf(space));
+  }
+
+  /** The wait ends early enough for a refusal to arrive within the time limit. */
+  #waitUntilMs(budgetMs: number = this.budgetMs()): number {
+    return this.parts.router.nowMs() + Math.min(this.parts.sessionWaitMs, budgetMs * 0.9);
+  }
+
+  run<Result>(
+    terms: Terms,
+    { local, remote }: LocalAndRemote<Result>,
+    budgetMs = terms.budgetMs ?? this.budgetMs(),
+  ): Promise<Result> {
+    const { operation, kind, space, consistency = this.consistency, idempotent = true, lags } = terms;
+    const [mayForward, caller] = [this.mayForward, this.caller];
+    return this.parts.router.run({
+      operation,
+      kind,
+      space,
+      consistency,
+      idempotent,
+      mayForward,
+      budgetMs,
+      caller,
+      lags,
+      local,
+      remote,
+    });
+  }
+
+  budgetMs(ms: number = this.parts.budgetMs): number {
+    return Math.min(ms, this.caller.remainingMs());
+  }
+
+  /** The session token is forwarded: the other node waits for the writes of the client, or refuses. */
+  reading(deadlineMs: number, staleReason: string | undefined, wanted = this.consistency): ForwardedCall {
+    // A replica that answers instead of its primary must not require the primary either.
+    const consistency = staleReason === undefined ? wanted : 'any';
+    return this.#call(
+      deadlineMs,
+      true,
+      (name) => (name === consistencyHeader ? consistency : this.caller.header(name)),
+      (header) => void (this.#staleReason ??= header(partialHeader)),
+    );
+  }
+
+  /** The session token is not forwarded, because a write does not depend on earlier writes of the client. */
+  writing(deadlineMs: number, idempotent: boolean, isProvisional = false): ForwardedCall {
+    return this.#call(
+      deadlineMs,
+      idempotent,
+      (name) => {
+        if (name === provisionalHeader) return isProvisional ? '1' : undefined;
+        return name === consistencyHeader || name === sessionHeader ? undefined : this.caller.header(name);
+      },
+      (header) => this.#session.mergeToken(header(sessionHeader)),
+    );
+  }
+
+  #call(
+    deadlineMs: number,
+    idempotent: boolean,
+    header: ForwardedCall['header'],
+    onAnswer: NonNullable<ForwardedCall['onAnswer']>,
+  ): ForwardedCall {
+    const { requestId, signal } = this.caller;
+    return { header, deadlineMs, requestId, idempotent, signal, onAnswer };
+  }
+
+  /** Adds the position of the write to the session. */
+  wrote<Written extends { readonly durability: Durability }>(written: Written): Written {
+    const { token } = written.durability;
+    if (token !== undefined) this.#session.recordWrite(token);
+    return written;
+  }
+}
+
+/** A replica that may lack the latest writes must not report that something does not exist. */
+export async function readMaybeStale<Result>(
+  staleReason: string | undefined,
+  space: SpaceId,
+  read: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await read();
+  } catch (error) {
+    if (staleReason === undefined) throw error;
+    if (!(error instanceof EngramError) || (error.code !== 'memory_not_found' && error.code !== 'space_not_found'))
+      throw error;
+    throw new EngramError(
+      'unavailable',
+      `It was not found in the only copy of space ${space} that can be read, which may lack the latest writes: ${staleReason}.`,
+      {
+        hint: 'Try again in a moment; a copy that has every write becomes the primary.',
+        cause: error,
+        details: { space },
+      },
+    );
+  }
+}
+
+function consistencyOf(value: string | undefined): Consistency {
+  if (value === undefined) return 'primary';
+  const known = consistencies.find((one) => one === value);
+  if (known !== undefined) return known;
+  throw new EngramError(
+    'invalid_argument',
+    `${consistencyHeader} is ${describeValue(value)}; it must be ${consistencies.join(' or ')}.`,
+    { details: { field: consistencyHeader } },
+  );
+}
