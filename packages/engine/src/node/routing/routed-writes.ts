@@ -1,0 +1,202 @@
+/** Routes writes: to the primary, or to a replica that accepts them provisionally while there is none. */
+import { EngramError, type MemoryId, type NodeId } from '@engram/kernel';
+import { completeDraft, type MemoryDraft } from '@engram/memory';
+import { itemKey } from '../engine/idempotency-key.js';
+import type { BatchResult, StoreResult, WriteOptions } from '../engine/index.js';
+import { refusal } from '../engine/refusals.js';
+import type { WithoutPrimary } from '../engine/without-primary.js';
+import { ackMessage } from '../messages/ack-levels.js';
+import { storeResultOf } from '../messages/from-message.js';
+import { draftMessage } from '../messages/to-message.js';
+import { provisionalHeader } from '../requests/forwarded.js';
+import type { OperationName } from './operation-names.js';
+import { forEachConcurrent } from './for-each-concurrent.js';
+import type { RequestContext, LocalAndRemote, LocalEngine, Terms } from './request-context.js';
+
+/** How long a write without a majority looks for its primary, if a replica may take it. */
+const withoutMajorityMs = 300;
+
+/** How a write happens on this node, on another one, and on this one without its primary. */
+interface WriteWays<Result> {
+  local(): Promise<Result>;
+  provisional(replica: WithoutPrimary): Promise<Result>;
+  remote(node: NodeId, deadlineMs: number, isProvisional: boolean): Promise<Result>;
+}
+
+export function store(
+  context: RequestContext,
+  operation: OperationName,
+  given: MemoryDraft,
+  options: WriteOptions,
+  budgetMs: number,
+): Promise<StoreResult> {
+  const { engine, requests } = context.parts;
+  const { ack, idempotencyKey } = options;
+  // With an id, a write that the primary may have taken can be taken provisionally as well.
+  const needsId =
+    given.id === undefined && idempotencyKey === undefined && engine.withoutPrimary?.accepts(given.space) === true;
+  const draft = needsId ? { ...given, id: engine.newMemoryId() } : given;
+  const repeatable = draft.id !== undefined || idempotencyKey !== undefined;
+  return write(context, { operation, kind: 'write', space: draft.space, idempotent: repeatable, budgetMs }, options, {
+    local: async () => context.wrote(await engine.store(draft, options)),
+    provisional: (replica) => replica.store(draft, options),
+    remote: async (node, deadlineMs, isProvisional) => {
+      // Validates the draft like the engine does, with a placeholder id, so that an invalid one is refused
+      // without a request to another node.
+      completeDraft(draft, draft.id ?? ('unnamed' as MemoryId), 0);
+      return storeResultOf(
+        await requests.forward(
+          node,
+          'store',
+          { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey },
+          context.writing(deadlineMs, repeatable, isProvisional),
+        ),
+        draft,
+      );
+    },
+  });
+}
+
+/** Items for other nodes are forwarded one by one. Items for this node are stored together. */
+export async function storeBatch(
+  context: RequestContext,
+  drafts: readonly MemoryDraft[],
+  options: WriteOptions,
+): Promise<readonly BatchResult[]> {
+  const { engine, router, batchInFlightMax } = context.parts;
+  const endsAtMs = router.nowMs() + context.budgetMs();
+  const results = new Array<BatchResult>(drafts.length);
+  const ours: number[] = [];
+  const theirs = new Map<NodeId | undefined, number[]>();
+  for (const [index, { space }] of drafts.entries()) {
+    const route = router.chooseRoute(router.partitionOf(space), 'write', 'primary');
+    if (route.kind === 'local') ours.push(index);
+    else {
+      const node = route.kind === 'remote' ? route.node : undefined;
+      const indexes = theirs.get(node);
+      if (indexes) indexes.push(index);
+      else theirs.set(node, [index]);
+    }
+  }
+  const alone = async (index: number): Promise<void> => {
+    const key = itemKey(options.idempotencyKey, (options.firstItem ?? 0) + index);
+    results[index] = await store(
+      context,
+      'store_batch',
+      drafts[index]!,
+      key === undefined ? options : { ...options, idempotencyKey: key },
+      endsAtMs - router.nowMs(),
+    ).catch(refusal);
+  };
+  const together = async (): Promise<void> => {
+    // The idempotency key of an item contains its index in the whole batch, so a part of the batch cannot be stored
+    // as a batch of its own.
+    if (options.idempotencyKey !== undefined && theirs.size > 0)
+      return forEachConcurrent(batchInFlightMax, ours, alone);
+    if (ours.length === 0) return;
+    router.count('store_batch', { kind: 'local' }, ours.length);
+    const stored = await engine
+      .storeBatch(
+        ours.map((index) => drafts[index]!),
+        options,
+      )
+      .catch((error: unknown) => {
+        if (theirs.size === 0) throw error;
+        return ours.map(() => refusal(error));
+      });
+    for (const [place, index] of ours.entries()) results[index] = stored[place]!;
+    for (const result of stored) if (result.outcome !== 'refused') context.wrote(result);
+    // The primary may have changed before the items reached the log. Items that were refused for this reason are
+    // forwarded, or accepted provisionally.
+    const moved = ours.filter((index) => context.mayForward && isMoved(results[index]!, drafts[index]!, engine));
+    await forEachConcurrent(batchInFlightMax, moved, alone);
+  };
+  await Promise.all([
+    together(),
+    ...[...theirs.values()].map((indexes) => forEachConcurrent(batchInFlightMax, indexes, alone)),
+  ]);
+  return results;
+}
+
+/**
+ * Writes through the primary. If it cannot be reached, a replica accepts the write provisionally, unless the client names
+ * a level or the policy of the space forbids it.
+ */
+export async function write<Result>(
+  context: RequestContext,
+  terms: Terms,
+  { ack }: WriteOptions,
+  ways: WriteWays<Result>,
+): Promise<Result> {
+  const {
+    engine: { withoutPrimary },
+    router,
+  } = context.parts;
+  const { space, budgetMs = context.budgetMs() } = terms;
+  const partition = router.partitionOf(space);
+  const ordinary: LocalAndRemote<Result> = {
+    local: ways.local,
+    remote: (node, deadlineMs) => ways.remote(node, deadlineMs, false),
+  };
+  if (withoutPrimary === undefined) return context.run(terms, ordinary);
+  if (!context.mayForward && context.caller.header(provisionalHeader) === '1' && !router.cluster.leads(partition))
+    return ways.provisional(withoutPrimary);
+  const hasReplica = router.hasReplica(partition);
+  if (!context.mayForward || (hasReplica && !withoutPrimary.accepts(space))) return context.run(terms, ordinary);
+  if (ack !== undefined)
+    return context.run(terms, ordinary).catch((error: unknown) => {
+      throw hasReplica && isWithoutPrimary(error, false) ? wouldBeAccepted(error as EngramError) : error;
+    });
+  const endsAtMs = router.nowMs() + budgetMs;
+  // Where a majority can be reached, another primary takes over within seconds.
+  const hasQuorum = router.cluster.hasQuorum?.() !== false;
+  const waitMs = hasQuorum ? budgetMs / 2 : Math.min(withoutMajorityMs, budgetMs / 2);
+  try {
+    // Without a replica, nobody knows yet whether one may take the write.
+    const isPatient = !hasReplica && hasQuorum;
+    return await context.run(terms, ordinary, isPatient ? budgetMs : waitMs);
+  } catch (error) {
+    if (!isWithoutPrimary(error, terms.idempotent === true)) throw error;
+    // The primary may have the write all the same, and then a refusal here would say the wrong thing.
+    if (hasReplica)
+      return ways.provisional(withoutPrimary).catch((refusal: unknown) => {
+        throw isIndeterminate(error) ? error : refusal;
+      });
+    // Only a replica knows the policy of the space.
+    const replica = router.aliveReplica(partition);
+    if (replica === undefined) throw error;
+    return ways.remote(replica, Math.max(0, endsAtMs - router.nowMs()), true).catch((refusal: unknown) => {
+      throw isIndeterminate(refusal) ? refusal : error;
+    });
+  }
+}
+
+function isMoved(result: BatchResult, { space }: MemoryDraft, engine: LocalEngine): boolean {
+  if (result.outcome !== 'refused') return false;
+  return (
+    result.error.code === 'not_primary' ||
+    (result.error.code === 'unavailable' && engine.withoutPrimary?.accepts(space) === true)
+  );
+}
+
+/** The error of a write that only fails because it names a level. */
+function wouldBeAccepted(error: EngramError): EngramError {
+  return new EngramError(error.code, error.message, {
+    hint: 'Without `ack`, this node accepts the write provisionally.',
+    details: error.details,
+    cause: error,
+  });
+}
+
+/** Whether a write failed because no primary takes it now. One that may have happened must be the same when repeated. */
+function isWithoutPrimary(error: unknown, isRepeatable: boolean): boolean {
+  return (
+    error instanceof EngramError &&
+    ['unavailable', 'not_primary', 'deadline_exceeded'].includes(error.code) &&
+    (isRepeatable || !isIndeterminate(error))
+  );
+}
+
+function isIndeterminate(error: unknown): boolean {
+  return error instanceof EngramError && error.details['indeterminate'] === true;
+}
