@@ -1,0 +1,267 @@
+/** Routes a recall to the nodes that have its spaces, and says what the answer may lack. */
+import type { NodeId, SpaceId } from '@engram/kernel';
+import { checkCue, checkRecallOptions, defaultSpace, type SpaceSummary } from '@engram/memory';
+import type { MissingPart, RecallAnswer, RecallRequest } from '../engine/index.js';
+import { recallAnswerOf } from '../messages/from-message.js';
+import { recallRequestMessage } from '../messages/to-message.js';
+import type { ReadOptions, RecallOptions } from './operations.js';
+import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
+import type { Consistency } from './route.js';
+import { readMaybeStale, type RequestContext, type LocalEngine } from './request-context.js';
+
+const notHeld = 'the node that was asked has no copy of it';
+const notHeard = 'a copy was searched that has no recent report from its primary, and may lack the latest memories';
+const notWrittenYet = 'the copy that was searched does not have the writes of the session token yet';
+
+export async function recall(context: RequestContext, request: RecallRequest & RecallOptions): Promise<RecallAnswer> {
+  checkCue(request.cue);
+  checkRecallOptions(request);
+  const { engine } = context.parts;
+  const { consistency = context.consistency, timeoutMs = engine.recallTimeoutMs } = request;
+  const spaces = request.spaces === '*' ? '*' : [...new Set(request.spaces)];
+  const [first, ...others] = spaces;
+  // A request for some partitions comes from another node, and this one answers from its replicas.
+  const isPart = request.partitions !== undefined;
+  if (spaces === '*' || first === undefined || others.length > 0 || isPart)
+    return recallEverywhere(context, request, spaces, consistency, context.budgetMs(timeoutMs));
+  const terms = {
+    operation: 'recall',
+    kind: 'read',
+    space: first as SpaceId,
+    consistency,
+    budgetMs: context.budgetMs(timeoutMs),
+  } as const;
+  const remote = async (node: NodeId, deadlineMs: number, staleReason: string | undefined): Promise<RecallAnswer> => {
+    // The other node gets less than the remaining time, so that its answer arrives before the deadline.
+    const message = recallRequestMessage(request, spaces, Math.max(1, Math.floor(deadlineMs * 0.9)));
+    const answer = recallAnswerOf(
+      await context.parts.requests.forward(
+        node,
+        'recall',
+        message,
+        context.reading(deadlineMs, staleReason, consistency),
+      ),
+    );
+    return markStale(context, first as SpaceId, staleReason, answer);
+  };
+  return context.read(terms, {
+    local: async (staleReason) =>
+      markStale(context, first as SpaceId, staleReason, await recallFromEngine(context, request, 1)),
+    remote,
+  });
+}
+
+/** Asks the nodes that have the spaces. A request that another node has sent is answered from the local replicas. */
+async function recallEverywhere(
+  context: RequestContext,
+  request: RecallRequest & RecallOptions,
+  asked: readonly SpaceId[] | '*',
+  consistency: Consistency,
+  deadlineMs: number,
+): Promise<RecallAnswer> {
+  const { engine, router, requests, recalls } = context.parts;
+  const map = router.cluster.map();
+  const named = new Map<number, SpaceId[]>();
+  for (const space of asked === '*' ? [] : asked) {
+    const partition = router.partitionOf(space);
+    named.set(partition, [...(named.get(partition) ?? []), space]);
+  }
+  const partitions = asked === '*' ? [...(map?.table.keys() ?? [])] : [...named.keys()];
+  const isHere = consistency === 'any' && partitions.every((partition) => router.hasReplica(partition));
+  if (!context.mayForward || map === undefined || partitions.length === 0 || isHere)
+    return recallHere(context, request, asked);
+  const self = engine.nodeId;
+  // Asked once for each node, and not for each of a thousand partitions.
+  const reached = new Set(map.roster.map(({ id }) => id).filter((id) => id === self || router.cluster.isAlive(id)));
+  const askedNodes = new Set<NodeId>();
+  const answer = await recalls.recall({
+    request,
+    map,
+    partitions,
+    named,
+    deadlineMs,
+    signal: context.caller.signal,
+    onImproved: request.onImproved,
+    partitionOf: (space) => router.partitionOf(space),
+    order: (replicas) => {
+      const able = replicas.filter((node) => reached.has(node));
+      return consistency === 'any' ? able.toSorted((a, b) => Number(b === self) - Number(a === self)) : able;
+    },
+    ask: async (node, of, part, leftMs) => {
+      askedNodes.add(node);
+      const spaces = asked === '*' ? '*' : of.flatMap((partition) => named.get(partition)!);
+      if (node === self) return recallHere(context, { ...part, partitions: of, timeoutMs: leftMs }, spaces);
+      // The other node gets less than the remaining time, so that its answer arrives before the deadline.
+      const message = recallRequestMessage({ ...part, partitions: of }, spaces, Math.max(1, Math.floor(leftMs * 0.9)));
+      return recallAnswerOf(
+        await requests.forward(node, 'recall', message, context.reading(leftMs, undefined, consistency)),
+      );
+    },
+  });
+  if (context.isOfClient) router.metrics?.gathered(askedNodes.size, answer.tookMs / 1_000);
+  return answer;
+}
+
+/**
+ * Recalls from the local replicas. A partition counts as missing if this node has no replica of it, or if its
+ * replica lacks writes of the client. If the replica may be behind its primary, the share that it may lack counts
+ * as missing.
+ */
+async function recallHere(
+  context: RequestContext,
+  request: RecallRequest & ReadOptions,
+  asked: readonly SpaceId[] | '*',
+): Promise<RecallAnswer> {
+  const { engine, router, recalls } = context.parts;
+  const map = router.cluster.map();
+  if (map === undefined) return recallWithoutMap(context, request, asked);
+  const partitions =
+    asked === '*' ? (request.partitions ?? [...map.table.keys()]) : asked.map((space) => router.partitionOf(space));
+  const wanted = new Set(partitions);
+  const behind = await context.behind(partitions, request.timeoutMs);
+  const isAbsent = (partition: number): boolean => !router.hasReplica(partition) || behind.has(partition);
+  const here = (asked === '*' ? spacesWithin(engine, request).map(({ space }) => space) : asked).filter(
+    (space) => wanted.has(router.partitionOf(space)) && !isAbsent(router.partitionOf(space)),
+  );
+  const memories = sizesHere(context);
+  recalls.sizes.learn(
+    partitions.filter((partition) => router.hasReplica(partition)),
+    memories,
+  );
+  const shareOf = recalls.sizes.sharesOf(partitions);
+  const missing: MissingPart[] = [];
+  let share = 0;
+  for (const [index, partition] of partitions.entries()) {
+    const late = isAbsent(partition)
+      ? undefined
+      : staleness(context, partition, memories.get(partition) ?? 0, request.consistency ?? context.consistency);
+    const reason = !router.hasReplica(partition) ? notHeld : behind.has(partition) ? notWrittenYet : late?.reason;
+    if (reason === undefined) continue;
+    share += (late?.share ?? 1) * shareOf(partition);
+    missing.push({
+      partition,
+      ...(asked === '*' ? {} : { space: asked[index]! }),
+      node: map.table[partition]?.primary,
+      reason,
+    });
+  }
+  router.count('recall', { kind: 'local' });
+  const found =
+    here.length === 0
+      ? nothingRecalled
+      : await recallFromEngine(context, { ...request, spaces: here }, partitions.length);
+  const sizes = new Map(partitions.flatMap((each) => (memories.has(each) ? [[each, memories.get(each)!]] : [])));
+  const answer: RecallAnswer = request.partitions === undefined ? found : { ...found, sizes };
+  return missing.length === 0 ? answer : withReducedConfidence(answer, share, missing);
+}
+
+/**
+ * How much the local replica may lack. Undefined for a primary with a lease, and for a replica that had all entries
+ * of its primary a moment ago.
+ */
+function staleness(
+  context: RequestContext,
+  partition: number,
+  memories: number,
+  consistency: Consistency,
+): { readonly share: number; readonly reason: string } | undefined {
+  const { cluster } = context.parts.router;
+  if (consistency === 'any' || cluster.leads(partition)) return undefined;
+  const lacking = cluster.entriesLacking?.(partition);
+  if (lacking === 0) return undefined;
+  return {
+    share: missingShare(memories, lacking),
+    reason: lacking === undefined ? notHeard : `a copy was searched that lacks the latest ${lacking} entries`,
+  };
+}
+
+async function recallFromEngine(
+  context: RequestContext,
+  request: RecallRequest,
+  partitions: number,
+): Promise<RecallAnswer> {
+  const { engine, router } = context.parts;
+  const beganMs = router.nowMs();
+  const answer = await engine.recall(request);
+  if (request.explain !== true) return answer;
+  return { ...answer, asked: [{ node: engine.nodeId, partitions, afterMs: 0, tookMs: router.nowMs() - beganMs }] };
+}
+
+/** Numbers of memories in the local replicas, by partition. */
+function sizesHere(context: RequestContext): ReadonlyMap<number, number> {
+  const { engine, router } = context.parts;
+  const sizes = new Map<number, number>();
+  for (const { space, memories } of engine.spaces()) {
+    const partition = router.partitionOf(space);
+    sizes.set(partition, (sizes.get(partition) ?? 0) + memories);
+  }
+  return sizes;
+}
+
+/**
+ * Recall without a map. On a node that runs alone the answer is complete. On a node that has just restarted it
+ * comes from the data at its last stop.
+ */
+async function recallWithoutMap(
+  context: RequestContext,
+  request: RecallRequest,
+  asked: readonly SpaceId[] | '*',
+): Promise<RecallAnswer> {
+  const { engine, router } = context.parts;
+  const route = router.chooseRoute(0, 'read', 'primary');
+  const staleReason = 'staleReason' in route ? route.staleReason : undefined;
+  if (staleReason === undefined) return recallFromEngine(context, request, 1);
+  const summaries = spacesWithin(engine, request).filter(({ space }) => asked === '*' || asked.includes(space));
+  const spaces = asked === '*' ? summaries.map(({ space }) => space) : asked;
+  const behind = await context.behind(
+    spaces.map((space) => router.partitionOf(space)),
+    request.timeoutMs,
+  );
+  for (const space of spaces) if (behind.has(router.partitionOf(space))) throw context.behindError(space);
+  const answer = await readMaybeStale(
+    staleReason,
+    asked === '*' ? defaultSpace : (asked[0] ?? defaultSpace),
+    async () => engine.recall(request),
+  );
+  const share = missingShare(
+    summaries.reduce((sum, { memories }) => sum + memories, 0),
+    undefined,
+  );
+  return withReducedConfidence(
+    answer,
+    share,
+    summaries.map(({ space }) => ({ partition: router.partitionOf(space), space, reason: staleReason })),
+  );
+}
+
+function markStale(
+  context: RequestContext,
+  space: SpaceId,
+  staleReason: string | undefined,
+  answer: RecallAnswer,
+): RecallAnswer {
+  if (staleReason === undefined) return answer;
+  const { engine, router } = context.parts;
+  const partition = router.partitionOf(space);
+  // A replica on another node has at least the memories in its answer.
+  const share = router.hasReplica(partition)
+    ? missingShare(
+        engine.spaces().find((summary) => summary.space === space)?.memories ?? 0,
+        router.cluster.entriesLacking?.(partition),
+      )
+    : missingShare(answer.memories.length, undefined);
+  return withReducedConfidence(answer, share, [
+    {
+      partition,
+      space,
+      node: router.cluster.map()?.table[partition]?.primary,
+      reason: `${staleReason}; a copy answered, which may lack the latest memories`,
+    },
+  ]);
+}
+
+/** The spaces that `*` stands for, as far as this node has a replica of them. */
+function spacesWithin(engine: LocalEngine, { spaces, within }: RecallRequest): readonly SpaceSummary[] {
+  const all = engine.spaces();
+  return spaces === '*' && within !== undefined ? all.filter(({ space }) => within(space)) : all;
+}
