@@ -31,7 +31,8 @@ import {
   type StartOptions,
   type StateStore,
 } from '@engram/cluster/node';
-import { openEngine, type Engine } from '../node/engine/engine.js';
+import type { Engine } from '../node/engine/engine.js';
+import { openEngine } from '../node/engine/open-engine.js';
 import type { EngineOptions } from '../node/engine/engine-types.js';
 import type { CommitLogContext } from '../node/engine/commit-log.js';
 

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import type { MemoryDraft } from '@engram/memory';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { openEngine, type Engine } from './engine.js';
+import type { Engine } from './engine.js';
+import { openEngine } from './open-engine.js';
 import type { EngineOptions } from './engine-types.js';
 
 const space = parseSpaceId('default');

@@ -25,10 +25,9 @@ import {
   type SpaceId,
 } from '@engram/kernel';
 import { backgroundClock, sleep, turnForShortWork } from '@engram/kernel/node';
-import { clusterOfDirectory, openDataDirectory, type DataDirectory } from '@engram/cluster/node';
+import type { DataDirectory } from '@engram/cluster/node';
 import {
   memoryDamaged,
-  openMemoryStore,
   spaceOfOperation,
   type Conflict,
   type LoggedOperation,
@@ -41,7 +40,7 @@ import {
   type SpacePolicy,
   type SpaceSummary,
 } from '@engram/memory';
-import { openWriteAheadLog, type Lsn, type WalOptions, type WriteAheadLog } from '@engram/replication';
+import type { Lsn, WalOptions, WriteAheadLog } from '@engram/replication';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, CommitLogFactory, LogWrite } from './commit-log.js';
@@ -65,14 +64,12 @@ import { gatherRecall, type RecallAnswer, type RecallRequest } from './gather-re
 import { healthOf } from './health.js';
 import { itemKey } from './idempotency-key.js';
 import { idLock, KeyLocks, lockOf, policyLock } from './key-locks.js';
-import { LocalCommitLog } from './local-commit-log.js';
 import { MemoryState } from './memory-state.js';
 import { memoryNotFound, refusal, shuttingDown, spaceNotFound, writesHeld } from './refusals.js';
 import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
-import { replay } from './replay.js';
 import { reviewed, type ReviewedOperations } from './review.js';
-import { SpacePartitions } from './space-partitions.js';
+import type { SpacePartitions } from './space-partitions.js';
 import { WithoutPrimary } from './without-primary.js';
 import { StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
 
@@ -86,82 +83,7 @@ interface AcceptedItem {
   readonly release: () => void;
 }
 
-/**
- * Opens the memory of a node: locks the data directory, recovers the log, applies the entries that the store has not
- * seen.
- *
- * @throws EngramError `data_directory_locked`, `log_damaged`, `store_damaged`, `invalid_config`. The data is then
- *   unchanged.
- */
-export async function openEngine(options: EngineOptions): Promise<Engine> {
-  const directory =
-    options.directory ??
-    (await openDataDirectory(options.dataDirectory, options.nodeId, options.random.fork('node-id')));
-  try {
-    // The store opens first. Entries that it has applied were durable, which tells a lost end of the log from a torn
-    // one.
-    const partitions = new SpacePartitions(options.partitions);
-    // In a cluster, another replica has what is damaged here.
-    const mayRepair = (await clusterOfDirectory(directory.path, options.wal?.fileSystem)) !== undefined;
-    const open = (): Promise<MemoryStore> =>
-      openMemoryStore({
-        ...options.memory,
-        directory: directory.storePath,
-        partitionOf: (space) => partitions.of(space),
-        ...(mayRepair && {
-          onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
-            options.log?.warn(
-              { space, id, reason },
-              'a memory is damaged on this disk; it is fetched from another copy',
-            ),
-        }),
-      });
-    const store = await open().catch(async (error: unknown) => {
-      const isDamaged = error instanceof EngramError && error.code === 'store_damaged';
-      if (!isDamaged || !mayRepair || !options.commitLog || !directory.setAside) throw error;
-      const place = await directory.setAside();
-      if (place === undefined)
-        throw new EngramError(error.code, error.message, {
-          hint: `This has happened before: ${directory.path}/damaged has the data of that time. Replace the disk; or remove that directory, and the node starts with an empty disk once more.`,
-          cause: error,
-        });
-      options.log?.error(
-        { err: error, place },
-        'the store of this node is damaged, so the node starts with an empty disk and gets its data from the others; look at the disk, and keep the old data until the node is complete',
-      );
-      return open();
-    });
-    try {
-      const log = await openWriteAheadLog({
-        ...options.wal,
-        directory: directory.walPath,
-        knownDurableLsn: store.applied.lsn,
-      });
-      try {
-        await replay(log, store, options.log);
-        const engine = new Engine(options, directory, log, store, partitions);
-        const openLog = options.commitLog ?? ((parts) => new LocalCommitLog(parts));
-        await engine.openCommitLog(options.aroundCommitLog?.(openLog) ?? openLog);
-        return engine;
-      } catch (error) {
-        await log.close();
-        throw error;
-      }
-    } catch (error) {
-      await store.close();
-      throw error;
-    }
-  } catch (error) {
-    await directory.release();
-    throw error;
-  }
-}
-
-/**
- * The memories of one node: checks every write, and makes it durable before it is visible.
- *
- * The file is long because the order of check, log and store has to be the same for every kind of write.
- */
+/** The memories of one node: checks every write, and makes it durable before it is visible. */
 export class Engine {
   readonly nodeId: NodeId;
   readonly version: string;

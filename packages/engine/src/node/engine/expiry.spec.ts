@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random, type MemoryId, type SpaceId } from '@engram/kernel';
 import { pinnedTag, type Memory } from '@engram/memory';
 import { expect, test } from 'vitest';
-import { openEngine } from './engine.js';
+import { openEngine } from './open-engine.js';
 import { Expiry } from './expiry.js';
 
 const notes = parseSpaceId('notes');

@@ -1,4 +1,5 @@
-export { Engine, openEngine } from './engine.js';
+export { Engine } from './engine.js';
+export { openEngine } from './open-engine.js';
 export type { CommitLog, CommitLogFactory, CommitLogContext, LogWrite } from './commit-log.js';
 export { checkIdempotencyKey, givenKey, itemKey } from './idempotency-key.js';
 export type * from './engine-types.js';

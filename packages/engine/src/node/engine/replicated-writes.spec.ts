@@ -13,7 +13,7 @@ import {
   until,
   type NodeOptions,
 } from '../../testing/index.js';
-import { openEngine } from './engine.js';
+import { openEngine } from './open-engine.js';
 import type { WriteOptions } from './engine-types.js';
 
 let nodes: ReplicatedNodes;

@@ -1,0 +1,80 @@
+import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/node';
+import { openMemoryStore, type MemoryStore } from '@engram/memory';
+import { openWriteAheadLog } from '@engram/replication';
+import type { EngineOptions } from './engine-types.js';
+import { Engine } from './engine.js';
+import { LocalCommitLog } from './local-commit-log.js';
+import { replay } from './replay.js';
+import { SpacePartitions } from './space-partitions.js';
+
+/**
+ * Opens the memory of a node: locks the data directory, recovers the log, applies the entries that the store has not
+ * seen.
+ *
+ * @throws EngramError `data_directory_locked`, `log_damaged`, `store_damaged`, `invalid_config`. The data is then
+ *   unchanged.
+ */
+export async function openEngine(options: EngineOptions): Promise<Engine> {
+  const directory =
+    options.directory ??
+    (await openDataDirectory(options.dataDirectory, options.nodeId, options.random.fork('node-id')));
+  try {
+    // The store opens first. Entries that it has applied were durable, which tells a lost end of the log from a torn
+    // one.
+    const partitions = new SpacePartitions(options.partitions);
+    // In a cluster, another replica has what is damaged here.
+    const mayRepair = (await clusterOfDirectory(directory.path, options.wal?.fileSystem)) !== undefined;
+    const open = (): Promise<MemoryStore> =>
+      openMemoryStore({
+        ...options.memory,
+        directory: directory.storePath,
+        partitionOf: (space) => partitions.of(space),
+        ...(mayRepair && {
+          onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
+            options.log?.warn(
+              { space, id, reason },
+              'a memory is damaged on this disk; it is fetched from another copy',
+            ),
+        }),
+      });
+    const store = await open().catch(async (error: unknown) => {
+      const isDamaged = error instanceof EngramError && error.code === 'store_damaged';
+      if (!isDamaged || !mayRepair || !options.commitLog || !directory.setAside) throw error;
+      const place = await directory.setAside();
+      if (place === undefined)
+        throw new EngramError(error.code, error.message, {
+          hint: `This has happened before: ${directory.path}/damaged has the data of that time. Replace the disk; or remove that directory, and the node starts with an empty disk once more.`,
+          cause: error,
+        });
+      options.log?.error(
+        { err: error, place },
+        'the store of this node is damaged, so the node starts with an empty disk and gets its data from the others; look at the disk, and keep the old data until the node is complete',
+      );
+      return open();
+    });
+    try {
+      const log = await openWriteAheadLog({
+        ...options.wal,
+        directory: directory.walPath,
+        knownDurableLsn: store.applied.lsn,
+      });
+      try {
+        await replay(log, store, options.log);
+        const engine = new Engine(options, directory, log, store, partitions);
+        const openLog = options.commitLog ?? ((parts) => new LocalCommitLog(parts));
+        await engine.openCommitLog(options.aroundCommitLog?.(openLog) ?? openLog);
+        return engine;
+      } catch (error) {
+        await log.close();
+        throw error;
+      }
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
+  } catch (error) {
+    await directory.release();
+    throw error;
+  }
+}
