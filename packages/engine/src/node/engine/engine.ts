@@ -13,7 +13,6 @@ import { join } from 'node:path';
 import {
   assert,
   EngramError,
-  every,
   HybridClock,
   msBetween,
   nowMs,
@@ -40,7 +39,7 @@ import {
   type SpacePolicy,
   type SpaceSummary,
 } from '@engram/memory';
-import type { Lsn, WalOptions, WriteAheadLog } from '@engram/replication';
+import type { WalOptions, WriteAheadLog } from '@engram/replication';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, CommitLogFactory, LogWrite } from './commit-log.js';
@@ -59,7 +58,7 @@ import type {
   StoreResult,
   WriteOptions,
 } from './engine-types.js';
-import { checkLifetime, Expiry } from './expiry.js';
+import { checkLifetime } from './expiry.js';
 import { gatherRecall, type RecallAnswer, type RecallRequest } from './gather-recall.js';
 import { healthOf } from './health.js';
 import { itemKey } from './idempotency-key.js';
@@ -70,6 +69,7 @@ import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
 import { reviewed, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
+import { Upkeep } from './upkeep.js';
 import { WithoutPrimary } from './without-primary.js';
 import { StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
 
@@ -111,19 +111,9 @@ export class Engine {
   readonly #startedAtMs: number;
   readonly #time: Clock;
   readonly #startedAt: Instant;
-  readonly #stopCheckpoints: () => void;
-  readonly #stopConsolidation: () => void;
-  readonly #expiry: Expiry;
-  readonly #stopExpiry: () => void;
-  #expiring: Promise<void> | undefined;
-  #consolidation: Pick<EngineStatus['consolidation'], 'runs' | 'lastMs' | 'lastEndedAtMs'> = { runs: 0, lastMs: 0 };
-  #consolidating: Promise<void> | undefined;
+  readonly #upkeep: Upkeep;
   readonly #state: MemoryState;
   #commitLog!: CommitLog;
-  /** Before the log of the cluster is open, nobody knows what it still needs. */
-  #mayTrim = false;
-  #checkpointing: Promise<void> | undefined;
-  #checkpointed = 0;
   #failure: string | undefined;
   #writesBlocked: () => string | undefined = () => undefined;
   #closing: Promise<void> | undefined;
@@ -186,25 +176,20 @@ export class Engine {
       append: (operations) => this.#restore(operations),
     });
     this.#startedAt = this.#time.now();
-    this.#stopCheckpoints = every(this.#time, options.checkpointEveryMs ?? 5_000, () => void this.checkpoint());
-    this.#stopConsolidation = every(this.#time, options.consolidateEveryMs ?? 300_000, () => {
-      this.#consolidating ??= this.#consolidate().finally(() => (this.#consolidating = undefined));
-    });
-    this.#expiry = new Expiry({
+    this.#upkeep = new Upkeep(options, {
       store,
+      log,
+      backup: this.backup,
+      clock: this.#time,
+      commitLog: () => this.#commitLog,
       leads: (space) => this.#commitLog.leads?.(this.#partitions.of(space)) ?? true,
       forget: (space, id) => this.forget(space, id),
-      wallClockMs: options.wallClockMs,
-    });
-    this.#stopExpiry = every(this.#time, options.expireEveryMs ?? 30_000, () => {
-      this.#expiring ??= this.#expire().finally(() => (this.#expiring = undefined));
     });
   }
 
   /** Must be called once, before any other method. */
   async openCommitLog(factory: CommitLogFactory): Promise<void> {
     this.#commitLog = await factory({ nodeId: this.nodeId, log: this.#log, state: this.#state });
-    this.#mayTrim = true;
     const { primaries } = this.#commitLog;
     this.withoutPrimary =
       primaries &&
@@ -522,7 +507,7 @@ export class Engine {
       spaces: summaries.length,
       conflicts: this.#store.conflictCount,
       provisional: this.withoutPrimary?.waiting ?? 0,
-      consolidation: { ...this.#consolidation, ...this.#store.knownPatterns },
+      consolidation: this.#upkeep.consolidation,
       damaged: this.#store.damaged(),
       log: this.#log.status(),
       store: {
@@ -540,8 +525,7 @@ export class Engine {
    * the log keeps the entries.
    */
   checkpoint(): Promise<void> {
-    this.#checkpointing ??= this.#runCheckpoint().finally(() => (this.#checkpointing = undefined));
-    return this.#checkpointing;
+    return this.#upkeep.checkpoint();
   }
 
   /** Stops accepting writes, finishes those in flight, makes the store durable and releases the data directory. */
@@ -551,15 +535,11 @@ export class Engine {
   }
 
   async #runClose(): Promise<void> {
-    this.#stopCheckpoints();
-    this.#stopConsolidation();
-    this.#stopExpiry();
-    this.#expiry.stop();
+    this.#upkeep.stop();
     await this.withoutPrimary?.close();
     await this.#locks.settled();
     await this.#commitLog.close();
-    await this.#expiring;
-    await this.checkpoint();
+    await this.#upkeep.finish();
     // Both are closed even if one fails. A store that cannot be flushed loses nothing: the log has its entries.
     const outcomes = await Promise.allSettled([this.#log.close(), this.#store.close()]);
     await this.#directory.release();
@@ -569,45 +549,6 @@ export class Engine {
           { err: outcome.reason as unknown },
           'an error occurred while closing; the log has every acknowledged write',
         );
-    }
-  }
-
-  async #runCheckpoint(): Promise<void> {
-    if (!this.#mayTrim || this.#store.applied.lsn === this.#checkpointed) return;
-    try {
-      await this.#store.flush();
-      const durable = this.#store.durableApplied;
-      const needed = Math.min((await this.#commitLog.retainFrom()) ?? Infinity, this.backup.retainFrom ?? Infinity);
-      await this.#log.checkpoint(Math.min(durable, needed - 1) as Lsn);
-      this.#checkpointed = durable;
-      this.#commitLog.trimmed();
-    } catch (error) {
-      this.#logger?.warn(
-        { err: error },
-        'the checkpoint failed and will be retried; the log keeps every entry until it succeeds',
-      );
-    }
-  }
-
-  async #consolidate(): Promise<void> {
-    if (this.#store.knownPatterns.spaces === 0) return;
-    const began = nowMs(this.#time);
-    await this.#store.refreshPatterns();
-    this.#consolidation = {
-      runs: this.#consolidation.runs + 1,
-      lastMs: nowMs(this.#time) - began,
-      lastEndedAtMs: this.#wallClockMs(),
-    };
-  }
-
-  async #expire(): Promise<void> {
-    try {
-      const forgotten = await this.#expiry.round();
-      if (forgotten > 0) this.#logger?.info({ forgotten }, 'memories have expired');
-    } catch (error) {
-      // Another node may be the primary by now, which then does it.
-      if (!(error instanceof EngramError) || !error.retryable)
-        this.#logger?.warn({ err: error }, 'expired memories could not be forgotten; this is tried again');
     }
   }
 

@@ -1,0 +1,107 @@
+import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
+import type { MemoryStore } from '@engram/memory';
+import type { Lsn, WriteAheadLog } from '@engram/replication';
+import type { CommitLog } from './commit-log.js';
+import type { EngineOptions, EngineStatus } from './engine-types.js';
+import { Expiry, type ExpiryOptions } from './expiry.js';
+
+interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget'> {
+  readonly store: MemoryStore;
+  readonly log: WriteAheadLog;
+  readonly backup: { readonly retainFrom: number | undefined };
+  readonly clock: Clock;
+  /** Undefined until it is open. Nobody knows before then which entries the cluster still needs. */
+  readonly commitLog: () => CommitLog | undefined;
+}
+
+/** The periodic work of an engine: checkpoints, consolidation and expiry. At most one run of each is in progress. */
+export class Upkeep {
+  readonly #options: EngineOptions;
+  readonly #parts: UpkeepParts;
+  readonly #expiry: Expiry;
+  readonly #stopTimers: readonly (() => void)[];
+  #checkpointing: Promise<void> | undefined;
+  #checkpointed = 0;
+  #consolidating: Promise<void> | undefined;
+  #consolidation: Pick<EngineStatus['consolidation'], 'runs' | 'lastMs' | 'lastEndedAtMs'> = { runs: 0, lastMs: 0 };
+  #expiring: Promise<void> | undefined;
+
+  constructor(options: EngineOptions, parts: UpkeepParts) {
+    this.#options = options;
+    this.#parts = parts;
+    const { store, leads, forget, clock } = parts;
+    this.#expiry = new Expiry({ store, leads, forget, wallClockMs: options.wallClockMs });
+    this.#stopTimers = [
+      every(clock, options.checkpointEveryMs ?? 5_000, () => void this.checkpoint()),
+      every(clock, options.consolidateEveryMs ?? 300_000, () => {
+        this.#consolidating ??= this.#consolidate().finally(() => (this.#consolidating = undefined));
+      }),
+      every(clock, options.expireEveryMs ?? 30_000, () => {
+        this.#expiring ??= this.#expire().finally(() => (this.#expiring = undefined));
+      }),
+    ];
+  }
+
+  get consolidation(): EngineStatus['consolidation'] {
+    return { ...this.#consolidation, ...this.#parts.store.knownPatterns };
+  }
+
+  checkpoint(): Promise<void> {
+    this.#checkpointing ??= this.#runCheckpoint().finally(() => (this.#checkpointing = undefined));
+    return this.#checkpointing;
+  }
+
+  /** Starts no further runs. */
+  stop(): void {
+    for (const stop of this.#stopTimers) stop();
+    this.#expiry.stop();
+  }
+
+  /** Waits for the writes of the expiry, and makes a last checkpoint. */
+  async finish(): Promise<void> {
+    await this.#expiring;
+    await this.checkpoint();
+  }
+
+  async #runCheckpoint(): Promise<void> {
+    const { store, log, backup } = this.#parts;
+    const commitLog = this.#parts.commitLog();
+    if (commitLog === undefined || store.applied.lsn === this.#checkpointed) return;
+    try {
+      await store.flush();
+      const durable = store.durableApplied;
+      const needed = Math.min((await commitLog.retainFrom()) ?? Infinity, backup.retainFrom ?? Infinity);
+      await log.checkpoint(Math.min(durable, needed - 1) as Lsn);
+      this.#checkpointed = durable;
+      commitLog.trimmed();
+    } catch (error) {
+      this.#options.log?.warn(
+        { err: error },
+        'the checkpoint failed and will be retried; the log keeps every entry until it succeeds',
+      );
+    }
+  }
+
+  async #consolidate(): Promise<void> {
+    const { store, clock } = this.#parts;
+    if (store.knownPatterns.spaces === 0) return;
+    const began = nowMs(clock);
+    await store.refreshPatterns();
+    this.#consolidation = {
+      runs: this.#consolidation.runs + 1,
+      lastMs: nowMs(clock) - began,
+      lastEndedAtMs: this.#options.wallClockMs(),
+    };
+  }
+
+  async #expire(): Promise<void> {
+    try {
+      const forgotten = await this.#expiry.round();
+      if (forgotten > 0) this.#options.log?.info({ forgotten }, 'memories have expired');
+    } catch (error) {
+      // Another node may be the primary by now, which then does it.
+      if (!(error instanceof EngramError) || !error.retryable)
+        this.#options.log?.warn({ err: error }, 'expired memories could not be forgotten; this is tried again');
+    }
+  }
+}
