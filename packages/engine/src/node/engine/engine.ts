@@ -67,7 +67,7 @@ import { MemoryState } from './memory-state.js';
 import { memoryNotFound, refusal, shuttingDown, spaceNotFound, writesHeld } from './refusals.js';
 import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
-import { reviewed, type ReviewedOperations } from './review.js';
+import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
 import { Upkeep } from './upkeep.js';
 import { WithoutPrimary } from './without-primary.js';
@@ -389,7 +389,7 @@ export class Engine {
       this.#commitLog.checkWritable(this.#partitions.of(space));
       const operations = operationsOf(this.#store, space, id, resolution, this.#wallClockMs());
       const locks = [...new Set([idLock(id), ...operations.map(lockOf)])];
-      const pending = this.#heldOnAny(locks);
+      const pending = this.#locks.firstHeld(locks);
       if (pending) {
         await pending;
         continue;
@@ -586,7 +586,7 @@ export class Engine {
     if (operations.length === 0) return;
     this.#checkOpen();
     const locks = [...new Set(operations.map(lockOf))];
-    for (let pending = this.#heldOnAny(locks); pending; pending = this.#heldOnAny(locks)) await pending;
+    for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
     for (const operation of operations) this.#checkRestorable(operation);
     const writes = operations.map((operation) => writeOf(spaceOfOperation(operation), operation, []));
     await this.#commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
@@ -617,28 +617,8 @@ export class Engine {
     await this.#commit(writes, this.#commitLog.defaultLevel, release);
   }
 
-  async #review(operations: readonly Operation[]): Promise<ReviewedOperations> {
-    const locks = [...new Set(operations.map(lockOf))];
-    for (let pending = this.#heldOnAny(locks); pending; pending = this.#heldOnAny(locks)) await pending;
-    const release = this.#locks.acquire(locks);
-    const answers = operations.map((operation) => reviewed(operation, this.#store));
-    const conflicts = answers.flatMap(({ also }) =>
-      also?.kind === 'conflict' ? [`${also.memory.space}/${also.memory.id}`] : [],
-    );
-    if (conflicts.length > 0)
-      this.#logger?.warn(
-        { conflicts: conflicts.slice(0, 10), total: conflicts.length },
-        'several memories were stored under one id; what a majority acknowledged keeps it, GET /api/v1/cluster/conflicts lists the others',
-      );
-    return { operations: answers, release };
-  }
-
-  #heldOnAny(locks: readonly string[]): Promise<void> | undefined {
-    for (const lock of locks) {
-      const pending = this.#locks.whenReleased(lock);
-      if (pending) return pending;
-    }
-    return undefined;
+  #review(operations: readonly Operation[]): Promise<ReviewedOperations> {
+    return lockAndReview(operations, this.#store, this.#locks, this.#logger);
   }
 
   async #confirm(space: SpaceId, level: AckLevel): Promise<Durability> {

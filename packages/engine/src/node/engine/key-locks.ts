@@ -27,6 +27,12 @@ export class KeyLocks {
     return this.#held.get(claim)?.landed;
   }
 
+  /** Like `whenReleased`, for the first of these keys that is held. Undefined when all are free. */
+  firstHeld(claims: readonly string[]): Promise<void> | undefined {
+    const held = claims.find((claim) => this.#held.has(claim));
+    return held === undefined ? undefined : this.whenReleased(held);
+  }
+
   /** Takes locks on keys that are free. The returned function releases them. */
   acquire(claims: readonly string[]): () => void {
     const landing = new PendingWrite();

@@ -1,6 +1,8 @@
 /** Merges diverged operations with the writes that were acknowledged since, when they are appended again. */
 import { isDeepStrictEqual } from 'node:util';
+import type { Log } from '@engram/kernel';
 import { sameMemory, type LookupResult, type Memory, type MemoryStore, type Operation } from '@engram/memory';
+import { lockOf, type KeyLocks } from './key-locks.js';
 
 /** What replaces an operation of a diverged log. */
 export interface ReviewedOperation {
@@ -15,6 +17,28 @@ export interface ReviewedOperations {
   readonly operations: readonly ReviewedOperation[];
   /** Lets the writes of the same ids continue. */
   release(): void;
+}
+
+/** Reviews operations once no write of their ids is in flight, and holds back further ones until `release`. */
+export async function lockAndReview(
+  operations: readonly Operation[],
+  store: MemoryStore,
+  locks: KeyLocks,
+  log: Log | undefined,
+): Promise<ReviewedOperations> {
+  const claims = [...new Set(operations.map(lockOf))];
+  for (let pending = locks.firstHeld(claims); pending; pending = locks.firstHeld(claims)) await pending;
+  const release = locks.acquire(claims);
+  const answers = operations.map((operation) => reviewed(operation, store));
+  const conflicts = answers.flatMap(({ also }) =>
+    also?.kind === 'conflict' ? [`${also.memory.space}/${also.memory.id}`] : [],
+  );
+  if (conflicts.length > 0)
+    log?.warn(
+      { conflicts: conflicts.slice(0, 10), total: conflicts.length },
+      'several memories were stored under one id; what a majority acknowledged keeps it, GET /api/v1/cluster/conflicts lists the others',
+    );
+  return { operations: answers, release };
 }
 
 /**
