@@ -60,17 +60,17 @@ import type {
 } from './engine-types.js';
 import { checkLifetime } from './expiry.js';
 import { gatherRecall, type RecallAnswer, type RecallRequest } from './gather-recall.js';
-import { healthOf } from './health.js';
 import { itemKey } from './idempotency-key.js';
 import { idLock, KeyLocks, lockOf, policyLock } from './key-locks.js';
 import { MemoryState } from './memory-state.js';
-import { memoryNotFound, refusal, shuttingDown, spaceNotFound, writesHeld } from './refusals.js';
+import { memoryNotFound, refusal, shuttingDown, spaceNotFound } from './refusals.js';
 import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
 import { Upkeep } from './upkeep.js';
 import { WithoutPrimary } from './without-primary.js';
+import { WriteAdmission } from './write-admission.js';
 import { StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
 
 /** An item of a batch that is about to be appended. */
@@ -111,11 +111,10 @@ export class Engine {
   readonly #startedAtMs: number;
   readonly #time: Clock;
   readonly #startedAt: Instant;
+  readonly #admission: WriteAdmission;
   readonly #upkeep: Upkeep;
   readonly #state: MemoryState;
   #commitLog!: CommitLog;
-  #failure: string | undefined;
-  #writesBlocked: () => string | undefined = () => undefined;
   #closing: Promise<void> | undefined;
 
   constructor(
@@ -133,6 +132,7 @@ export class Engine {
     this.#directory = directory;
     this.#log = log;
     this.#store = store;
+    this.#admission = new WriteAdmission(log, store);
     this.nodeId = directory.nodeId;
     this.version = options.version;
     this.dataDirectory = directory.path;
@@ -420,7 +420,7 @@ export class Engine {
     readonly spaces: readonly SpaceSummary[];
     readonly missing: readonly { readonly partitions: readonly number[]; readonly reason: string }[];
   } {
-    const reason = this.#writesBlocked();
+    const reason = this.#admission.blockedReason;
     return {
       spaces: this.spaces(),
       missing: reason === undefined ? [] : [{ partitions: this.#partitions.all(), reason }],
@@ -469,18 +469,12 @@ export class Engine {
 
   /** Refuses writes while `reason` returns a text, for example until the node belongs to its cluster. */
   blockWritesWhile(reason: () => string | undefined): void {
-    this.#writesBlocked = reason;
+    this.#admission.blockWhile(reason);
   }
 
   /** A `failed` node acknowledges no writes until a restart. A `degraded` node refuses them for now. */
   health(): EngineHealth {
-    return healthOf(
-      this.#log.status(),
-      this.#store.status(),
-      this.#failure,
-      this.#writesBlocked(),
-      this.#store.damaged(),
-    );
+    return this.#admission.health();
   }
 
   /**
@@ -490,7 +484,7 @@ export class Engine {
   ready(): { readonly ready: boolean; readonly reasons: readonly string[] } {
     if (this.#closing) return { ready: false, reasons: ['the node is shutting down'] };
     const { status, reasons } = this.health();
-    return { ready: status !== 'failed' && this.#writesBlocked() === undefined, reasons };
+    return { ready: status !== 'failed' && this.#admission.blockedReason === undefined, reasons };
   }
 
   /** The current state, for status pages and metrics. */
@@ -644,7 +638,9 @@ export class Engine {
     } catch (error) {
       // An entry that is durable but not applied would be missing from every answer. The node stops writing, and a
       // restart applies the entry from the log.
-      this.#failure = `an acknowledged entry could not be applied: ${(error as Error).message}; restart the node to apply it from the log`;
+      this.#admission.fail(
+        `an acknowledged entry could not be applied: ${(error as Error).message}; restart the node to apply it from the log`,
+      );
       this.#logger?.error(
         { err: error, lsn: entries[0]?.lsn },
         'the store refused a durable entry; this node takes no more writes',
@@ -659,18 +655,7 @@ export class Engine {
 
   #checkOpen(): void {
     if (this.#closing) throw shuttingDown();
-    const held = this.#writesBlocked();
-    if (held !== undefined) throw writesHeld(held);
-    if (this.#failure) {
-      throw new EngramError('log_failed', `This node takes no more writes: ${this.#failure}.`, {
-        hint: 'Restart the node; reads are still served.',
-      });
-    }
-    if (this.#store.backlog().saturated) {
-      throw new EngramError('overloaded', 'The store is too far behind the log.', {
-        hint: 'Try again in a moment.',
-      });
-    }
+    this.#admission.check();
   }
 
   #checkSpace(space: SpaceId): void {

@@ -1,0 +1,51 @@
+import { EngramError } from '@engram/kernel';
+import type { MemoryStore } from '@engram/memory';
+import type { WriteAheadLog } from '@engram/replication';
+import type { EngineHealth } from './engine-types.js';
+import { healthOf } from './health.js';
+import { writesHeld } from './refusals.js';
+
+/** Whether a node takes writes, and why not. A block passes; a failure lasts until a restart. */
+export class WriteAdmission {
+  readonly #log: WriteAheadLog;
+  readonly #store: MemoryStore;
+  #failure: string | undefined;
+  #blocked: () => string | undefined = () => undefined;
+
+  constructor(log: WriteAheadLog, store: MemoryStore) {
+    this.#log = log;
+    this.#store = store;
+  }
+
+  get blockedReason(): string | undefined {
+    return this.#blocked();
+  }
+
+  blockWhile(reason: () => string | undefined): void {
+    this.#blocked = reason;
+  }
+
+  fail(reason: string): void {
+    this.#failure = reason;
+  }
+
+  /** Throws the reason for which no write is taken now. */
+  check(): void {
+    const held = this.#blocked();
+    if (held !== undefined) throw writesHeld(held);
+    if (this.#failure) {
+      throw new EngramError('log_failed', `This node takes no more writes: ${this.#failure}.`, {
+        hint: 'Restart the node; reads are still served.',
+      });
+    }
+    if (this.#store.backlog().saturated) {
+      throw new EngramError('overloaded', 'The store is too far behind the log.', {
+        hint: 'Try again in a moment.',
+      });
+    }
+  }
+
+  health(): EngineHealth {
+    return healthOf(this.#log.status(), this.#store.status(), this.#failure, this.#blocked(), this.#store.damaged());
+  }
+}
