@@ -303,3 +303,18 @@ function ended(backup: string): EngramError {
     details: { backup },
   });
 }
+
+/**
+ * Checks that an operation of a backup can be applied. What it contradicts was decided when it was written the first time.
+ *
+ * @throws EngramError `capacity_exhausted`, or `invalid_argument` for an operation that no log can have
+ */
+export function checkRestorable(store: MemoryStore, operation: Operation): void {
+  try {
+    store.checkCapacity(operation);
+  } catch (error) {
+    const isDecided =
+      error instanceof EngramError && (error.code === 'id_conflict' || error.code === 'embedding_dimension_mismatch');
+    if (!isDecided) throw error;
+  }
+}

@@ -12,7 +12,6 @@
 import { join } from 'node:path';
 import {
   assert,
-  EngramError,
   HybridClock,
   msBetween,
   nowMs,
@@ -41,6 +40,7 @@ import {
 } from '@engram/memory';
 import type { WalOptions, WriteAheadLog } from '@engram/replication';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
+import { checkRestorable } from '../backup/backup-source.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, CommitLogFactory, LogWrite } from './commit-log.js';
 import { operationsOf, type Resolution } from './conflict-resolution.js';
@@ -581,24 +581,9 @@ export class Engine {
     this.#checkOpen();
     const locks = [...new Set(operations.map(lockOf))];
     for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
-    for (const operation of operations) this.#checkRestorable(operation);
+    for (const operation of operations) checkRestorable(this.#store, operation);
     const writes = operations.map((operation) => writeOf(spaceOfOperation(operation), operation, []));
     await this.#commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
-  }
-
-  /**
-   * Checks that an operation of a backup can be applied. What it contradicts was decided when it was written the first time.
-   *
-   * @throws EngramError `capacity_exhausted`, or `invalid_argument` for an operation that no log can have
-   */
-  #checkRestorable(operation: Operation): void {
-    try {
-      this.#store.checkCapacity(operation);
-    } catch (error) {
-      const isDecided =
-        error instanceof EngramError && (error.code === 'id_conflict' || error.code === 'embedding_dimension_mismatch');
-      if (!isDecided) throw error;
-    }
   }
 
   /** Appends operations that other replicas have and this store lacks. */
