@@ -169,9 +169,6 @@ const gatherMs = 600;
  *      ────▶ assignments (replicas, primary) ─▶ replication: assignments-changed
  * members ─▶ a primary has failed ──▶ failover ──▶ fence replicas ──▶ change the map
  * ```
- *
- * This class is long because all its decisions read the same map, lease and members. What needs only some of them is in
- * files of its own.
  */
 export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Time of the event that is being handled. */
@@ -216,9 +213,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #fencedByEpoch = new Map<number, number>();
   /** By partition, the replicas that have promised an implausibly high epoch, and the steps that were made towards it. */
   readonly #farAhead = new Map<number, { readonly nodes: Set<NodeId>; steps: number }>();
-  readonly #takeovers: Failovers;
-  readonly #keeper: ReplicaReconciler;
-  readonly #verbs: AdminCommandQueue;
+  readonly #failovers: Failovers;
+  readonly #reconciler: ReplicaReconciler;
+  readonly #commands: AdminCommandQueue;
   readonly #unheard: Unheard;
   readonly #source: MapSource;
   readonly #signs: FailureSigns;
@@ -291,7 +288,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#tickAt = start.now;
     this.#rest = new Rest(start.now);
     this.#neighbours = new NodeDirectory(start.card, () => this.#leaving, start.now);
-    this.#takeovers = new Failovers({
+    this.#failovers = new Failovers({
       inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
       fence: (copy, partition, epoch, now) =>
         this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes: [copy] }, now),
@@ -309,7 +306,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isSettled: (deposed, now) => this.#isSettled(deposed, now),
       notice: (level, what, details) => this.#notice(level, what, details),
     });
-    this.#keeper = new ReplicaReconciler(this.#id, {
+    this.#reconciler = new ReplicaReconciler(this.#id, {
       leads: (partition) => this.#isCurrentPrimary(partition, this.#now),
       isAlive: (node) => this.#neighbours.isAlive(node),
       follows: (node, partition) =>
@@ -349,7 +346,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       holdsLease: (now) => this.#holder.holdsLease(now),
       hasLost: (node) => this.#replication?.hasLost(node) === true,
     });
-    this.#verbs = new AdminCommandQueue((request, answer) => this.#answerVerb(request, answer));
+    this.#commands = new AdminCommandQueue((request, answer) => this.#answerVerb(request, answer));
   }
 
   /** The node and the disk that this core runs on. */
@@ -442,10 +439,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       seen: this.#neighbours.size,
       heldBack: this.#heldBack.size,
       fencedByEpoch: this.#fencedByEpoch.size,
-      takeovers: this.#takeovers.held,
+      takeovers: this.#failovers.held,
       unheard: this.#unheard.held,
-      keeper: this.#keeper.held,
-      verbs: this.#verbs.held,
+      keeper: this.#reconciler.held,
+      verbs: this.#commands.held,
       registerRequests: this.#coordinator.pending,
     };
   }
@@ -479,7 +476,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#coordinator.nextWake,
       this.#holder.nextWake(),
       this.#replication?.nextWake(),
-      this.#takeovers.nextWake,
+      this.#failovers.nextWake,
     ]) {
       if (at !== undefined && (next === undefined || at < next)) next = at;
     }
@@ -527,7 +524,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #wake(now: Instant): void {
     this.#coordinator.wake(wake, now);
     if ((this.#holder.nextWake() ?? Infinity) <= now) this.#lease(this.#holder.handle(wake, now), now);
-    this.#takeovers.wake(now);
+    this.#failovers.wake(now);
     if (this.#replication && (this.#replication.nextWake() ?? Infinity) <= now)
       this.#perform(this.#replication.handle(wake, now), now);
   }
@@ -568,7 +565,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#holder.holdsLease(now) &&
       !this.#changing &&
       this.#logStalledAt === undefined &&
-      this.#heldBack.size + this.#keeper.held + this.#verbs.held === 0 &&
+      this.#heldBack.size + this.#reconciler.held + this.#commands.held === 0 &&
       this.#map?.roster.every(({ id }) => (this.#coordinator.lastUntil(id) ?? now) >= now) === true
     );
   }
@@ -591,14 +588,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const silentAt = this.#signs.update(this.#map, now);
     if (silentAt !== undefined && silentAt < this.#tickAt) this.#tickAt = silentAt;
     this.#neighbours.watch(now);
-    this.#verbs.expire(now);
-    if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#keeper.drain(this.#map, now);
+    this.#commands.expire(now);
+    if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
     if (this.#changing || (this.#changeAt !== undefined && now < this.#changeAt)) return;
-    const asked = this.#verbs.next(this.#map);
-    if (asked) return this.#change(asked, undefined, now, (outcome) => this.#verbs.changeFinished(outcome));
+    const asked = this.#commands.next(this.#map);
+    if (asked) return this.#change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
     const mine =
       withNodeRegistered(this.#map, this.#card) ??
-      (this.#minorityMode ? undefined : (this.#reopenFencedEpochs() ?? this.#keeper.reconcile(this.#map, now))) ??
+      (this.#minorityMode ? undefined : (this.#reopenFencedEpochs() ?? this.#reconciler.reconcile(this.#map, now))) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#change(mine, undefined, now);
     if (this.#awaitsVoters) return this.#addFirstVoters(this.#map, now);
@@ -607,7 +604,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#relieve(this.#map, now);
     if (this.controller === this.#id) this.#controller(this.#map, now);
     else if (!this.#signs.areNone)
-      this.#takeovers.startFor(
+      this.#failovers.startFor(
         failedPrimaries(this.#map, (id) => this.#signs.has(id)),
         this.#map,
         now,
@@ -665,7 +662,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       if (id !== this.#id && !silence.has(id) && this.#neighbours.isAlive(id))
         this.#send(id, { kind: 'unheard', nodes: [...silence.keys()] });
     for (const [primary, partitions] of this.#unheard.orphans(map, silence))
-      this.#takeovers.relieve(primary, partitions, map, now);
+      this.#failovers.relieve(primary, partitions, map, now);
   }
 
   /** The map without this node, once it is decommissioned and the other nodes have all its data. */
@@ -682,7 +679,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const isThere = (id: NodeId): boolean => this.#isThere(id);
     const voters = this.#nextVoters(map, isLost);
     if (voters) return this.#change(contentOf(map), voters, now);
-    this.#takeovers.startFor(
+    this.#failovers.startFor(
       failedPrimaries(map, (id) => this.#signs.has(id) || this.#neighbours.isLost(id, now)),
       map,
       now,
@@ -714,7 +711,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // the partitions accept no writes.
     const first = handOvers[0]?.from;
     for (const { partition, from, to } of handOvers.filter((handOver) => handOver.from === first)) {
-      if (from === this.#id) this.#keeper.handOver(map, partition, to, now);
+      if (from === this.#id) this.#reconciler.handOver(map, partition, to, now);
       else this.#send(from, { kind: 'hand-over', partition, to });
     }
     if (content) this.#change(content, undefined, now);
@@ -787,7 +784,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#tellTable(before, now);
     this.#askForLease(now);
     this.#activateHeldBackPartitions(now);
-    this.#takeovers.learned(map);
+    this.#failovers.learned(map);
   }
 
   /** A voter change that this node has applied is settled: only the present voters count from now on. The map is the same. */
@@ -942,7 +939,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     for (const [partition, promised] of this.#fencedByEpoch) {
       const placement = table[partition] as PartitionPlacement;
       this.#fencedByEpoch.delete(partition);
-      if (placement.primary === this.#id && placement.epoch <= promised && !this.#keeper.isHandingOver(partition))
+      if (placement.primary === this.#id && placement.epoch <= promised && !this.#reconciler.isHandingOver(partition))
         table[partition] = { ...placement, epoch: promised + 1 };
     }
     return table.every((placement, at) => placement === map.table[at]) ? undefined : { ...contentOf(map), table };
@@ -974,7 +971,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         const primary = map.table[verb.partition]?.primary;
         if (refusal || primary === verb.to || primary === undefined)
           return this.#answerVerb(request, refusal ?? { kind: 'done', changed: false });
-        if (primary === this.#id) this.#keeper.handOver(map, verb.partition, verb.to, now);
+        if (primary === this.#id) this.#reconciler.handOver(map, verb.partition, verb.to, now);
         else this.#send(primary, { kind: 'hand-over', partition: verb.partition, to: verb.to });
         return this.#answerVerb(request, { kind: 'done', changed: true });
       }
@@ -997,7 +994,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
 
   #enqueue(request: number, verb: MapCommand, now: Instant): void {
-    this.#verbs.enqueue(request, verb, now);
+    this.#commands.enqueue(request, verb, now);
     this.#tickAt = now;
   }
 
@@ -1068,7 +1065,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   #leaseAnswered(from: Voter, reply: Extract<ControlMessage, { kind: 'lease-reply' }>['reply'], now: Instant): void {
     this.#lease(this.#holder.handle({ kind: 'reply-received', from, reply }, now), now);
-    this.#takeovers.leaseAnswered(from, reply, now);
+    this.#failovers.leaseAnswered(from, reply, now);
     this.#activateHeldBackPartitions(now);
   }
 
@@ -1077,7 +1074,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #leave(now: Instant): void {
     if (this.#leaving) return;
     this.#leaving = true;
-    this.#verbs.abandon();
+    this.#commands.abandon();
     if (!this.#map) return void this.#effects.push({ kind: 'handed-over' });
     this.#handOverUntil = plusMs(now, leaveMs);
     this.#tickAt = now;
@@ -1109,15 +1106,15 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#handOverUntil === undefined) return;
     if (!this.#changing) {
       const content =
-        this.#keeper.isDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
-          ? this.#keeper.reconcile(map, now)
+        this.#reconciler.isDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
+          ? this.#reconciler.reconcile(map, now)
           : undefined;
       if (content) return this.#change(content, undefined, now);
-      this.#keeper.handAllOver(map, this.#handOverUntil, now);
+      this.#reconciler.handAllOver(map, this.#handOverUntil, now);
     }
     // Without a lease there is nothing to hand over. A node that went on asking for one could get partitions back.
     const isPossible = this.#leaving || this.#holder.holdsLease(now);
-    if (isPossible && (this.#changing || this.#keeper.handingOver > 0) && now < this.#handOverUntil) return;
+    if (isPossible && (this.#changing || this.#reconciler.handingOver > 0) && now < this.#handOverUntil) return;
     this.#handOverUntil = undefined;
     if (this.#leaving) this.#release(now);
     else this.#lease(this.#holder.handle({ kind: 'declined' }, now), now);
@@ -1130,8 +1127,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   ): void {
     // A disk that the map does not name has none of the earlier promises.
     if (!granted || !this.#map || this.#neighbours.storages.get(node) !== storage) return;
-    this.#takeovers.fenced(partition, epoch, node, position, now);
-    if (this.#keeper.fenced(this.#map, partition, epoch, node, position)) this.#tickAt = now;
+    this.#failovers.fenced(partition, epoch, node, position, now);
+    if (this.#reconciler.fenced(this.#map, partition, epoch, node, position)) this.#tickAt = now;
   }
 
   // ── Replication ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -1212,7 +1209,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
             );
           break;
         case 'learner-ready':
-          this.#keeper.learnerReady(
+          this.#reconciler.learnerReady(
             effect.partition,
             this.#replication?.partition(effect.partition)?.epoch ?? 0,
             effect.node,
@@ -1225,7 +1222,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         case 'refused':
           // Requests with negative numbers belong to the reconciler.
           if (effect.request < 0) {
-            this.#keeper.confirmed(effect.request, effect.kind === 'acknowledged', now);
+            this.#reconciler.confirmed(effect.request, effect.kind === 'acknowledged', now);
             this.#tickAt = now;
             break;
           }
@@ -1255,7 +1252,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'map':
         return this.#source.heardOfMap(from, message.state, now);
       case 'hand-over':
-        if (this.#map) this.#keeper.handOver(this.#map, message.partition, message.to, now);
+        if (this.#map) this.#reconciler.handOver(this.#map, message.partition, message.to, now);
         return;
       case 'plan-moves':
         return this.#planNow(now);
