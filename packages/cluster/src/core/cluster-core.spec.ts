@@ -11,7 +11,8 @@ import {
 import { emptyStart } from '@engram/replication/core';
 import { describe, expect, test } from 'vitest';
 import { cardOf, mapOf, node, placed, voter } from '../../test/maps.js';
-import { ClusterCore, type ClusterCoreStart } from './cluster-core.js';
+import { ClusterCore } from './cluster-core.js';
+import type { ClusterCoreStart } from './cluster-options.js';
 import type { ClusterEffect } from './cluster-messages.js';
 import { decodeControl, encodeControl, type ControlMessage } from './control-codec.js';
 

@@ -1,6 +1,5 @@
 import {
   assert,
-  checkOptions,
   growingStepMax,
   isPlausibleNext,
   msBetween,
@@ -19,14 +18,11 @@ import {
   clusterMapOf,
   contentOf,
   replicasOf,
-  resolveLeaseOptions,
   initialTable,
   LeaseHolder,
   mapChanges,
-  type AcceptorState,
   type ClusterMap,
   type LeaseHolderEffect,
-  type LeaseOptions,
   type MapContent,
   type PartitionPlacement,
   type RegisterState,
@@ -39,14 +35,12 @@ import {
   type PartitionStatus,
   type ReplicationEffect,
   type ReplicationEvent,
-  type ReplicationOptions,
-  type ReplicationStart,
   type ReplicationStatus,
   type CountersSnapshot,
   type Lsn,
   type SessionToken,
 } from '@engram/replication/core';
-import type { ClusterEffect, ClusterEvent, BootstrapPolicies, NodeInfo, SeenNode } from './cluster-messages.js';
+import type { ClusterEffect, ClusterEvent, NodeInfo, SeenNode } from './cluster-messages.js';
 import { controlProblem, decodeControl, encodeControl, type ControlMessage } from './control-codec.js';
 import { NodeDirectory } from './node-directory.js';
 import { BuiltInCoordinator } from './built-in-coordinator.js';
@@ -63,18 +57,9 @@ import {
   type AdminAnswer,
   type MapCommand,
 } from './admin-commands.js';
-import {
-  finalizeRefusal,
-  formatInMap,
-  formatStatus,
-  newestFormat,
-  readableFormats,
-  type FormatStatus,
-  type ReadableFormats,
-} from './cluster-formats.js';
+import { finalizeRefusal, formatInMap, formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
 import {
   withNodeRegistered,
-  lostAfterMs,
   nextMoves,
   nextVoters,
   outgrowsOneVoter,
@@ -90,45 +75,7 @@ import { MapSource, saysMore } from './map-source.js';
 import { RefusedClaims } from './refused-claims.js';
 import { isRoutine, isRoutineMessage, Rest } from './rest.js';
 import { Unheard, unheardMs } from './unheard.js';
-
-/** What a node reads from its disk at the start, and the information that it publishes about itself. */
-export interface ClusterCoreStart {
-  readonly now: Instant;
-  readonly card: NodeInfo;
-  /**
-   * The vote read from disk. Synced after the read, because the previous process may have crashed before the sync. A
-   * vote that cannot be read must never be passed as missing.
-   */
-  readonly acceptor: AcceptorState<MapContent> | undefined;
-  /** True only if the disk is new. Otherwise the node may have granted leases before, and waits until they expire. */
-  readonly fresh: boolean;
-  readonly replication: ReplicationStart;
-  /** Whether the minority mode is on. @default false */
-  readonly minorityMode?: boolean;
-}
-
-/** Timing of a cluster node, and the policies of a new cluster. */
-export interface ClusterCoreOptions {
-  readonly founding: BootstrapPolicies;
-  readonly lease?: LeaseOptions;
-  readonly replication?: ReplicationOptions;
-  /** How often the node checks for due work while it is not at rest, in milliseconds. @default 200 */
-  readonly tickMs?: number;
-  /** How long membership must be unchanged before replicas or primaries move for balance. @default 10_000 */
-  readonly stabilizationMs?: number;
-  /**
-   * How long a node may be unreachable before its vote and its replicas move to other nodes. A restart should take
-   * less.
-   * @default 300_000
-   */
-  readonly lostMs?: number;
-  /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
-  readonly bootstrapWaitMs?: number;
-  /** @default those of this release */
-  readonly formats?: ReadableFormats;
-  /** Whether an engine outside of the cluster keeps the map, which answers `ask-external`. @default false */
-  readonly isExternal?: boolean;
-}
+import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
 
 /** Delay before the next map change after a refused one. */
 const retryMs = 500;
@@ -232,17 +179,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #changeAt: Instant | undefined;
 
   constructor(random: Random, checksum: Checksum, start: ClusterCoreStart, options: ClusterCoreOptions) {
-    const defaults = {
-      lease: {},
-      replication: {},
-      tickMs: 200,
-      stabilizationMs: 10_000,
-      lostMs: lostAfterMs,
-      bootstrapWaitMs: 5_000,
-      formats: readableFormats,
-      isExternal: false,
-    };
-    checkOptions('ClusterCore', options, { founding: true, ...defaults });
+    this.#options = resolveCoreOptions(options);
     this.#now = start.now;
     this.#id = start.card.id;
     this.#storageId = start.card.storageId;
@@ -250,17 +187,13 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#random = random;
     this.#checksum = checksum;
     this.#start = start;
-    this.#options = { ...defaults, ...options };
     const ports: CoordinatorPorts = {
       persist: (bytes) => this.#effects.push({ kind: 'persist-vote', bytes }),
       leaseAnswered: (from, reply, now) => this.#leaseAnswered(from, reply, now),
       distrusted: (from, claim, now) => this.#distrust(from, claim, now),
     };
     const self = { id: this.#id, storageId: this.#storageId };
-    const { isExternal, lease: wanted } = this.#options;
-    const { durationMs } = resolveLeaseOptions(wanted);
-    // Nobody records for how long an external lease was asked, so others always wait for the longest one.
-    const lease = isExternal ? { ...wanted, durationMs, leastMs: durationMs } : wanted;
+    const { isExternal, lease } = this.#options;
     this.#external = isExternal
       ? new ExternalCoordinator(self, start.acceptor, lease, random.fork('register'), {
           ...ports,

@@ -2,7 +2,8 @@
 import type { ClusterId, Core, Instant, NodeId, Random, Wake } from '@engram/kernel';
 import type { ClusterMap, MapContent, RegisterState } from '@engram/placement/core';
 import type { Checksum, ReplicationEffect, ReplicationInput, SessionToken } from '@engram/replication/core';
-import { ClusterCore, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-core.js';
+import { ClusterCore } from './cluster-core.js';
+import type { ClusterCoreOptions, ClusterCoreStart } from './cluster-options.js';
 import type { ClusterEffect, ClusterEvent } from './cluster-messages.js';
 import { addOldFields } from './deprecated-fields.js';
 

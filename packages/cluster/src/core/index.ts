@@ -19,7 +19,8 @@ export {
   type RequestId,
 } from './formation-messages.js';
 export { decodeFormationMessage, encodeFormationMessage } from './formation-codec.js';
-export { ClusterCore, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-core.js';
+export { ClusterCore } from './cluster-core.js';
+export type { ClusterCoreOptions, ClusterCoreStart } from './cluster-options.js';
 export type {
   ClusterEffect,
   ClusterEvent,

@@ -1,0 +1,66 @@
+import { checkOptions, type Instant } from '@engram/kernel';
+import { resolveLeaseOptions, type AcceptorState, type LeaseOptions, type MapContent } from '@engram/placement/core';
+import type { ReplicationOptions, ReplicationStart } from '@engram/replication/core';
+import { readableFormats, type ReadableFormats } from './cluster-formats.js';
+import type { BootstrapPolicies, NodeInfo } from './cluster-messages.js';
+import { lostAfterMs } from './controller.js';
+
+/** What a node reads from its disk at the start, and the information that it publishes about itself. */
+export interface ClusterCoreStart {
+  readonly now: Instant;
+  readonly card: NodeInfo;
+  /**
+   * The vote read from disk. Synced after the read, because the previous process may have crashed before the sync. A
+   * vote that cannot be read must never be passed as missing.
+   */
+  readonly acceptor: AcceptorState<MapContent> | undefined;
+  /** True only if the disk is new. Otherwise the node may have granted leases before, and waits until they expire. */
+  readonly fresh: boolean;
+  readonly replication: ReplicationStart;
+  /** Whether the minority mode is on. @default false */
+  readonly minorityMode?: boolean;
+}
+
+/** Timing of a cluster node, and the policies of a new cluster. */
+export interface ClusterCoreOptions {
+  readonly founding: BootstrapPolicies;
+  readonly lease?: LeaseOptions;
+  readonly replication?: ReplicationOptions;
+  /** How often the node checks for due work while it is not at rest, in milliseconds. @default 200 */
+  readonly tickMs?: number;
+  /** How long membership must be unchanged before replicas or primaries move for balance. @default 10_000 */
+  readonly stabilizationMs?: number;
+  /**
+   * How long a node may be unreachable before its vote and its replicas move to other nodes. A restart should take
+   * less.
+   * @default 300_000
+   */
+  readonly lostMs?: number;
+  /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
+  readonly bootstrapWaitMs?: number;
+  /** @default those of this release */
+  readonly formats?: ReadableFormats;
+  /** Whether an engine outside of the cluster keeps the map, which answers `ask-external`. @default false */
+  readonly isExternal?: boolean;
+}
+
+/** Checks the options and fills in their defaults. */
+export function resolveCoreOptions(options: ClusterCoreOptions): Required<ClusterCoreOptions> {
+  const defaults = {
+    lease: {},
+    replication: {},
+    tickMs: 200,
+    stabilizationMs: 10_000,
+    lostMs: lostAfterMs,
+    bootstrapWaitMs: 5_000,
+    formats: readableFormats,
+    isExternal: false,
+  };
+  checkOptions('ClusterCore', options, { founding: true, ...defaults });
+  const resolved = { ...defaults, ...options };
+  const { durationMs } = resolveLeaseOptions(resolved.lease);
+  // Nobody records for how long an external lease was asked, so others always wait for the longest one.
+  return resolved.isExternal
+    ? { ...resolved, lease: { ...resolved.lease, durationMs, leastMs: durationMs } }
+    : resolved;
+}
