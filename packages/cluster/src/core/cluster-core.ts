@@ -76,6 +76,7 @@ import { RefusedClaims } from './refused-claims.js';
 import { isRoutine, isRoutineMessage, Rest } from './rest.js';
 import { Unheard, unheardMs } from './unheard.js';
 import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
+import { Outbox } from './outbox.js';
 
 /** Delay before the next map change after a refused one. */
 const retryMs = 500;
@@ -132,7 +133,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #holder: LeaseHolder;
   #replication: ReplicationCore | undefined;
   #card: NodeInfo;
-  #effects: ClusterEffect[] = [];
+  readonly #outbox = new Outbox();
 
   #clusterId: ClusterId | undefined;
   #founds = false;
@@ -188,7 +189,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#checksum = checksum;
     this.#start = start;
     const ports: CoordinatorPorts = {
-      persist: (bytes) => this.#effects.push({ kind: 'persist-vote', bytes }),
+      persist: (bytes) => this.#outbox.push({ kind: 'persist-vote', bytes }),
       leaseAnswered: (from, reply, now) => this.#leaseAnswered(from, reply, now),
       distrusted: (from, claim, now) => this.#distrust(from, claim, now),
     };
@@ -197,7 +198,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#external = isExternal
       ? new ExternalCoordinator(self, start.acceptor, lease, random.fork('register'), {
           ...ports,
-          ask: (request, what) => this.#effects.push({ kind: 'ask-external', request, what }),
+          ask: (request, what) => this.#outbox.push({ kind: 'ask-external', request, what }),
           learn: (state, now) => this.#learn(state, now),
           clusterId: () => this.#clusterId,
         })
@@ -210,7 +211,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         random.fork('register'),
         {
           ...ports,
-          send: (to, message) => this.#send(to, message),
+          send: (to, message) => this.#outbox.send(to, message),
           knows: (voter) => this.#neighbours.knows(voter),
           heardOfVersion: (from, version, now) => this.#source.heardOfVersion(from, version, now),
         },
@@ -237,7 +238,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           now,
         ),
       isSettled: (deposed, now) => this.#isSettled(deposed, now),
-      notice: (level, what, details) => this.#notice(level, what, details),
+      notice: (level, what, details) => this.#outbox.report(level, what, details),
     });
     this.#reconciler = new ReplicaReconciler(this.#id, {
       leads: (partition) => this.#isCurrentPrimary(partition, this.#now),
@@ -265,10 +266,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         clusterId: () => this.#clusterId,
         isRemoved: () => this.#isRemoved,
         others: () => this.#neighbours.others,
-        send: (to, message) => this.#send(to, message),
+        send: (to, message) => this.#outbox.send(to, message),
         learn: (state, now) => this.#learn(state, now),
         distrust: (from, claim, now) => this.#distrust(from, claim, now),
-        notice: (what, details) => this.#notice('warn', what, details),
+        notice: (what, details) => this.#outbox.report('warn', what, details),
       },
       random,
     );
@@ -391,16 +392,16 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   handle(event: ClusterEvent | Wake, now: Instant): readonly ClusterEffect[] {
     this.#now = now;
-    this.#effects = [];
+    const effects = this.#outbox.open();
     this.#absorb(event, now);
-    if (!isRoutine(event, this.#effects)) this.#stir(now);
+    if (!isRoutine(event, effects)) this.#stir(now);
     if (now >= this.#tickAt) {
-      const effects = this.#effects.length;
+      const before = effects.length;
       this.#tickAt = this.#rest.nextTick(now, () => this.#isAllWell(now)) ?? plusMs(now, this.#options.tickMs);
       this.#tick(now);
-      if (this.#effects.length > effects) this.#stir(now);
+      if (effects.length > before) this.#stir(now);
     }
-    return this.#effects;
+    return effects;
   }
 
   nextWake(): Instant | undefined {
@@ -434,7 +435,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'vote-persist-failed':
         if (!this.#coordinator.persistFailed(now)) return;
         this.#hasLostVote = true;
-        return this.#notice('warn', 'this node cannot vote on the map any more until it is restarted', {
+        return this.#outbox.report('warn', 'this node cannot vote on the map any more until it is restarted', {
           reason: event.reason,
         });
       case 'external-answered':
@@ -558,13 +559,13 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#logStalledAt = now;
       if (!isNews) return;
       this.#declineOrAccept(now);
-      this.#notice('warn', 'the disk does not answer; other nodes take over the partitions of this one', {
+      this.#outbox.report('warn', 'the disk does not answer; other nodes take over the partitions of this one', {
         seconds: logStalledMs / 1_000,
       });
     } else if (this.#logStalledAt !== undefined && msBetween(this.#logStalledAt, now) >= logTrustedMs) {
       this.#logStalledAt = undefined;
       this.#declineOrAccept(now);
-      this.#notice('info', 'the disk answers again', {});
+      this.#outbox.report('info', 'the disk answers again', {});
     }
   }
 
@@ -593,7 +594,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (silence.size === 0 || !this.#unheard.isDue(now)) return;
     for (const { id } of map.roster)
       if (id !== this.#id && !silence.has(id) && this.#neighbours.isAlive(id))
-        this.#send(id, { kind: 'unheard', nodes: [...silence.keys()] });
+        this.#outbox.send(id, { kind: 'unheard', nodes: [...silence.keys()] });
     for (const [primary, partitions] of this.#unheard.orphans(map, silence))
       this.#failovers.relieve(primary, partitions, map, now);
   }
@@ -645,7 +646,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const first = handOvers[0]?.from;
     for (const { partition, from, to } of handOvers.filter((handOver) => handOver.from === first)) {
       if (from === this.#id) this.#reconciler.handOver(map, partition, to, now);
-      else this.#send(from, { kind: 'hand-over', partition, to });
+      else this.#outbox.send(from, { kind: 'hand-over', partition, to });
     }
     if (content) this.#change(content, undefined, now);
   }
@@ -704,14 +705,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#isRemoved = true;
       // The node has no duties left. Further lease requests would only disturb the remaining nodes.
       this.#release(now);
-      this.#notice(
+      this.#outbox.report(
         'info',
         'this node has left the cluster: it was decommissioned and can be stopped; with an empty data directory it joins as a new one',
         { node: this.#id },
       );
     }
     this.#coordinator.learned(state, now);
-    this.#effects.push({ kind: 'map-changed', map, changes: before ? mapChanges(before, map) : [] });
+    this.#outbox.push({ kind: 'map-changed', map, changes: before ? mapChanges(before, map) : [] });
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#tellTable(before, now);
@@ -840,12 +841,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       const message: ControlMessage = { kind: 'map', state: outcome.state };
       const bytes = encodeControl(message);
       for (const id of new Set([...before, ...outcome.state.value.roster].map((node) => node.id)))
-        if (id !== this.#id) this.#effects.push({ kind: 'send-control', to: id, bytes });
+        if (id !== this.#id) this.#outbox.push({ kind: 'send-control', to: id, bytes });
       return;
     }
     if (outcome.kind === 'invalid') {
       this.#changeAt = plusMs(now, invalidRetryMs);
-      return this.#notice('warn', 'a change of the map was not asked for, because it contradicts itself', {
+      return this.#outbox.report('warn', 'a change of the map was not asked for, because it contradicts itself', {
         problem: outcome.problem,
       });
     }
@@ -905,12 +906,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         if (refusal || primary === verb.to || primary === undefined)
           return this.#answerVerb(request, refusal ?? { kind: 'done', changed: false });
         if (primary === this.#id) this.#reconciler.handOver(map, verb.partition, verb.to, now);
-        else this.#send(primary, { kind: 'hand-over', partition: verb.partition, to: verb.to });
+        else this.#outbox.send(primary, { kind: 'hand-over', partition: verb.partition, to: verb.to });
         return this.#answerVerb(request, { kind: 'done', changed: true });
       }
       case 'plan-moves':
         if (this.controller === this.#id) this.#planNow(now);
-        else if (this.controller !== undefined) this.#send(this.controller, { kind: 'plan-moves' });
+        else if (this.controller !== undefined) this.#outbox.send(this.controller, { kind: 'plan-moves' });
         return this.#answerVerb(request, { kind: 'done', changed: true });
       case 'read-map':
         return this.#readMap(request, now);
@@ -948,7 +949,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
 
   #answerVerb(request: number, answer: AdminAnswer): void {
-    this.#effects.push({ kind: 'admin-answered', request, answer });
+    this.#outbox.push({ kind: 'admin-answered', request, answer });
   }
 
   /** Plans moves at once, as if membership had been stable for long. */
@@ -967,10 +968,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           this.#coordinator.askLease(effect.to, effect.request, now);
           break;
         case 'lease-held':
-          this.#effects.push({ kind: 'lease-changed', held: true });
+          this.#outbox.push({ kind: 'lease-changed', held: true });
           break;
         case 'lease-lost':
-          this.#effects.push({ kind: 'lease-changed', held: false });
+          this.#outbox.push({ kind: 'lease-changed', held: false });
           break;
         case 'map-outdated':
           this.#source.outdatedBy(effect.mapEpoch, now);
@@ -1008,7 +1009,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#leaving) return;
     this.#leaving = true;
     this.#commands.abandon();
-    if (!this.#map) return void this.#effects.push({ kind: 'handed-over' });
+    if (!this.#map) return this.#outbox.push({ kind: 'handed-over' });
     this.#handOverUntil = plusMs(now, leaveMs);
     this.#tickAt = now;
   }
@@ -1018,7 +1019,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
    * Its lease requests for no time keep them from handing anything back.
    */
   #setMinorityMode(isOn: boolean, now: Instant): void {
-    if (this.#leaving) return void this.#effects.push({ kind: 'handed-over' });
+    if (this.#leaving) return this.#outbox.push({ kind: 'handed-over' });
     const wasOn = this.#minorityMode;
     this.#minorityMode = isOn;
     if (isOn && !wasOn && this.#holder.holdsLease(now)) {
@@ -1030,7 +1031,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (isOn && this.#handOverUntil !== undefined) return;
     this.#handOverUntil = undefined;
     this.#declineOrAccept(now);
-    this.#effects.push({ kind: 'handed-over' });
+    this.#outbox.push({ kind: 'handed-over' });
   }
 
   /** Hands over all partitions of this node while it can, so that no client has to wait for its lease to expire. */
@@ -1051,7 +1052,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#handOverUntil = undefined;
     if (this.#leaving) this.#release(now);
     else this.#lease(this.#holder.handle({ kind: 'declined' }, now), now);
-    this.#effects.push({ kind: 'handed-over' });
+    this.#outbox.push({ kind: 'handed-over' });
   }
 
   #fenced(
@@ -1073,14 +1074,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#replication) return this.#perform(this.#replication.handle(event, now), now);
     // The refusal makes the other node retry soon. Without an answer it would wait for a long time.
     if (event.kind === 'stream-accepted')
-      this.#effects.push({
+      this.#outbox.push({
         kind: 'replication',
         effect: { kind: 'close-stream', stream: event.stream, reason: 'this node belongs to no cluster yet' },
       });
     const asked =
       event.kind === 'appends' ? event.appends : event.kind === 'append' || event.kind === 'confirm' ? [event] : [];
     for (const { request } of asked) {
-      this.#effects.push({
+      this.#outbox.push({
         kind: 'replication',
         effect: { kind: 'refused', request, refusal: { reason: 'not-primary', primary: undefined, epoch: 0 } },
       });
@@ -1132,7 +1133,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           break;
         case 'append-log':
           this.#log.began(now);
-          this.#effects.push({ kind: 'replication', effect });
+          this.#outbox.push({ kind: 'replication', effect });
           break;
         case 'cannot-be-primary':
           if (effect.reason === 'promised-higher')
@@ -1159,10 +1160,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
             this.#tickAt = now;
             break;
           }
-          this.#effects.push({ kind: 'replication', effect });
+          this.#outbox.push({ kind: 'replication', effect });
           break;
         default:
-          this.#effects.push({ kind: 'replication', effect });
+          this.#outbox.push({ kind: 'replication', effect });
       }
     }
   }
@@ -1180,7 +1181,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'lease-reply':
         return this.#coordinator.received(from, message, now);
       case 'map-request':
-        if (this.#state && this.#state.version > message.epoch) this.#send(from, { kind: 'map', state: this.#state });
+        if (this.#state && this.#state.version > message.epoch)
+          this.#outbox.send(from, { kind: 'map', state: this.#state });
         return;
       case 'map':
         return this.#source.heardOfMap(from, message.state, now);
@@ -1200,15 +1202,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Another node sent something impossible: it is broken, runs another version, or lies. Its message had no effect. */
   #distrust(from: NodeId, reason: string, now: Instant): void {
     if (!this.#refused.add(from, now)) return;
-    this.#notice('warn', 'a message of another node was refused', { from, reason });
-  }
-
-  #send(to: NodeId, message: ControlMessage): void {
-    const bytes = encodeControl(message);
-    this.#effects.push({ kind: 'send-control', to, bytes, ...(message.kind === 'lease-reply' && { isReply: true }) });
-  }
-
-  #notice(level: 'info' | 'warn', what: string, details: Readonly<Record<string, string | number>>): void {
-    this.#effects.push({ kind: 'report', level, what, details });
+    this.#outbox.report('warn', 'a message of another node was refused', { from, reason });
   }
 }
