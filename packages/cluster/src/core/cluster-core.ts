@@ -14,11 +14,9 @@ import {
   type Wake,
 } from '@engram/kernel';
 import {
-  checkMap,
   clusterMapOf,
   contentOf,
   replicasOf,
-  initialTable,
   LeaseHolder,
   mapChanges,
   type ClusterMap,
@@ -26,7 +24,6 @@ import {
   type MapContent,
   type PartitionPlacement,
   type RegisterState,
-  type RosterNode,
   type Voter,
 } from '@engram/placement/core';
 import {
@@ -77,6 +74,7 @@ import { isRoutine, isRoutineMessage, Rest } from './rest.js';
 import { Unheard, unheardMs } from './unheard.js';
 import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
 import { Outbox } from './outbox.js';
+import { firstMap } from './first-map.js';
 
 /** Delay before the next map change after a refused one. */
 const retryMs = 500;
@@ -511,7 +509,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       return this.#leaving
         ? undefined
         : this.#founds && this.#coordinator.mayFound
-          ? this.#bootstrapMap(now)
+          ? this.#bootstrapMap(this.#clusterId, now)
           : this.#source.askForMap(now);
     this.#activateHeldBackPartitions(now);
     this.#watchLog(now);
@@ -651,42 +649,22 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (content) this.#change(content, undefined, now);
   }
 
-  /**
-   * Creates the first map, with all partitions placed on the known nodes. This happens once the expected number of
-   * nodes is known and each has published its node info, or after `bootstrapWaitMs`. A partition that this node
-   * wrote while it ran alone starts with this replica only. The others are added as soon as they have its data.
-   */
-  #bootstrapMap(now: Instant): void {
-    const { founding, bootstrapWaitMs: bootstrapWaitMs } = this.#options;
+  /** Creates the first map once the expected nodes have published their node info, or after `bootstrapWaitMs`. */
+  #bootstrapMap(clusterId: ClusterId, now: Instant): void {
+    const { founding, bootstrapWaitMs } = this.#options;
     const cards = [this.#card, ...this.#neighbours.cards];
     const isComplete = cards.length >= founding.expect && cards.length > this.#neighbours.others.length;
     if (!isComplete && !this.#neighbours.hasWaited(bootstrapWaitMs, now)) return;
-    const roster: RosterNode[] = cards
-      .map((card) => ({ ...card, state: 'active' as const }))
-      .sort((a, b) => (a.id < b.id ? -1 : 1));
-    const { factor, ack, partition, partitions, strategy } = founding;
-    const table = initialTable(roster, partitions, { followersWanted: factor }, { strategy });
-    const { possible } = formatStatus({ roster }, (id) => this.#newestFormatOf(id));
-    const format = formatInMap(possible, this.#options.formats);
-    const content: MapContent = {
-      clusterId: this.#clusterId as ClusterId,
-      policies: { followersWanted: factor, ack, partitionPolicy: partition, strategy },
-      roster,
-      table: table.map((placement, at) =>
-        this.#hasEntries(at) ? { epoch: placement.epoch, primary: this.#id, followers: [] } : placement,
-      ),
-      ...(format && { format }),
-    };
-    checkMap(content);
+    const content = firstMap(clusterId, cards, this.#options, {
+      id: this.#id,
+      newestFormatOf: (id) => this.#newestFormatOf(id),
+      hasEntries: (partition) => (this.#replication?.partition(partition)?.position.seq ?? 0) > 0,
+    });
     this.#coordinator.found(content, (at) => this.#source.askVoters(at), now);
   }
 
   #newestFormatOf(id: NodeId): number | undefined {
     return id === this.#id ? newestFormat(this.#options.formats) : this.#neighbours.newestFormatOf(id);
-  }
-
-  #hasEntries(partition: number): boolean {
-    return (this.#replication?.partition(partition)?.position.seq ?? 0) > 0;
   }
 
   // ── The map ──────────────────────────────────────────────────────────────────────────────────────────────────────

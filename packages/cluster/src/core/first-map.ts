@@ -1,0 +1,41 @@
+import type { ClusterId, NodeId } from '@engram/kernel';
+import { checkMap, initialTable, type MapContent, type RosterNode } from '@engram/placement/core';
+import { formatInMap, formatStatus, type ReadableFormats } from './cluster-formats.js';
+import type { BootstrapPolicies, NodeInfo } from './cluster-messages.js';
+
+/** The node that bootstraps a cluster, and what it knows. */
+interface BootstrapNode {
+  readonly id: NodeId;
+  newestFormatOf(node: NodeId): number | undefined;
+  hasEntries(partition: number): boolean;
+}
+
+/**
+ * The first map of a cluster, with all partitions placed on `nodes`. A partition that the bootstrapping node wrote while
+ * it ran alone starts with that replica only. The others are added as soon as they have its data.
+ */
+export function firstMap(
+  clusterId: ClusterId,
+  nodes: readonly NodeInfo[],
+  { founding, formats }: { readonly founding: BootstrapPolicies; readonly formats: ReadableFormats },
+  self: BootstrapNode,
+): MapContent {
+  const roster: RosterNode[] = nodes
+    .map((node) => ({ ...node, state: 'active' as const }))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const { factor, ack, partition, partitions, strategy } = founding;
+  const table = initialTable(roster, partitions, { followersWanted: factor }, { strategy });
+  const { possible } = formatStatus({ roster }, (id) => self.newestFormatOf(id));
+  const format = formatInMap(possible, formats);
+  const content: MapContent = {
+    clusterId,
+    policies: { followersWanted: factor, ack, partitionPolicy: partition, strategy },
+    roster,
+    table: table.map((placement, at) =>
+      self.hasEntries(at) ? { epoch: placement.epoch, primary: self.id, followers: [] } : placement,
+    ),
+    ...(format && { format }),
+  };
+  checkMap(content);
+  return content;
+}
