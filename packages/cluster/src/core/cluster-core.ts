@@ -1,6 +1,5 @@
 import {
   assert,
-  growingStepMax,
   isPlausibleNext,
   msBetween,
   plusMs,
@@ -75,6 +74,7 @@ import { Unheard, unheardMs } from './unheard.js';
 import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
 import { Outbox } from './outbox.js';
 import { firstMap } from './first-map.js';
+import { FencedEpochs } from './fenced-epochs.js';
 
 /** Delay before the next map change after a refused one. */
 const retryMs = 500;
@@ -98,8 +98,6 @@ const silentPeerMs = 5_000;
 const longestTickMs = 2_000;
 /** How long the log must answer before this node is trusted with partitions again. */
 const logTrustedMs = 20_000;
-/** How many steps a primary follows a single replica that has promised an implausibly high epoch. */
-const epochStepsMax = 64;
 /** How long a node hands over all its partitions. The others fail over after its lease has expired. */
 const leaveMs = 1_800;
 /** How long such a node waits until all successors are known, so that one map change names all of them. */
@@ -155,10 +153,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #leaseTold: Instant | undefined;
   /** Partitions that the map assigns to this primary, while leases of earlier primaries may still be valid. */
   readonly #heldBack = new Set<number>();
-  /** By partition, the epoch that replicas have promised above the one of this primary. */
-  readonly #fencedByEpoch = new Map<number, number>();
-  /** By partition, the replicas that have promised an implausibly high epoch, and the steps that were made towards it. */
-  readonly #farAhead = new Map<number, { readonly nodes: Set<NodeId>; steps: number }>();
+  readonly #fencedEpochs = new FencedEpochs();
   readonly #failovers: Failovers;
   readonly #reconciler: ReplicaReconciler;
   readonly #commands: AdminCommandQueue;
@@ -370,7 +365,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return {
       seen: this.#neighbours.size,
       heldBack: this.#heldBack.size,
-      fencedByEpoch: this.#fencedByEpoch.size,
+      fencedByEpoch: this.#fencedEpochs.held,
       takeovers: this.#failovers.held,
       unheard: this.#unheard.held,
       keeper: this.#reconciler.held,
@@ -527,7 +522,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (asked) return this.#change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
     const mine =
       withNodeRegistered(this.#map, this.#card) ??
-      (this.#minorityMode ? undefined : (this.#reopenFencedEpochs() ?? this.#reconciler.reconcile(this.#map, now))) ??
+      (this.#minorityMode ? undefined : this.#changeAsPrimary(this.#map, now)) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#change(mine, undefined, now);
     if (this.#awaitsVoters) return this.#addFirstVoters(this.#map, now);
@@ -595,6 +590,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         this.#outbox.send(id, { kind: 'unheard', nodes: [...silence.keys()] });
     for (const [primary, partitions] of this.#unheard.orphans(map, silence))
       this.#failovers.relieve(primary, partitions, map, now);
+  }
+
+  /** The next change that the partitions of this primary need. */
+  #changeAsPrimary(map: ClusterMap, now: Instant): MapContent | undefined {
+    return (
+      this.#fencedEpochs.reopen(map, this.#id, (partition) => this.#reconciler.isHandingOver(partition)) ??
+      this.#reconciler.reconcile(map, now)
+    );
   }
 
   /** The map without this node, once it is decommissioned and the other nodes have all its data. */
@@ -841,22 +844,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     else if (refusal.kind === 'indeterminate') this.#source.askVoters(now);
   }
 
-  /**
-   * Replicas have promised a higher epoch to a failover that did not finish. The primary opens a new epoch above it.
-   */
-  #reopenFencedEpochs(): MapContent | undefined {
-    if (this.#fencedByEpoch.size === 0) return undefined;
-    const map = this.#map as ClusterMap;
-    const table = [...map.table];
-    for (const [partition, promised] of this.#fencedByEpoch) {
-      const placement = table[partition] as PartitionPlacement;
-      this.#fencedByEpoch.delete(partition);
-      if (placement.primary === this.#id && placement.epoch <= promised && !this.#reconciler.isHandingOver(partition))
-        table[partition] = { ...placement, epoch: promised + 1 };
-    }
-    return table.every((placement, at) => placement === map.table[at]) ? undefined : { ...contentOf(map), table };
-  }
-
   // ── Admin commands ───────────────────────────────────────────────────────────────────────────────────────────────
 
   #verbAsked(request: number, verb: AdminCommand, now: Instant): void {
@@ -1066,29 +1053,15 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     }
   }
 
-  /**
-   * A replica has promised a higher epoch than the one of this primary. If the epoch is implausible, the primary follows a
-   * step at a time. A single replica may lie, so it is left behind after some steps; a majority is not.
-   */
+  /** A replica has promised a higher epoch than the one of this primary. */
   #fencedBy(
     { partition, promised, epoch, by }: Extract<ReplicationEffect, { kind: 'fenced-by-epoch' }>,
     now: Instant,
   ): void {
-    const fenced = (at: number): void =>
-      void this.#fencedByEpoch.set(partition, Math.max(at, this.#fencedByEpoch.get(partition) ?? 0));
-    if (isPlausibleNext(promised, epoch)) return fenced(promised);
+    if (isPlausibleNext(promised, epoch)) return this.#fencedEpochs.add(partition, promised);
     this.#distrust(by, `the promise of epoch ${promised} for partition ${partition}, after ${epoch}`, now);
     const placement = this.#map?.table[partition];
-    if (placement === undefined) return;
-    const ahead = this.#farAhead.get(partition) ?? { nodes: new Set(), steps: 0 };
-    this.#farAhead.set(partition, ahead);
-    ahead.nodes.add(by);
-    const replicas = replicasOf(placement);
-    const others = replicas.filter((id) => !ahead.nodes.has(id)).length;
-    if (ahead.steps >= epochStepsMax && 2 * others > replicas.length) return;
-    ahead.nodes.clear();
-    ahead.steps += 1;
-    fenced(epoch + growingStepMax - 1);
+    if (placement) this.#fencedEpochs.addImplausible(partition, epoch, by, replicasOf(placement));
   }
 
   #perform(effects: readonly ReplicationEffect[], now: Instant): void {
@@ -1114,11 +1087,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           this.#outbox.push({ kind: 'replication', effect });
           break;
         case 'cannot-be-primary':
-          if (effect.reason === 'promised-higher')
-            this.#fencedByEpoch.set(
-              effect.partition,
-              Math.max(effect.promised, this.#fencedByEpoch.get(effect.partition) ?? 0),
-            );
+          if (effect.reason === 'promised-higher') this.#fencedEpochs.add(effect.partition, effect.promised);
           break;
         case 'learner-ready':
           this.#reconciler.learnerReady(
