@@ -19,7 +19,6 @@ import {
   LeaseHolder,
   mapChanges,
   type ClusterMap,
-  type LeaseHolderEffect,
   type MapContent,
   type PartitionPlacement,
   type RegisterState,
@@ -54,14 +53,7 @@ import {
   type MapCommand,
 } from './admin-commands.js';
 import { finalizeRefusal, formatInMap, formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
-import {
-  withNodeRegistered,
-  nextMoves,
-  nextVoters,
-  outgrowsOneVoter,
-  failedPrimaries,
-  controllerOf,
-} from './controller.js';
+import { withNodeRegistered, nextMoves, nextVoters, failedPrimaries, controllerOf } from './controller.js';
 import { assignmentOf, isAssignedTo } from './assignments.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
 import { FailureSigns } from './failure-signs.js';
@@ -75,6 +67,7 @@ import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } fr
 import { Outbox } from './outbox.js';
 import { firstMap } from './first-map.js';
 import { FencedEpochs } from './fenced-epochs.js';
+import { NodeLease } from './node-lease.js';
 
 /** Delay before the next map change after a refused one. */
 const retryMs = 500;
@@ -88,8 +81,6 @@ const readsMax = 64;
 const readPatienceMs = 1_000;
 /** How often the controller compares the table with the planned one. */
 const planEveryMs = 1_000;
-/** How long a node waits for the first three voters. The only voter may be unable to add them, and still grant leases. */
-const firstVotersMsMax = 15_000;
 /** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
 const missingCalmMs = 1_000;
 /** Replicas on a node that has sent nothing for this long do not count as live. */
@@ -126,7 +117,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #coordinator: Coordinator;
   /** The same one, if it is an engine outside of the cluster. */
   readonly #external: ExternalCoordinator | undefined;
-  readonly #holder: LeaseHolder;
+  readonly #lease: NodeLease;
   #replication: ReplicationCore | undefined;
   #card: NodeInfo;
   readonly #outbox = new Outbox();
@@ -144,13 +135,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Set while the log is stalled, and for a while after. */
   #logStalledAt: Instant | undefined;
   #leaving = false;
-  /** Whether this node waits with its first lease, because the cluster is about to go from one voter to three. */
-  #awaitsVoters = true;
-  #awaitsVotersSince: Instant | undefined;
   /** Whether an operator wants this node to be primary of nothing. The map does not say so, because the node may be cut off. */
   #minorityMode: boolean;
-  /** End of the lease, as last reported to replication. */
-  #leaseTold: Instant | undefined;
   /** Partitions that the map assigns to this primary, while leases of earlier primaries may still be valid. */
   readonly #heldBack = new Set<number>();
   readonly #fencedEpochs = new FencedEpochs();
@@ -209,12 +195,20 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           heardOfVersion: (from, version, now) => this.#source.heardOfVersion(from, version, now),
         },
       );
-    this.#holder = new LeaseHolder(this.#id, lease, random.fork('lease').below(2 ** 31));
     this.#minorityMode = start.minorityMode === true;
-    if (this.#minorityMode) void this.#holder.handle({ kind: 'declined' }, start.now);
     this.#tickAt = start.now;
     this.#rest = new Rest(start.now);
     this.#neighbours = new NodeDirectory(start.card, () => this.#leaving, start.now);
+    const holder = new LeaseHolder(this.#id, lease, random.fork('lease').below(2 ** 31));
+    if (start.minorityMode === true) void holder.handle({ kind: 'declined' }, start.now);
+    this.#lease = new NodeLease(holder, {
+      id: this.#id,
+      coordinator: this.#coordinator,
+      neighbours: this.#neighbours,
+      outbox: this.#outbox,
+      mapOutdated: (version, now) => this.#source.outdatedBy(version, now),
+      validUntil: (validUntil, now) => this.#replicate({ kind: 'lease', validUntil }, now),
+    });
     this.#failovers = new Failovers({
       inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
       fence: (copy, partition, epoch, now) =>
@@ -230,7 +224,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           },
           now,
         ),
-      isSettled: (deposed, now) => this.#isSettled(deposed, now),
+      isSettled: (deposed, now) => this.#lease.haveExpired(deposed, now),
       notice: (level, what, details) => this.#outbox.report(level, what, details),
     });
     this.#reconciler = new ReplicaReconciler(this.#id, {
@@ -245,7 +239,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isActive: (node) => this.#neighbours.isActive(node) && !this.#signs.declines(node),
       isDecommissioning: (node) => this.#neighbours.isLeavingForGood(node),
       hasReplacementNode: (placement) => this.#neighbours.hasHeirBeside(replicasOf(placement)),
-      haveLeasesExpired: (deposed) => this.#isSettled(deposed, this.#now),
+      haveLeasesExpired: (deposed) => this.#lease.haveExpired(deposed, this.#now),
       confirm: (request, partition, level) =>
         this.#replicate({ kind: 'confirm', request, partition, level }, this.#now),
       fence: (partition, epoch, nodes) =>
@@ -270,7 +264,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       id: this.#id,
       coordinator: this.#coordinator,
       neighbours: this.#neighbours,
-      holdsLease: (now) => this.#holder.holdsLease(now),
+      holdsLease: (now) => this.#lease.isHeld(now),
       hasLost: (node) => this.#replication?.hasLost(node) === true,
     });
     this.#commands = new AdminCommandQueue((request, answer) => this.#answerVerb(request, answer));
@@ -289,11 +283,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** Whether a majority of the voters grants this node a lease at `now`. */
   holdsLease(now: Instant): boolean {
-    return this.#holder.holdsLease(now);
+    return this.#lease.isHeld(now);
   }
   /** Whether a majority of the voters has answered this node lately, whether or not it holds a lease. */
   hearsMajority(now: Instant): boolean {
-    return this.#holder.hearsMajority(now);
+    return this.#lease.hearsMajority(now);
   }
   /** Whether a node was heard from within `ms`. Membership answers for a node that shares no partition with this one. */
   hasHeard(node: NodeId, ms: number, now: Instant): boolean {
@@ -401,7 +395,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     let next: Instant | undefined = this.#clusterId === undefined ? undefined : this.#tickAt;
     for (const at of [
       this.#coordinator.nextWake,
-      this.#holder.nextWake(),
+      this.#lease.nextWake,
       this.#replication?.nextWake(),
       this.#failovers.nextWake,
     ]) {
@@ -438,7 +432,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'admin-command':
         return this.#verbAsked(event.request, event.verb, now);
       case 'slept':
-        return this.#lease(this.#holder.handle({ kind: 'slept' }, now), now);
+        return this.#lease.handle({ kind: 'slept' }, now);
       case 'minority-mode-set':
         return this.#setMinorityMode(event.isOn, now);
       case 'leave':
@@ -448,9 +442,15 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     }
   }
 
+  #leaseAnswered(from: Voter, reply: Extract<ControlMessage, { kind: 'lease-reply' }>['reply'], now: Instant): void {
+    this.#lease.handle({ kind: 'reply-received', from, reply }, now);
+    this.#failovers.leaseAnswered(from, reply, now);
+    this.#activateHeldBackPartitions(now);
+  }
+
   #wake(now: Instant): void {
     this.#coordinator.wake(wake, now);
-    if ((this.#holder.nextWake() ?? Infinity) <= now) this.#lease(this.#holder.handle(wake, now), now);
+    if ((this.#lease.nextWake ?? Infinity) <= now) this.#lease.handle(wake, now);
     this.#failovers.wake(now);
     if (this.#replication && (this.#replication.nextWake() ?? Infinity) <= now)
       this.#perform(this.#replication.handle(wake, now), now);
@@ -489,7 +489,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Whether nothing is under way, and no node has missed the renewal of its lease. */
   #isAllWell(now: Instant): boolean {
     return (
-      this.#holder.holdsLease(now) &&
+      this.#lease.isHeld(now) &&
       !this.#changing &&
       this.#logStalledAt === undefined &&
       this.#heldBack.size + this.#reconciler.held + this.#commands.held === 0 &&
@@ -511,7 +511,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#leaving || this.#handOverUntil !== undefined) return this.#handAllOver(now);
     if (!this.#neighbours.isInRoster) this.#source.askOthers(now);
     if (this.#state?.previousVoters !== undefined) this.#source.settleVoters(now);
-    if (this.#awaitsVoters) this.#askForLease(now);
+    if (this.#state && this.#lease.awaitsVoters) this.#lease.ask(this.#state, now);
     const silentAt = this.#signs.update(this.#map, now);
     if (silentAt !== undefined && silentAt < this.#tickAt) this.#tickAt = silentAt;
     this.#neighbours.watch(now);
@@ -525,9 +525,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       (this.#minorityMode ? undefined : this.#changeAsPrimary(this.#map, now)) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#change(mine, undefined, now);
-    if (this.#awaitsVoters) return this.#addFirstVoters(this.#map, now);
+    if (this.#lease.awaitsVoters) return this.#addFirstVoters(this.#map, now);
     // Without a lease this node is unreachable or its log has failed. The other nodes then maintain the map.
-    if (!this.#holder.holdsLease(now)) return;
+    if (!this.#lease.isHeld(now)) return;
     this.#relieve(this.#map, now);
     if (this.controller === this.#id) this.#controller(this.#map, now);
     else if (!this.#signs.areNone)
@@ -565,7 +565,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Declines the lease in minority mode and while the disk hangs, and asks for it otherwise. */
   #declineOrAccept(now: Instant): void {
     const declines = this.#minorityMode || this.#logStalledAt !== undefined;
-    this.#lease(this.#holder.handle({ kind: declines ? 'declined' : 'accepted' }, now), now);
+    this.#lease.handle({ kind: declines ? 'declined' : 'accepted' }, now);
   }
 
   /**
@@ -685,7 +685,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (!this.#isRemoved && isRemoved(map, this.#id, this.#storageId)) {
       this.#isRemoved = true;
       // The node has no duties left. Further lease requests would only disturb the remaining nodes.
-      this.#release(now);
+      this.#lease.release(now);
       this.#outbox.report(
         'info',
         'this node has left the cluster: it was decommissioned and can be stopped; with an empty data directory it joins as a new one',
@@ -697,7 +697,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#tellTable(before, now);
-    this.#askForLease(now);
+    this.#lease.ask(this.#state, now);
     this.#activateHeldBackPartitions(now);
     this.#failovers.learned(map);
   }
@@ -706,21 +706,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #votersSettled(state: RegisterState<MapContent>, now: Instant): void {
     this.#state = state;
     this.#coordinator.learned(state, now);
-    this.#askForLease(now);
-  }
-
-  /**
-   * Asks for a lease under the known map. A new cluster waits until it has three voters: with one, it would acknowledge
-   * writes and then stop for as long as that node is away.
-   */
-  #askForLease(now: Instant): void {
-    const state = this.#state as RegisterState<MapContent>;
-    this.#awaitsVoters &&=
-      msBetween((this.#awaitsVotersSince ??= now), now) < firstVotersMsMax &&
-      outgrowsOneVoter(state, (id) => !this.#neighbours.isLost(id, now));
-    // If the roster names another disk for this node, the node must not act for the replicas of that disk.
-    if (this.#awaitsVoters || !this.#neighbours.isInRoster) return;
-    this.#lease(this.#holder.handle({ kind: 'map-learned', mapEpoch: state.version, electorate: state }, now), now);
+    this.#lease.ask(this.#state, now);
   }
 
   #addFirstVoters(map: ClusterMap, now: Instant): void {
@@ -760,16 +746,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   /** A new primary starts only after its predecessors can no longer act. */
   #mustHoldBack({ primary, previousPrimaries: deposed }: PartitionPlacement, now: Instant): boolean {
-    return primary === this.#id && deposed !== undefined && !this.#isSettled(deposed, now);
-  }
-
-  #isSettled({ nodes, since }: NonNullable<PartitionPlacement['previousPrimaries']>, now: Instant): boolean {
-    return nodes.every((node) => node === this.#id || this.#holder.haveExpired(node, since, now));
+    return primary === this.#id && deposed !== undefined && !this.#lease.haveExpired(deposed, now);
   }
 
   #isCurrentPrimary(partition: number, now: Instant): boolean {
     const placement = this.#map?.table[partition];
-    if (placement === undefined || !this.#holder.mayAcknowledge(placement, now)) return false;
+    if (placement === undefined || !this.#lease.mayAcknowledge(placement, now)) return false;
     const copy = this.#replication?.partition(partition);
     return copy?.role === 'primary' && copy.epoch === placement.epoch;
   }
@@ -924,50 +906,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#tickAt = now;
   }
 
-  // ── Leases ───────────────────────────────────────────────────────────────────────────────────────────────────────
-
-  #lease(effects: readonly LeaseHolderEffect[], now: Instant): void {
-    for (const effect of effects) {
-      switch (effect.kind) {
-        case 'send':
-          this.#coordinator.askLease(effect.to, effect.request, now);
-          break;
-        case 'lease-held':
-          this.#outbox.push({ kind: 'lease-changed', held: true });
-          break;
-        case 'lease-lost':
-          this.#outbox.push({ kind: 'lease-changed', held: false });
-          break;
-        case 'map-outdated':
-          this.#source.outdatedBy(effect.mapEpoch, now);
-          break;
-        default:
-          unreachable(effect);
-      }
-    }
-    const until = this.#holder.holdsLease(now) ? this.#holder.expiresAt : now;
-    if (
-      until === undefined ||
-      until === this.#leaseTold ||
-      (until === now && this.#leaseTold !== undefined && this.#leaseTold <= now)
-    )
-      return;
-    this.#leaseTold = until;
-    this.#replicate({ kind: 'lease', validUntil: until }, now);
-  }
-
-  /** Gives up the lease for good. */
-  #release(now: Instant): void {
-    this.#lease(this.#holder.handle({ kind: 'released' }, now), now);
-    this.#coordinator.release(now);
-  }
-
-  #leaseAnswered(from: Voter, reply: Extract<ControlMessage, { kind: 'lease-reply' }>['reply'], now: Instant): void {
-    this.#lease(this.#holder.handle({ kind: 'reply-received', from, reply }, now), now);
-    this.#failovers.leaseAnswered(from, reply, now);
-    this.#activateHeldBackPartitions(now);
-  }
-
   // ── Leaving ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   #leave(now: Instant): void {
@@ -987,7 +925,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#leaving) return this.#outbox.push({ kind: 'handed-over' });
     const wasOn = this.#minorityMode;
     this.#minorityMode = isOn;
-    if (isOn && !wasOn && this.#holder.holdsLease(now)) {
+    if (isOn && !wasOn && this.#lease.isHeld(now)) {
       this.#handOverUntil = plusMs(now, leaveMs);
       this.#tickAt = now;
       return;
@@ -1012,11 +950,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#reconciler.handAllOver(map, this.#handOverUntil, now);
     }
     // Without a lease there is nothing to hand over. A node that went on asking for one could get partitions back.
-    const isPossible = this.#leaving || this.#holder.holdsLease(now);
+    const isPossible = this.#leaving || this.#lease.isHeld(now);
     if (isPossible && (this.#changing || this.#reconciler.handingOver > 0) && now < this.#handOverUntil) return;
     this.#handOverUntil = undefined;
-    if (this.#leaving) this.#release(now);
-    else this.#lease(this.#holder.handle({ kind: 'declined' }, now), now);
+    if (this.#leaving) this.#lease.release(now);
+    else this.#lease.handle({ kind: 'declined' }, now);
     this.#outbox.push({ kind: 'handed-over' });
   }
 
@@ -1035,7 +973,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #replicate(event: ReplicationEvent, now: Instant): void {
     if (event.kind === 'log-appended' || event.kind === 'log-append-failed') this.#log.ended(now);
     // The log accepts nothing until this process restarts, so other nodes must become primary of its partitions.
-    if (event.kind === 'log-append-failed' && event.indeterminate) this.#release(now);
+    if (event.kind === 'log-append-failed' && event.indeterminate) this.#lease.release(now);
     if (this.#replication) return this.#perform(this.#replication.handle(event, now), now);
     // The refusal makes the other node retry soon. Without an answer it would wait for a long time.
     if (event.kind === 'stream-accepted')
