@@ -1,4 +1,4 @@
-import type { NodeId } from '@engram/kernel';
+import type { Instant, NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap, type PartitionPlacement } from '@engram/placement/core';
 import type { ReplicaHolder, PartitionAssignment } from '@engram/replication/core';
 
@@ -31,4 +31,65 @@ export function isAssignedTo({ primary, followers: replicas, moving }: Partition
 /** The disk of every node in the roster. */
 export function storagesOf({ roster }: ClusterMap): ReadonlyMap<NodeId, string> {
   return new Map(roster.map(({ id, storageId }) => [id, storageId]));
+}
+
+interface AssignmentPorts {
+  storages(): ReadonlyMap<NodeId, string>;
+  hasReplica(partition: number): boolean;
+  haveLeasesExpired(deposed: NonNullable<PartitionPlacement['previousPrimaries']>, now: Instant): boolean;
+  assign(entries: readonly PartitionAssignment[], now: Instant): void;
+}
+
+/** Tells replication what the map assigns to this node. A new primary starts only after its predecessors can no longer act. */
+export class Assignments {
+  readonly #self: NodeId;
+  readonly #ports: AssignmentPorts;
+  /** Partitions that the map assigns to this primary, while leases of earlier primaries may still be valid. */
+  readonly #heldBack = new Set<number>();
+
+  constructor(self: NodeId, ports: AssignmentPorts) {
+    this.#self = self;
+    this.#ports = ports;
+  }
+
+  get held(): number {
+    return this.#heldBack.size;
+  }
+
+  /** Passes on the changed assignments, except those that earlier leases still forbid. */
+  mapChanged(map: ClusterMap, before: ClusterMap | undefined, now: Instant): void {
+    const storagesChanged = before?.roster !== map.roster;
+    const changed = [];
+    for (const [partition, placement] of map.table.entries()) {
+      const earlier = before?.table[partition];
+      // Includes replicas that now belong to other nodes: this one may be the only replica with a certain write.
+      if (
+        !isAssignedTo(placement, this.#self) &&
+        !(earlier && isAssignedTo(earlier, this.#self)) &&
+        !this.#ports.hasReplica(partition)
+      )
+        continue;
+      if (earlier === placement && !storagesChanged) continue;
+      if (this.#mustHoldBack(placement, now)) this.#heldBack.add(partition);
+      else changed.push(partition);
+    }
+    this.#assign(map, changed, now);
+  }
+
+  /** Passes on the assignments that earlier leases no longer forbid. */
+  activateHeldBack(map: ClusterMap, now: Instant): void {
+    if (this.#heldBack.size === 0) return;
+    const free = [...this.#heldBack].filter((at) => !this.#mustHoldBack(map.table[at] as PartitionPlacement, now));
+    this.#assign(map, free, now);
+  }
+
+  #mustHoldBack({ primary, previousPrimaries: deposed }: PartitionPlacement, now: Instant): boolean {
+    return primary === this.#self && deposed !== undefined && !this.#ports.haveLeasesExpired(deposed, now);
+  }
+
+  #assign(map: ClusterMap, partitions: readonly number[], now: Instant): void {
+    for (const partition of partitions) this.#heldBack.delete(partition);
+    const entries = partitions.map((partition) => assignmentOf(map, partition, this.#ports.storages()));
+    if (entries.length > 0) this.#ports.assign(entries, now);
+  }
 }

@@ -20,7 +20,6 @@ import {
   mapChanges,
   type ClusterMap,
   type MapContent,
-  type PartitionPlacement,
   type RegisterState,
   type Voter,
 } from '@engram/placement/core';
@@ -54,7 +53,7 @@ import {
 } from './admin-commands.js';
 import { finalizeRefusal, formatInMap, formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
 import { withNodeRegistered, nextMoves, nextVoters, failedPrimaries, controllerOf } from './controller.js';
-import { assignmentOf, isAssignedTo } from './assignments.js';
+import { Assignments } from './assignments.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
 import { FailureSigns } from './failure-signs.js';
 import { Failovers } from './failovers.js';
@@ -137,8 +136,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #leaving = false;
   /** Whether an operator wants this node to be primary of nothing. The map does not say so, because the node may be cut off. */
   #minorityMode: boolean;
-  /** Partitions that the map assigns to this primary, while leases of earlier primaries may still be valid. */
-  readonly #heldBack = new Set<number>();
+  readonly #assignments: Assignments;
   readonly #fencedEpochs = new FencedEpochs();
   readonly #failovers: Failovers;
   readonly #reconciler: ReplicaReconciler;
@@ -208,6 +206,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       outbox: this.#outbox,
       mapOutdated: (version, now) => this.#source.outdatedBy(version, now),
       validUntil: (validUntil, now) => this.#replicate({ kind: 'lease', validUntil }, now),
+    });
+    this.#assignments = new Assignments(this.#id, {
+      storages: () => this.#neighbours.storages,
+      hasReplica: (partition) => this.#replication?.partition(partition) !== undefined,
+      haveLeasesExpired: (deposed, now) => this.#lease.haveExpired(deposed, now),
+      assign: (entries, now) => this.#replicate({ kind: 'assignments-changed', entries }, now),
     });
     this.#failovers = new Failovers({
       inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
@@ -358,7 +362,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   > {
     return {
       seen: this.#neighbours.size,
-      heldBack: this.#heldBack.size,
+      heldBack: this.#assignments.held,
       fencedByEpoch: this.#fencedEpochs.held,
       takeovers: this.#failovers.held,
       unheard: this.#unheard.held,
@@ -445,7 +449,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #leaseAnswered(from: Voter, reply: Extract<ControlMessage, { kind: 'lease-reply' }>['reply'], now: Instant): void {
     this.#lease.handle({ kind: 'reply-received', from, reply }, now);
     this.#failovers.leaseAnswered(from, reply, now);
-    this.#activateHeldBackPartitions(now);
+    if (this.#map) this.#assignments.activateHeldBack(this.#map, now);
   }
 
   #wake(now: Instant): void {
@@ -492,7 +496,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#lease.isHeld(now) &&
       !this.#changing &&
       this.#logStalledAt === undefined &&
-      this.#heldBack.size + this.#reconciler.held + this.#commands.held === 0 &&
+      this.#assignments.held + this.#reconciler.held + this.#commands.held === 0 &&
       this.#map?.roster.every(({ id }) => (this.#coordinator.lastUntil(id) ?? now) >= now) === true
     );
   }
@@ -506,7 +510,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         : this.#founds && this.#coordinator.mayFound
           ? this.#bootstrapMap(this.#clusterId, now)
           : this.#source.askForMap(now);
-    this.#activateHeldBackPartitions(now);
+    this.#assignments.activateHeldBack(this.#map, now);
     this.#watchLog(now);
     if (this.#leaving || this.#handOverUntil !== undefined) return this.#handAllOver(now);
     if (!this.#neighbours.isInRoster) this.#source.askOthers(now);
@@ -696,9 +700,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#outbox.push({ kind: 'map-changed', map, changes: before ? mapChanges(before, map) : [] });
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
-    this.#tellTable(before, now);
+    this.#assignments.mapChanged(this.#map, before, now);
     this.#lease.ask(this.#state, now);
-    this.#activateHeldBackPartitions(now);
+    this.#assignments.activateHeldBack(this.#map, now);
     this.#failovers.learned(map);
   }
 
@@ -720,57 +724,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return nextVoters(map, (id) => (isFirstStep ? this.#neighbours.isAlive(id) : this.#isThere(id)), isLost);
   }
 
-  /** Sends replication the changed assignments of this node, except those that earlier leases still forbid. */
-  #tellTable(before: ClusterMap | undefined, now: Instant): void {
-    const map = this.#map as ClusterMap;
-    const storagesChanged = before?.roster !== map.roster;
-    const entries = [];
-    for (const [partition, placement] of map.table.entries()) {
-      const earlier = before?.table[partition];
-      // Includes replicas that now belong to other nodes: this one may be the only replica with a certain write.
-      if (
-        !isAssignedTo(placement, this.#id) &&
-        !(earlier && isAssignedTo(earlier, this.#id)) &&
-        !this.#replication?.partition(partition)
-      )
-        continue;
-      if (earlier === placement && !storagesChanged) continue;
-      if (this.#mustHoldBack(placement, now)) this.#heldBack.add(partition);
-      else {
-        this.#heldBack.delete(partition);
-        entries.push(assignmentOf(map, partition, this.#neighbours.storages));
-      }
-    }
-    if (entries.length > 0) this.#replicate({ kind: 'assignments-changed', entries }, now);
-  }
-
-  /** A new primary starts only after its predecessors can no longer act. */
-  #mustHoldBack({ primary, previousPrimaries: deposed }: PartitionPlacement, now: Instant): boolean {
-    return primary === this.#id && deposed !== undefined && !this.#lease.haveExpired(deposed, now);
-  }
-
   #isCurrentPrimary(partition: number, now: Instant): boolean {
     const placement = this.#map?.table[partition];
     if (placement === undefined || !this.#lease.mayAcknowledge(placement, now)) return false;
     const copy = this.#replication?.partition(partition);
     return copy?.role === 'primary' && copy.epoch === placement.epoch;
-  }
-
-  #activateHeldBackPartitions(now: Instant): void {
-    if (this.#heldBack.size === 0) return;
-    const map = this.#map as ClusterMap;
-    const free = [...this.#heldBack].filter(
-      (partition) => !this.#mustHoldBack(map.table[partition] as PartitionPlacement, now),
-    );
-    for (const partition of free) this.#heldBack.delete(partition);
-    if (free.length > 0)
-      this.#replicate(
-        {
-          kind: 'assignments-changed',
-          entries: free.map((partition) => assignmentOf(map, partition, this.#neighbours.storages)),
-        },
-        now,
-      );
   }
 
   #change(
