@@ -35,10 +35,10 @@ import {
   type SessionToken,
 } from '@engram/replication/core';
 import type { ClusterEffect, ClusterEvent, NodeInfo, SeenNode } from './cluster-messages.js';
-import { controlProblem, decodeControl, encodeControl, type ControlMessage } from './control-codec.js';
+import { controlProblem, decodeControl, type ControlMessage } from './control-codec.js';
 import { NodeDirectory } from './node-directory.js';
 import { BuiltInCoordinator } from './built-in-coordinator.js';
-import type { Coordinator, CoordinatorPorts, RegisterOutcome } from './coordinator.js';
+import type { Coordinator, CoordinatorPorts } from './coordinator.js';
 import { currentEvent, currentReplicationInput } from './deprecated-events.js';
 import { ExternalCoordinator, type ExternalProblem } from './external-coordinator.js';
 import { AdminCommandQueue } from './admin-command-queue.js';
@@ -67,13 +67,8 @@ import { Outbox } from './outbox.js';
 import { firstMap } from './first-map.js';
 import { FencedEpochs } from './fenced-epochs.js';
 import { NodeLease } from './node-lease.js';
+import { MapWriter } from './map-writer.js';
 
-/** Delay before the next map change after a refused one. */
-const retryMs = 500;
-/** The same delay after a version mismatch. It is short, because the refusal contains the current map. */
-const overtakenMs = 20;
-/** The same delay after an invalid change. A retry only helps once something else has changed. */
-const invalidRetryMs = 5_000;
 /** Maximum number of requests to the register that wait on this node. */
 const readsMax = 64;
 /** How long a read leaves a change in progress to its proposer. Completing it would make that proposer fail. */
@@ -152,9 +147,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #inPlace: { readonly map: ClusterMap; readonly seen: string } | undefined;
   /** Set while this node hands over all its partitions. */
   #handOverUntil: Instant | undefined;
-  /** Whether a map change of this node is in progress. Only one runs at a time, because two would refuse each other. */
-  #changing = false;
-  #changeAt: Instant | undefined;
+  readonly #writer: MapWriter;
 
   constructor(random: Random, checksum: Checksum, start: ClusterCoreStart, options: ClusterCoreOptions) {
     this.#options = resolveCoreOptions(options);
@@ -213,21 +206,23 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       haveLeasesExpired: (deposed, now) => this.#lease.haveExpired(deposed, now),
       assign: (entries, now) => this.#replicate({ kind: 'assignments-changed', entries }, now),
     });
+    const tickAt = (at: Instant): void => void (this.#tickAt = at);
+    this.#writer = new MapWriter(random, {
+      id: this.#id,
+      coordinator: this.#coordinator,
+      outbox: this.#outbox,
+      map: () => this.#map as ClusterMap,
+      learn: (state, now) => this.#learn(state, now),
+      askVoters: (now) => this.#source.askVoters(now),
+      isUrgent: () => this.#handOverUntil !== undefined,
+      tickAt,
+    });
     this.#failovers = new Failovers({
       inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
       fence: (copy, partition, epoch, now) =>
         this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes: [copy] }, now),
-      change: (expectedEpoch, content, then, now) =>
-        this.#coordinator.change(
-          expectedEpoch,
-          content,
-          undefined,
-          (outcome, at) => {
-            this.#changed(outcome, at);
-            then(outcome.kind === 'completed', this.#map as ClusterMap, at);
-          },
-          now,
-        ),
+      change: (expectedVersion, content, then, now) =>
+        this.#writer.changeForFailover(expectedVersion, content, then, now),
       isSettled: (deposed, now) => this.#lease.haveExpired(deposed, now),
       notice: (level, what, details) => this.#outbox.report(level, what, details),
     });
@@ -494,7 +489,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #isAllWell(now: Instant): boolean {
     return (
       this.#lease.isHeld(now) &&
-      !this.#changing &&
+      !this.#writer.isChanging &&
       this.#logStalledAt === undefined &&
       this.#assignments.held + this.#reconciler.held + this.#commands.held === 0 &&
       this.#map?.roster.every(({ id }) => (this.#coordinator.lastUntil(id) ?? now) >= now) === true
@@ -521,14 +516,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#neighbours.watch(now);
     this.#commands.expire(now);
     if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
-    if (this.#changing || (this.#changeAt !== undefined && now < this.#changeAt)) return;
+    if (!this.#writer.isReady(now)) return;
     const asked = this.#commands.next(this.#map);
-    if (asked) return this.#change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
+    if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
     const mine =
       withNodeRegistered(this.#map, this.#card) ??
       (this.#minorityMode ? undefined : this.#changeAsPrimary(this.#map, now)) ??
       this.#leaveRoster(this.#map, now);
-    if (mine) return this.#change(mine, undefined, now);
+    if (mine) return this.#writer.change(mine, undefined, now);
     if (this.#lease.awaitsVoters) return this.#addFirstVoters(this.#map, now);
     // Without a lease this node is unreachable or its log has failed. The other nodes then maintain the map.
     if (!this.#lease.isHeld(now)) return;
@@ -617,7 +612,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const isLost = (id: NodeId): boolean => this.#neighbours.isGoneFor(this.#options.lostMs, id, now);
     const isThere = (id: NodeId): boolean => this.#isThere(id);
     const voters = this.#nextVoters(map, isLost);
-    if (voters) return this.#change(contentOf(map), voters, now);
+    if (voters) return this.#writer.change(contentOf(map), voters, now);
     this.#failovers.startFor(
       failedPrimaries(map, (id) => this.#signs.has(id) || this.#neighbours.isLost(id, now)),
       map,
@@ -625,7 +620,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     );
     // A live node removes itself, once no entry exists only on it.
     const removal = withoutDecommissioned(map, (id) => this.#neighbours.isLost(id, now));
-    if (removal) return this.#change(removal, undefined, now);
+    if (removal) return this.#writer.change(removal, undefined, now);
     const {
       stabilizationMs: stabilizationMs,
       founding: { strategy },
@@ -653,7 +648,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       if (from === this.#id) this.#reconciler.handOver(map, partition, to, now);
       else this.#outbox.send(from, { kind: 'hand-over', partition, to });
     }
-    if (content) this.#change(content, undefined, now);
+    if (content) this.#writer.change(content, undefined, now);
   }
 
   /** Creates the first map once the expected nodes have published their node info, or after `bootstrapWaitMs`. */
@@ -715,7 +710,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   #addFirstVoters(map: ClusterMap, now: Instant): void {
     const voters = this.controller === this.#id ? this.#nextVoters(map) : undefined;
-    if (voters) this.#change(contentOf(map), voters, now);
+    if (voters) this.#writer.change(contentOf(map), voters, now);
   }
 
   /** A node that waits for the first three voters asks for no lease, and so seems cut off. It must be chosen all the same. */
@@ -729,59 +724,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (placement === undefined || !this.#lease.mayAcknowledge(placement, now)) return false;
     const copy = this.#replication?.partition(partition);
     return copy?.role === 'primary' && copy.epoch === placement.epoch;
-  }
-
-  #change(
-    content: MapContent,
-    voters: readonly Voter[] | undefined,
-    now: Instant,
-    then: (outcome: RegisterOutcome) => void = () => undefined,
-  ): void {
-    this.#changing = true;
-    this.#coordinator.change(
-      (this.#map as ClusterMap).version,
-      content,
-      voters,
-      (outcome, at) => {
-        this.#changing = false;
-        then(outcome);
-        this.#changed(outcome, at);
-      },
-      now,
-    );
-  }
-
-  #changed(outcome: RegisterOutcome, now: Instant): void {
-    if (outcome.kind === 'completed') {
-      this.#changeAt = undefined;
-      // Work that has become due during the change follows at once.
-      this.#tickAt = now;
-      const before = this.#map?.roster ?? [];
-      this.#learn(outcome.state, now);
-      // Lease replies would spread the map within one renewal; this is faster. Removed nodes receive it too.
-      const message: ControlMessage = { kind: 'map', state: outcome.state };
-      const bytes = encodeControl(message);
-      for (const id of new Set([...before, ...outcome.state.value.roster].map((node) => node.id)))
-        if (id !== this.#id) this.#outbox.push({ kind: 'send-control', to: id, bytes });
-      return;
-    }
-    if (outcome.kind === 'invalid') {
-      this.#changeAt = plusMs(now, invalidRetryMs);
-      return this.#outbox.report('warn', 'a change of the map was not asked for, because it contradicts itself', {
-        problem: outcome.problem,
-      });
-    }
-    const { refusal } = outcome;
-    const isOvertaken = refusal.kind === 'version-mismatch';
-    this.#changeAt = plusMs(
-      now,
-      isOvertaken ? overtakenMs * this.#random.float() : retryMs * (0.5 + this.#random.float()),
-    );
-    if (isOvertaken) this.#tickAt = this.#changeAt;
-    // A node that hands over everything has little time, so it retries at once.
-    if (this.#handOverUntil !== undefined) this.#tickAt = now;
-    if (refusal.kind === 'version-mismatch' || refusal.kind === 'bad-voters') this.#learn(refusal.current, now);
-    else if (refusal.kind === 'indeterminate') this.#source.askVoters(now);
   }
 
   // ── Admin commands ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -899,17 +841,18 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #handAllOver(now: Instant): void {
     const map = this.#map as ClusterMap;
     if (this.#handOverUntil === undefined) return;
-    if (!this.#changing) {
+    if (!this.#writer.isChanging) {
       const content =
         this.#reconciler.isDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
           ? this.#reconciler.reconcile(map, now)
           : undefined;
-      if (content) return this.#change(content, undefined, now);
+      if (content) return this.#writer.change(content, undefined, now);
       this.#reconciler.handAllOver(map, this.#handOverUntil, now);
     }
     // Without a lease there is nothing to hand over. A node that went on asking for one could get partitions back.
     const isPossible = this.#leaving || this.#lease.isHeld(now);
-    if (isPossible && (this.#changing || this.#reconciler.handingOver > 0) && now < this.#handOverUntil) return;
+    if (isPossible && (this.#writer.isChanging || this.#reconciler.handingOver > 0) && now < this.#handOverUntil)
+      return;
     this.#handOverUntil = undefined;
     if (this.#leaving) this.#lease.release(now);
     else this.#lease.handle({ kind: 'declined' }, now);
