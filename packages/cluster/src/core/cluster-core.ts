@@ -57,7 +57,6 @@ import { Assignments } from './assignments.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
 import { FailureSigns } from './failure-signs.js';
 import { Failovers } from './failovers.js';
-import { LogWatch, logStalledMs } from './log-watch.js';
 import { MapSource, saysMore } from './map-source.js';
 import { RefusedClaims } from './refused-claims.js';
 import { isRoutine, isRoutineMessage, Rest } from './rest.js';
@@ -68,6 +67,7 @@ import { firstMap } from './first-map.js';
 import { FencedEpochs } from './fenced-epochs.js';
 import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
+import { SteppingDown } from './stepping-down.js';
 
 /** Maximum number of requests to the register that wait on this node. */
 const readsMax = 64;
@@ -79,14 +79,6 @@ const planEveryMs = 1_000;
 const missingCalmMs = 1_000;
 /** Replicas on a node that has sent nothing for this long do not count as live. */
 const silentPeerMs = 5_000;
-/** If there is a longer time between two ticks, the process was paused. */
-const longestTickMs = 2_000;
-/** How long the log must answer before this node is trusted with partitions again. */
-const logTrustedMs = 20_000;
-/** How long a node hands over all its partitions. The others fail over after its lease has expired. */
-const leaveMs = 1_800;
-/** How long such a node waits until all successors are known, so that one map change names all of them. */
-const gatherMs = 600;
 
 /**
  * One node of a cluster. It connects the register, leases, failover and replication. Formation runs before it, and
@@ -123,14 +115,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #map: ClusterMap | undefined;
   #tickAt: Instant;
   readonly #rest: Rest;
-  /** Whether the disk takes entries in time. */
-  readonly #log = new LogWatch();
-  #watchedAt: Instant | undefined;
-  /** Set while the log is stalled, and for a while after. */
-  #logStalledAt: Instant | undefined;
-  #leaving = false;
-  /** Whether an operator wants this node to be primary of nothing. The map does not say so, because the node may be cut off. */
-  #minorityMode: boolean;
+  readonly #steppingDown: SteppingDown;
   readonly #assignments: Assignments;
   readonly #fencedEpochs = new FencedEpochs();
   readonly #failovers: Failovers;
@@ -145,8 +130,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #plannedAt: Instant | undefined;
   /** The input of the last plan, if that plan moved nothing. It saves another plan, which takes some milliseconds. */
   #inPlace: { readonly map: ClusterMap; readonly seen: string } | undefined;
-  /** Set while this node hands over all its partitions. */
-  #handOverUntil: Instant | undefined;
   readonly #writer: MapWriter;
 
   constructor(random: Random, checksum: Checksum, start: ClusterCoreStart, options: ClusterCoreOptions) {
@@ -186,10 +169,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           heardOfVersion: (from, version, now) => this.#source.heardOfVersion(from, version, now),
         },
       );
-    this.#minorityMode = start.minorityMode === true;
     this.#tickAt = start.now;
     this.#rest = new Rest(start.now);
-    this.#neighbours = new NodeDirectory(start.card, () => this.#leaving, start.now);
+    this.#neighbours = new NodeDirectory(start.card, () => this.#steppingDown.isLeaving, start.now);
     const holder = new LeaseHolder(this.#id, lease, random.fork('lease').below(2 ** 31));
     if (start.minorityMode === true) void holder.handle({ kind: 'declined' }, start.now);
     this.#lease = new NodeLease(holder, {
@@ -214,7 +196,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       map: () => this.#map as ClusterMap,
       learn: (state, now) => this.#learn(state, now),
       askVoters: (now) => this.#source.askVoters(now),
-      isUrgent: () => this.#handOverUntil !== undefined,
+      isUrgent: () => this.#steppingDown.isHandingOver,
       tickAt,
     });
     this.#failovers = new Failovers({
@@ -243,6 +225,13 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         this.#replicate({ kind: 'confirm', request, partition, level }, this.#now),
       fence: (partition, epoch, nodes) =>
         this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes }, this.#now),
+    });
+    this.#steppingDown = new SteppingDown(start.minorityMode === true, {
+      lease: this.#lease,
+      reconciler: this.#reconciler,
+      writer: this.#writer,
+      outbox: this.#outbox,
+      tickAt,
     });
     this.#unheard = new Unheard(this.#id);
     this.#source = new MapSource(
@@ -373,7 +362,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   /** Whether this node accepts writes to the partition at `now`. Call it immediately before the write. */
   acceptsWrites(partition: number, now: Instant): boolean {
-    return !this.#leaving && !this.#minorityMode && this.#isCurrentPrimary(partition, now);
+    return !this.#steppingDown.refusesWrites && this.#isCurrentPrimary(partition, now);
   }
 
   handle(event: ClusterEvent | Wake, now: Instant): readonly ClusterEffect[] {
@@ -433,9 +422,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'slept':
         return this.#lease.handle({ kind: 'slept' }, now);
       case 'minority-mode-set':
-        return this.#setMinorityMode(event.isOn, now);
+        return this.#steppingDown.setMinorityMode(event.isOn, now);
       case 'leave':
-        return this.#leave(now);
+        this.#commands.abandon();
+        return this.#steppingDown.leave(this.#map !== undefined, now);
       default:
         return this.#absorb(currentEvent(event), now);
     }
@@ -490,7 +480,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return (
       this.#lease.isHeld(now) &&
       !this.#writer.isChanging &&
-      this.#logStalledAt === undefined &&
+      this.#steppingDown.trustsLog &&
       this.#assignments.held + this.#reconciler.held + this.#commands.held === 0 &&
       this.#map?.roster.every(({ id }) => (this.#coordinator.lastUntil(id) ?? now) >= now) === true
     );
@@ -499,15 +489,15 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Does everything that has become due through time or through received messages. */
   #tick(now: Instant): void {
     if (this.#clusterId === undefined) return;
-    if (!this.#map)
-      return this.#leaving
-        ? undefined
-        : this.#founds && this.#coordinator.mayFound
-          ? this.#bootstrapMap(this.#clusterId, now)
-          : this.#source.askForMap(now);
+    if (!this.#map) {
+      if (this.#steppingDown.isLeaving) return;
+      const bootstraps = this.#founds && this.#coordinator.mayFound;
+      return bootstraps ? this.#bootstrapMap(this.#clusterId, now) : this.#source.askForMap(now);
+    }
     this.#assignments.activateHeldBack(this.#map, now);
-    this.#watchLog(now);
-    if (this.#leaving || this.#handOverUntil !== undefined) return this.#handAllOver(now);
+    this.#steppingDown.watchLog(now);
+    if (this.#steppingDown.isLeaving || this.#steppingDown.isHandingOver)
+      return this.#steppingDown.handAllOver(this.#map, now);
     if (!this.#neighbours.isInRoster) this.#source.askOthers(now);
     if (this.#state?.previousVoters !== undefined) this.#source.settleVoters(now);
     if (this.#state && this.#lease.awaitsVoters) this.#lease.ask(this.#state, now);
@@ -521,7 +511,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
     const mine =
       withNodeRegistered(this.#map, this.#card) ??
-      (this.#minorityMode ? undefined : this.#changeAsPrimary(this.#map, now)) ??
+      (this.#steppingDown.isInMinorityMode ? undefined : this.#changeAsPrimary(this.#map, now)) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#writer.change(mine, undefined, now);
     if (this.#lease.awaitsVoters) return this.#addFirstVoters(this.#map, now);
@@ -535,36 +525,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         this.#map,
         now,
       );
-  }
-
-  /**
-   * Leases and heartbeats need no disk. So a primary whose disk hangs would keep its partitions, and every write would time
-   * out. It declines its lease instead, so that the others take over at once.
-   */
-  #watchLog(now: Instant): void {
-    // Time in which this process did not run says nothing about the disk.
-    const pausedMs = this.#watchedAt === undefined ? 0 : msBetween(this.#watchedAt, now);
-    this.#watchedAt = now;
-    if (pausedMs > longestTickMs) this.#log.paused(pausedMs);
-    if (this.#log.isStalled(now)) {
-      const isNews = this.#logStalledAt === undefined;
-      this.#logStalledAt = now;
-      if (!isNews) return;
-      this.#declineOrAccept(now);
-      this.#outbox.report('warn', 'the disk does not answer; other nodes take over the partitions of this one', {
-        seconds: logStalledMs / 1_000,
-      });
-    } else if (this.#logStalledAt !== undefined && msBetween(this.#logStalledAt, now) >= logTrustedMs) {
-      this.#logStalledAt = undefined;
-      this.#declineOrAccept(now);
-      this.#outbox.report('info', 'the disk answers again', {});
-    }
-  }
-
-  /** Declines the lease in minority mode and while the disk hangs, and asks for it otherwise. */
-  #declineOrAccept(now: Instant): void {
-    const declines = this.#minorityMode || this.#logStalledAt !== undefined;
-    this.#lease.handle({ kind: declines ? 'declined' : 'accepted' }, now);
   }
 
   /**
@@ -730,10 +690,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   #verbAsked(request: number, verb: AdminCommand, now: Instant): void {
     const map = this.#map;
-    if (!map || !this.#neighbours.isInRoster || this.#leaving) {
+    if (!map || !this.#neighbours.isInRoster || this.#steppingDown.isLeaving) {
       const message = this.#isRemoved
         ? 'this node was decommissioned'
-        : this.#leaving
+        : this.#steppingDown.isLeaving
           ? 'this node is stopping'
           : 'this node has no place in the cluster yet';
       return this.#answerVerb(request, {
@@ -806,73 +766,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#tickAt = now;
   }
 
-  // ── Leaving ──────────────────────────────────────────────────────────────────────────────────────────────────────
-
-  #leave(now: Instant): void {
-    if (this.#leaving) return;
-    this.#leaving = true;
-    this.#commands.abandon();
-    if (!this.#map) return this.#outbox.push({ kind: 'handed-over' });
-    this.#handOverUntil = plusMs(now, leaveMs);
-    this.#tickAt = now;
-  }
-
-  /**
-   * With the mode on, this node hands over as if it stopped. Where it cannot, because it is cut off, the others take over.
-   * Its lease requests for no time keep them from handing anything back.
-   */
-  #setMinorityMode(isOn: boolean, now: Instant): void {
-    if (this.#leaving) return this.#outbox.push({ kind: 'handed-over' });
-    const wasOn = this.#minorityMode;
-    this.#minorityMode = isOn;
-    if (isOn && !wasOn && this.#lease.isHeld(now)) {
-      this.#handOverUntil = plusMs(now, leaveMs);
-      this.#tickAt = now;
-      return;
-    }
-    // Asked again while it hands over, it answers when that is done.
-    if (isOn && this.#handOverUntil !== undefined) return;
-    this.#handOverUntil = undefined;
-    this.#declineOrAccept(now);
-    this.#outbox.push({ kind: 'handed-over' });
-  }
-
-  /** Hands over all partitions of this node while it can, so that no client has to wait for its lease to expire. */
-  #handAllOver(now: Instant): void {
-    const map = this.#map as ClusterMap;
-    if (this.#handOverUntil === undefined) return;
-    if (!this.#writer.isChanging) {
-      const content =
-        this.#reconciler.isDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
-          ? this.#reconciler.reconcile(map, now)
-          : undefined;
-      if (content) return this.#writer.change(content, undefined, now);
-      this.#reconciler.handAllOver(map, this.#handOverUntil, now);
-    }
-    // Without a lease there is nothing to hand over. A node that went on asking for one could get partitions back.
-    const isPossible = this.#leaving || this.#lease.isHeld(now);
-    if (isPossible && (this.#writer.isChanging || this.#reconciler.handingOver > 0) && now < this.#handOverUntil)
-      return;
-    this.#handOverUntil = undefined;
-    if (this.#leaving) this.#lease.release(now);
-    else this.#lease.handle({ kind: 'declined' }, now);
-    this.#outbox.push({ kind: 'handed-over' });
-  }
-
-  #fenced(
-    { partition, epoch, node, storage, granted, position }: Extract<ReplicationEffect, { kind: 'replica-fenced' }>,
-    now: Instant,
-  ): void {
-    // A disk that the map does not name has none of the earlier promises.
-    if (!granted || !this.#map || this.#neighbours.storages.get(node) !== storage) return;
-    this.#failovers.fenced(partition, epoch, node, position, now);
-    if (this.#reconciler.fenced(this.#map, partition, epoch, node, position)) this.#tickAt = now;
-  }
-
   // ── Replication ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   #replicate(event: ReplicationEvent, now: Instant): void {
-    if (event.kind === 'log-appended' || event.kind === 'log-append-failed') this.#log.ended(now);
+    if (event.kind === 'log-appended' || event.kind === 'log-append-failed') this.#steppingDown.log.ended(now);
     // The log accepts nothing until this process restarts, so other nodes must become primary of its partitions.
     if (event.kind === 'log-append-failed' && event.indeterminate) this.#lease.release(now);
     if (this.#replication) return this.#perform(this.#replication.handle(event, now), now);
@@ -890,6 +787,16 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         effect: { kind: 'refused', request, refusal: { reason: 'not-primary', primary: undefined, epoch: 0 } },
       });
     }
+  }
+
+  #fenced(
+    { partition, epoch, node, storage, granted, position }: Extract<ReplicationEffect, { kind: 'replica-fenced' }>,
+    now: Instant,
+  ): void {
+    // A disk that the map does not name has none of the earlier promises.
+    if (!granted || !this.#map || this.#neighbours.storages.get(node) !== storage) return;
+    this.#failovers.fenced(partition, epoch, node, position, now);
+    if (this.#reconciler.fenced(this.#map, partition, epoch, node, position)) this.#tickAt = now;
   }
 
   /** A replica has promised a higher epoch than the one of this primary. */
@@ -922,7 +829,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           );
           break;
         case 'append-log':
-          this.#log.began(now);
+          this.#steppingDown.log.began(now);
           this.#outbox.push({ kind: 'replication', effect });
           break;
         case 'cannot-be-primary':

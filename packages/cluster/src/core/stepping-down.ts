@@ -1,0 +1,140 @@
+import { msBetween, plusMs, type Instant } from '@engram/kernel';
+import type { ClusterMap } from '@engram/placement/core';
+import { LogWatch, logStalledMs } from './log-watch.js';
+import type { MapWriter } from './map-writer.js';
+import type { NodeLease } from './node-lease.js';
+import type { Outbox } from './outbox.js';
+import type { ReplicaReconciler } from './replica-reconciler.js';
+
+/** If there is a longer time between two ticks, the process was paused. */
+const longestTickMs = 2_000;
+/** How long the log must answer before this node is trusted with partitions again. */
+const logTrustedMs = 20_000;
+/** How long a node hands over all its partitions. The others fail over after its lease has expired. */
+const leaveMs = 1_800;
+/** How long such a node waits until all successors are known, so that one map change names all of them. */
+const gatherMs = 600;
+
+interface SteppingDownPorts {
+  readonly lease: Pick<NodeLease, 'isHeld' | 'handle' | 'release'>;
+  readonly reconciler: Pick<ReplicaReconciler, 'isDecided' | 'handingOver' | 'handAllOver' | 'reconcile'>;
+  readonly writer: Pick<MapWriter, 'isChanging' | 'change'>;
+  readonly outbox: Outbox;
+  tickAt(at: Instant): void;
+}
+
+/** Makes this node primary of nothing: because it stops, because it is in minority mode, or because its disk hangs. */
+export class SteppingDown {
+  /** Must be told when each append begins and ends. */
+  readonly log = new LogWatch();
+  readonly #ports: SteppingDownPorts;
+  #watchedAt: Instant | undefined;
+  /** Set while the log is stalled, and for a while after. */
+  #logStalledAt: Instant | undefined;
+  #leaving = false;
+  /** Whether an operator wants this node to be primary of nothing. The map does not say so, because the node may be cut off. */
+  #minorityMode: boolean;
+  /** Set while this node hands over all its partitions. */
+  #handOverUntil: Instant | undefined;
+
+  constructor(minorityMode: boolean, ports: SteppingDownPorts) {
+    this.#minorityMode = minorityMode;
+    this.#ports = ports;
+  }
+
+  get isLeaving(): boolean {
+    return this.#leaving;
+  }
+  get isInMinorityMode(): boolean {
+    return this.#minorityMode;
+  }
+  get refusesWrites(): boolean {
+    return this.#leaving || this.#minorityMode;
+  }
+  get isHandingOver(): boolean {
+    return this.#handOverUntil !== undefined;
+  }
+  get trustsLog(): boolean {
+    return this.#logStalledAt === undefined;
+  }
+
+  /** Starts to hand over everything for good. Without a map there is nothing to hand over. */
+  leave(hasMap: boolean, now: Instant): void {
+    if (this.#leaving) return;
+    this.#leaving = true;
+    if (!hasMap) return this.#ports.outbox.push({ kind: 'handed-over' });
+    this.#handOverUntil = plusMs(now, leaveMs);
+    this.#ports.tickAt(now);
+  }
+
+  /**
+   * With the mode on, this node hands over as if it stopped. Where it cannot, because it is cut off, the others take over.
+   * Its lease requests for no time keep them from handing anything back.
+   */
+  setMinorityMode(isOn: boolean, now: Instant): void {
+    if (this.#leaving) return this.#ports.outbox.push({ kind: 'handed-over' });
+    const wasOn = this.#minorityMode;
+    this.#minorityMode = isOn;
+    if (isOn && !wasOn && this.#ports.lease.isHeld(now)) {
+      this.#handOverUntil = plusMs(now, leaveMs);
+      this.#ports.tickAt(now);
+      return;
+    }
+    // Asked again while it hands over, it answers when that is done.
+    if (isOn && this.#handOverUntil !== undefined) return;
+    this.#handOverUntil = undefined;
+    this.#declineOrAccept(now);
+    this.#ports.outbox.push({ kind: 'handed-over' });
+  }
+
+  /** Hands over all partitions of this node while it can, so that no client has to wait for its lease to expire. */
+  handAllOver(map: ClusterMap, now: Instant): void {
+    const { lease, reconciler, writer, outbox } = this.#ports;
+    if (this.#handOverUntil === undefined) return;
+    if (!writer.isChanging) {
+      const content =
+        reconciler.isDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
+          ? reconciler.reconcile(map, now)
+          : undefined;
+      if (content) return writer.change(content, undefined, now);
+      reconciler.handAllOver(map, this.#handOverUntil, now);
+    }
+    // Without a lease there is nothing to hand over. A node that went on asking for one could get partitions back.
+    const isPossible = this.#leaving || lease.isHeld(now);
+    if (isPossible && (writer.isChanging || reconciler.handingOver > 0) && now < this.#handOverUntil) return;
+    this.#handOverUntil = undefined;
+    if (this.#leaving) lease.release(now);
+    else lease.handle({ kind: 'declined' }, now);
+    outbox.push({ kind: 'handed-over' });
+  }
+
+  /**
+   * Leases and heartbeats need no disk. So a primary whose disk hangs would keep its partitions, and every write would time
+   * out. It declines its lease instead, so that the others take over at once.
+   */
+  watchLog(now: Instant): void {
+    // Time in which this process did not run says nothing about the disk.
+    const pausedMs = this.#watchedAt === undefined ? 0 : msBetween(this.#watchedAt, now);
+    this.#watchedAt = now;
+    if (pausedMs > longestTickMs) this.log.paused(pausedMs);
+    if (this.log.isStalled(now)) {
+      const isNews = this.#logStalledAt === undefined;
+      this.#logStalledAt = now;
+      if (!isNews) return;
+      this.#declineOrAccept(now);
+      this.#ports.outbox.report('warn', 'the disk does not answer; other nodes take over the partitions of this one', {
+        seconds: logStalledMs / 1_000,
+      });
+    } else if (this.#logStalledAt !== undefined && msBetween(this.#logStalledAt, now) >= logTrustedMs) {
+      this.#logStalledAt = undefined;
+      this.#declineOrAccept(now);
+      this.#ports.outbox.report('info', 'the disk answers again', {});
+    }
+  }
+
+  /** Declines the lease in minority mode and while the disk hangs, and asks for it otherwise. */
+  #declineOrAccept(now: Instant): void {
+    const declines = this.#minorityMode || this.#logStalledAt !== undefined;
+    this.#ports.lease.handle({ kind: declines ? 'declined' : 'accepted' }, now);
+  }
+}
