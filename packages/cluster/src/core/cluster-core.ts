@@ -1,7 +1,6 @@
 import {
   assert,
   isPlausibleNext,
-  msBetween,
   plusMs,
   unreachable,
   wake,
@@ -14,7 +13,6 @@ import {
 } from '@engram/kernel';
 import {
   clusterMapOf,
-  contentOf,
   replicasOf,
   LeaseHolder,
   mapChanges,
@@ -52,7 +50,7 @@ import {
   type MapCommand,
 } from './admin-commands.js';
 import { finalizeRefusal, formatInMap, formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
-import { withNodeRegistered, nextMoves, nextVoters, failedPrimaries, controllerOf } from './controller.js';
+import { withNodeRegistered } from './controller.js';
 import { Assignments } from './assignments.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
 import { FailureSigns } from './failure-signs.js';
@@ -68,15 +66,12 @@ import { FencedEpochs } from './fenced-epochs.js';
 import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
+import { ControllerDuties } from './controller-duties.js';
 
 /** Maximum number of requests to the register that wait on this node. */
 const readsMax = 64;
 /** How long a read leaves a change in progress to its proposer. Completing it would make that proposer fail. */
 const readPatienceMs = 1_000;
-/** How often the controller compares the table with the planned one. */
-const planEveryMs = 1_000;
-/** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
-const missingCalmMs = 1_000;
 /** Replicas on a node that has sent nothing for this long do not count as live. */
 const silentPeerMs = 5_000;
 
@@ -127,9 +122,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #refused = new RefusedClaims();
   #isRemoved = false;
   #hasLostVote = false;
-  #plannedAt: Instant | undefined;
-  /** The input of the last plan, if that plan moved nothing. It saves another plan, which takes some milliseconds. */
-  #inPlace: { readonly map: ClusterMap; readonly seen: string } | undefined;
+  readonly #duties: ControllerDuties;
   readonly #writer: MapWriter;
 
   constructor(random: Random, checksum: Checksum, start: ClusterCoreStart, options: ClusterCoreOptions) {
@@ -255,6 +248,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       holdsLease: (now) => this.#lease.isHeld(now),
       hasLost: (node) => this.#replication?.hasLost(node) === true,
     });
+    this.#duties = new ControllerDuties(this.#options, {
+      id: this.#id,
+      neighbours: this.#neighbours,
+      signs: this.#signs,
+      failovers: this.#failovers,
+      writer: this.#writer,
+      handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
+    });
     this.#commands = new AdminCommandQueue((request, answer) => this.#answerVerb(request, answer));
   }
 
@@ -284,7 +285,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** The current controller, as this node sees it. */
   get controller(): NodeId | undefined {
-    return this.#map && controllerOf(this.#map, (id) => this.#isThere(id));
+    return this.#map && this.#duties.controllerOf(this.#map);
   }
   /** The format that the cluster writes, and what could be finalized. Undefined without a map. */
   get formats(): FormatStatus | undefined {
@@ -514,25 +515,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       (this.#steppingDown.isInMinorityMode ? undefined : this.#changeAsPrimary(this.#map, now)) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#writer.change(mine, undefined, now);
-    if (this.#lease.awaitsVoters) return this.#addFirstVoters(this.#map, now);
+    if (this.#lease.awaitsVoters) return this.#duties.addFirstVoters(this.#map, now);
     // Without a lease this node is unreachable or its log has failed. The other nodes then maintain the map.
     if (!this.#lease.isHeld(now)) return;
     this.#relieve(this.#map, now);
-    if (this.controller === this.#id) this.#controller(this.#map, now);
-    else if (!this.#signs.areNone)
-      this.#failovers.startFor(
-        failedPrimaries(this.#map, (id) => this.#signs.has(id)),
-        this.#map,
-        now,
-      );
-  }
-
-  /**
-   * Membership can receive signs of life of a node through other nodes while no majority of the voters hears from
-   * it. Such a node cannot act, so it does not count as alive. Neither does one that declines to act.
-   */
-  #isThere(id: NodeId): boolean {
-    return this.#neighbours.isAlive(id) && !this.#signs.isCutOff(id) && !this.#signs.declines(id);
+    this.#duties.perform(this.#map, now);
   }
 
   /** Starts the failover of partitions whose primary is alive, but unreachable for most of their replicas. */
@@ -567,48 +554,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return offers ? undefined : removal;
   }
 
-  /** The duties of the controller. */
-  #controller(map: ClusterMap, now: Instant): void {
-    const isLost = (id: NodeId): boolean => this.#neighbours.isGoneFor(this.#options.lostMs, id, now);
-    const isThere = (id: NodeId): boolean => this.#isThere(id);
-    const voters = this.#nextVoters(map, isLost);
-    if (voters) return this.#writer.change(contentOf(map), voters, now);
-    this.#failovers.startFor(
-      failedPrimaries(map, (id) => this.#signs.has(id) || this.#neighbours.isLost(id, now)),
-      map,
-      now,
-    );
-    // A live node removes itself, once no entry exists only on it.
-    const removal = withoutDecommissioned(map, (id) => this.#neighbours.isLost(id, now));
-    if (removal) return this.#writer.change(removal, undefined, now);
-    const {
-      stabilizationMs: stabilizationMs,
-      founding: { strategy },
-    } = this.#options;
-    // While a node is being decommissioned, moves do not wait for stable membership.
-    const mayBalance =
-      map.roster.some(({ state }) => state === 'decommissioning') || this.#neighbours.isStable(stabilizationMs, now);
-    if (
-      (!mayBalance && !this.#neighbours.isStable(missingCalmMs, now)) ||
-      (this.#plannedAt !== undefined && msBetween(this.#plannedAt, now) < planEveryMs)
-    )
-      return;
-    this.#plannedAt = now;
-    const seen = [mayBalance, ...map.roster.map(({ id }) => [id, isThere(id), isLost(id)])].join();
-    if (this.#inPlace?.map === map && this.#inPlace.seen === seen) return;
-    const { content, handOvers } = nextMoves(map, isThere, map.policies.strategy ?? strategy, {
-      missingOnly: !mayBalance,
-      isLost,
-    });
-    this.#inPlace = content || handOvers.length > 0 ? undefined : { map, seen };
-    // Handovers of one node share one map change. Those of several nodes would refuse each other's changes, while
-    // the partitions accept no writes.
-    const first = handOvers[0]?.from;
-    for (const { partition, from, to } of handOvers.filter((handOver) => handOver.from === first)) {
-      if (from === this.#id) this.#reconciler.handOver(map, partition, to, now);
-      else this.#outbox.send(from, { kind: 'hand-over', partition, to });
-    }
-    if (content) this.#writer.change(content, undefined, now);
+  /** Has the primary of a partition hand it over, whether that is this node or another. */
+  #handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId | undefined, now: Instant): void {
+    if (from === this.#id) this.#reconciler.handOver(map, partition, to, now);
+    else this.#outbox.send(from, { kind: 'hand-over', partition, to });
   }
 
   /** Creates the first map once the expected nodes have published their node info, or after `bootstrapWaitMs`. */
@@ -668,17 +617,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#lease.ask(this.#state, now);
   }
 
-  #addFirstVoters(map: ClusterMap, now: Instant): void {
-    const voters = this.controller === this.#id ? this.#nextVoters(map) : undefined;
-    if (voters) this.#writer.change(contentOf(map), voters, now);
-  }
-
-  /** A node that waits for the first three voters asks for no lease, and so seems cut off. It must be chosen all the same. */
-  #nextVoters(map: ClusterMap, isLost?: (node: NodeId) => boolean): readonly Voter[] | undefined {
-    const isFirstStep = map.voters.length === 1;
-    return nextVoters(map, (id) => (isFirstStep ? this.#neighbours.isAlive(id) : this.#isThere(id)), isLost);
-  }
-
   #isCurrentPrimary(partition: number, now: Instant): boolean {
     const placement = this.#map?.table[partition];
     if (placement === undefined || !this.#lease.mayAcknowledge(placement, now)) return false;
@@ -712,8 +650,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         const primary = map.table[verb.partition]?.primary;
         if (refusal || primary === verb.to || primary === undefined)
           return this.#answerVerb(request, refusal ?? { kind: 'done', changed: false });
-        if (primary === this.#id) this.#reconciler.handOver(map, verb.partition, verb.to, now);
-        else this.#outbox.send(primary, { kind: 'hand-over', partition: verb.partition, to: verb.to });
+        this.#handOver(map, verb.partition, primary, verb.to, now);
         return this.#answerVerb(request, { kind: 'done', changed: true });
       }
       case 'plan-moves':
@@ -761,8 +698,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   /** Plans moves at once, as if membership had been stable for long. */
   #planNow(now: Instant): void {
-    this.#neighbours.skipStabilization();
-    this.#plannedAt = undefined;
+    this.#duties.skipWait();
     this.#tickAt = now;
   }
 

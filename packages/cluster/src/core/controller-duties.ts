@@ -1,0 +1,117 @@
+import { msBetween, type Instant, type NodeId } from '@engram/kernel';
+import { contentOf, type ClusterMap, type Voter } from '@engram/placement/core';
+import { withoutDecommissioned } from './admin-commands.js';
+import type { ClusterCoreOptions } from './cluster-options.js';
+import { controllerOf, failedPrimaries, nextMoves, nextVoters } from './controller.js';
+import type { Failovers } from './failovers.js';
+import type { FailureSigns } from './failure-signs.js';
+import type { MapWriter } from './map-writer.js';
+import type { NodeDirectory } from './node-directory.js';
+
+/** How often the controller compares the table with the planned one. */
+const planEveryMs = 1_000;
+/** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
+const missingCalmMs = 1_000;
+
+type DutyOptions = Required<Pick<ClusterCoreOptions, 'founding' | 'lostMs' | 'stabilizationMs'>>;
+
+interface DutyPorts {
+  readonly id: NodeId;
+  readonly neighbours: NodeDirectory;
+  readonly signs: FailureSigns;
+  readonly failovers: Pick<Failovers, 'startFor'>;
+  readonly writer: Pick<MapWriter, 'change'>;
+  handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId, now: Instant): void;
+}
+
+/** Decides when the controller changes voters, replaces failed primaries and moves replicas. `controller.ts` says how. */
+export class ControllerDuties {
+  readonly #options: DutyOptions;
+  readonly #ports: DutyPorts;
+  #plannedAt: Instant | undefined;
+  /** The input of the last plan, if that plan moved nothing. It saves another plan, which takes some milliseconds. */
+  #inPlace: { readonly map: ClusterMap; readonly seen: string } | undefined;
+
+  constructor(options: DutyOptions, ports: DutyPorts) {
+    this.#options = options;
+    this.#ports = ports;
+  }
+
+  controllerOf(map: ClusterMap): NodeId | undefined {
+    return controllerOf(map, (id) => this.#isThere(id));
+  }
+
+  /** The only duty that needs no lease. */
+  addFirstVoters(map: ClusterMap, now: Instant): void {
+    const voters = this.controllerOf(map) === this.#ports.id ? this.#nextVoters(map) : undefined;
+    if (voters) this.#ports.writer.change(contentOf(map), voters, now);
+  }
+
+  /** Does what is due. A node that is not the controller only replaces primaries that it sees failing. */
+  perform(map: ClusterMap, now: Instant): void {
+    const { id: self, neighbours, signs, failovers, writer } = this.#ports;
+    if (this.controllerOf(map) !== self) {
+      if (signs.areNone) return;
+      const failing = failedPrimaries(map, (id) => signs.has(id));
+      return failovers.startFor(failing, map, now);
+    }
+    const isLost = (id: NodeId): boolean => neighbours.isGoneFor(this.#options.lostMs, id, now);
+    const voters = this.#nextVoters(map, isLost);
+    if (voters) return writer.change(contentOf(map), voters, now);
+    const failed = failedPrimaries(map, (id) => signs.has(id) || neighbours.isLost(id, now));
+    failovers.startFor(failed, map, now);
+    // A live node removes itself, once no entry exists only on it.
+    const removal = withoutDecommissioned(map, (id) => neighbours.isLost(id, now));
+    if (removal) return writer.change(removal, undefined, now);
+    this.#planMoves(map, isLost, now);
+  }
+
+  /** Makes moves due, as if membership had been stable for long. */
+  skipWait(): void {
+    this.#ports.neighbours.skipStabilization();
+    this.#plannedAt = undefined;
+  }
+
+  #planMoves(map: ClusterMap, isLost: (node: NodeId) => boolean, now: Instant): void {
+    const { neighbours, writer } = this.#ports;
+    const { stabilizationMs, founding } = this.#options;
+    const isThere = (id: NodeId): boolean => this.#isThere(id);
+    // While a node is being decommissioned, moves do not wait for stable membership.
+    const mayBalance =
+      map.roster.some(({ state }) => state === 'decommissioning') || neighbours.isStable(stabilizationMs, now);
+    if (
+      (!mayBalance && !neighbours.isStable(missingCalmMs, now)) ||
+      (this.#plannedAt !== undefined && msBetween(this.#plannedAt, now) < planEveryMs)
+    )
+      return;
+    this.#plannedAt = now;
+    const seen = [mayBalance, ...map.roster.map(({ id }) => [id, isThere(id), isLost(id)])].join();
+    if (this.#inPlace?.map === map && this.#inPlace.seen === seen) return;
+    const { content, handOvers } = nextMoves(map, isThere, map.policies.strategy ?? founding.strategy, {
+      missingOnly: !mayBalance,
+      isLost,
+    });
+    this.#inPlace = content || handOvers.length > 0 ? undefined : { map, seen };
+    // Handovers of one node share one map change. Those of several nodes would refuse each other's changes, while
+    // the partitions accept no writes.
+    const first = handOvers[0]?.from;
+    for (const { partition, from, to } of handOvers.filter((handOver) => handOver.from === first))
+      this.#ports.handOver(map, partition, from, to, now);
+    if (content) writer.change(content, undefined, now);
+  }
+
+  /** A node that waits for the first three voters asks for no lease, and so seems cut off. It must be chosen all the same. */
+  #nextVoters(map: ClusterMap, isLost?: (node: NodeId) => boolean): readonly Voter[] | undefined {
+    const isFirstStep = map.voters.length === 1;
+    return nextVoters(map, (id) => (isFirstStep ? this.#ports.neighbours.isAlive(id) : this.#isThere(id)), isLost);
+  }
+
+  /**
+   * Membership can receive signs of life of a node through other nodes while no majority of the voters hears from
+   * it. Such a node cannot act, so it does not count as alive. Neither does one that declines to act.
+   */
+  #isThere(id: NodeId): boolean {
+    const { neighbours, signs } = this.#ports;
+    return neighbours.isAlive(id) && !signs.isCutOff(id) && !signs.declines(id);
+  }
+}
