@@ -40,16 +40,8 @@ import type { Coordinator, CoordinatorPorts } from './coordinator.js';
 import { currentEvent, currentReplicationInput } from './deprecated-events.js';
 import { ExternalCoordinator, type ExternalProblem } from './external-coordinator.js';
 import { AdminCommandQueue } from './admin-command-queue.js';
-import {
-  declinesPrimaries,
-  isRemoved,
-  promotionRefusal,
-  withoutDecommissioned,
-  type AdminCommand,
-  type AdminAnswer,
-  type MapCommand,
-} from './admin-commands.js';
-import { finalizeRefusal, formatInMap, formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
+import { isRemoved, withoutDecommissioned, type AdminCommand, type AdminAnswer } from './admin-commands.js';
+import { formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
 import { withNodeRegistered } from './controller.js';
 import { Assignments } from './assignments.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
@@ -67,11 +59,8 @@ import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
 import { ControllerDuties } from './controller-duties.js';
+import { AdminDispatcher } from './admin-dispatcher.js';
 
-/** Maximum number of requests to the register that wait on this node. */
-const readsMax = 64;
-/** How long a read leaves a change in progress to its proposer. Completing it would make that proposer fail. */
-const readPatienceMs = 1_000;
 /** Replicas on a node that has sent nothing for this long do not count as live. */
 const silentPeerMs = 5_000;
 
@@ -116,6 +105,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #failovers: Failovers;
   readonly #reconciler: ReplicaReconciler;
   readonly #commands: AdminCommandQueue;
+  readonly #admin: AdminDispatcher;
   readonly #unheard: Unheard;
   readonly #source: MapSource;
   readonly #signs: FailureSigns;
@@ -256,7 +246,21 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       writer: this.#writer,
       handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
     });
-    this.#commands = new AdminCommandQueue((request, answer) => this.#answerVerb(request, answer));
+    const answer = (request: number, answer: AdminAnswer): void =>
+      this.#outbox.push({ kind: 'admin-answered', request, answer });
+    this.#commands = new AdminCommandQueue(answer);
+    this.#admin = new AdminDispatcher(this.#options.formats, {
+      queue: this.#commands,
+      coordinator: this.#coordinator,
+      isAlive: (node) => this.#neighbours.isAlive(node),
+      declines: (node) => this.#signs.declines(node),
+      newestFormatOf: (node) => this.#newestFormatOf(node),
+      handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
+      planMoves: (now) => this.#askForPlan(now),
+      learn: (state, now) => this.#learn(state, now),
+      answer,
+      tickAt,
+    });
   }
 
   /** The node and the disk that this core runs on. */
@@ -419,7 +423,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'replication':
         return this.#replicate(currentReplicationInput(event.event), now);
       case 'admin-command':
-        return this.#verbAsked(event.request, event.verb, now);
+        return this.#commandReceived(event.request, event.verb, now);
       case 'slept':
         return this.#lease.handle({ kind: 'slept' }, now);
       case 'minority-mode-set':
@@ -626,74 +630,18 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   // ── Admin commands ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  #verbAsked(request: number, verb: AdminCommand, now: Instant): void {
-    const map = this.#map;
-    if (!map || !this.#neighbours.isInRoster || this.#steppingDown.isLeaving) {
-      const message = this.#isRemoved
-        ? 'this node was decommissioned'
-        : this.#steppingDown.isLeaving
-          ? 'this node is stopping'
-          : 'this node has no place in the cluster yet';
-      return this.#answerVerb(request, {
-        kind: 'refused',
-        code: 'not_ready',
-        message,
-        hint: 'Ask another node of the cluster.',
-      });
-    }
-    switch (verb.kind) {
-      case 'promote': {
-        const refusal =
-          verb.to !== undefined && this.#signs.declines(verb.to)
-            ? declinesPrimaries(verb.to)
-            : promotionRefusal(map, verb.partition, verb.to, (id) => this.#neighbours.isAlive(id));
-        const primary = map.table[verb.partition]?.primary;
-        if (refusal || primary === verb.to || primary === undefined)
-          return this.#answerVerb(request, refusal ?? { kind: 'done', changed: false });
-        this.#handOver(map, verb.partition, primary, verb.to, now);
-        return this.#answerVerb(request, { kind: 'done', changed: true });
-      }
-      case 'plan-moves':
-        if (this.controller === this.#id) this.#planNow(now);
-        else if (this.controller !== undefined) this.#outbox.send(this.controller, { kind: 'plan-moves' });
-        return this.#answerVerb(request, { kind: 'done', changed: true });
-      case 'read-map':
-        return this.#readMap(request, now);
-      case 'finalize-upgrade': {
-        const status = formatStatus(map, (id) => this.#newestFormatOf(id));
-        const format =
-          status.possible > status.finalized ? formatInMap(status.possible, this.#options.formats) : undefined;
-        if (format) return this.#enqueue(request, { kind: 'raise-format', format }, now);
-        return this.#answerVerb(request, finalizeRefusal(status) ?? { kind: 'done', changed: false });
-      }
-      default:
-        return this.#enqueue(request, verb, now);
-    }
+  #commandReceived(request: number, command: AdminCommand, now: Instant): void {
+    const { isLeaving } = this.#steppingDown;
+    if (this.#map && this.#neighbours.isInRoster && !isLeaving)
+      return this.#admin.dispatch(request, command, this.#map, now);
+    const why = this.#isRemoved ? 'was decommissioned' : isLeaving ? 'is stopping' : 'has no place in the cluster yet';
+    this.#admin.refuseNotReady(request, `this node ${why}`);
   }
 
-  #enqueue(request: number, verb: MapCommand, now: Instant): void {
-    this.#commands.enqueue(request, verb, now);
-    this.#tickAt = now;
-  }
-
-  #readMap(request: number, now: Instant): void {
-    const refuse = (code: 'overloaded' | 'unavailable', message: string): void =>
-      this.#answerVerb(request, { kind: 'refused', code, message, hint: 'Try again in a moment.' });
-    if (this.#coordinator.pending >= readsMax) return refuse('overloaded', `${readsMax} reads of the map wait already`);
-    this.#coordinator.read(
-      (outcome, at) => {
-        if (outcome.kind !== 'completed')
-          return refuse('unavailable', 'a majority of the voters did not answer in time');
-        this.#learn(outcome.state, at);
-        this.#answerVerb(request, { kind: 'done', changed: false });
-      },
-      now,
-      { patientMs: readPatienceMs },
-    );
-  }
-
-  #answerVerb(request: number, answer: AdminAnswer): void {
-    this.#outbox.push({ kind: 'admin-answered', request, answer });
+  #askForPlan(now: Instant): void {
+    const { controller } = this;
+    if (controller === this.#id) this.#planNow(now);
+    else if (controller !== undefined) this.#outbox.send(controller, { kind: 'plan-moves' });
   }
 
   /** Plans moves at once, as if membership had been stable for long. */
