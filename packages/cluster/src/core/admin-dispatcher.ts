@@ -10,6 +10,7 @@ import {
 } from './admin-commands.js';
 import { finalizeRefusal, formatInMap, formatStatus, type ReadableFormats } from './cluster-formats.js';
 import type { Coordinator } from './coordinator.js';
+import type { Ticks } from './rest.js';
 
 /** Maximum number of requests to the register that wait on this node. */
 const readsMax = 64;
@@ -27,7 +28,7 @@ interface AdminPorts {
   planMoves(now: Instant): void;
   learn(state: RegisterState<MapContent>, now: Instant): void;
   answer(request: number, answer: AdminAnswer): void;
-  tickAt(at: Instant): void;
+  readonly ticks: Pick<Ticks, 'dueAt'>;
 }
 
 /** Carries out the admin commands that need no change of the map, and queues the others. */
@@ -82,7 +83,7 @@ export class AdminDispatcher {
 
   #enqueue(request: number, command: MapCommand, now: Instant): void {
     this.#ports.queue.enqueue(request, command, now);
-    this.#ports.tickAt(now);
+    this.#ports.ticks.dueAt(now);
   }
 
   #readMap(request: number, now: Instant): void {

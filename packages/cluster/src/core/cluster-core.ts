@@ -1,7 +1,6 @@
 import {
   assert,
   isPlausibleNext,
-  plusMs,
   unreachable,
   wake,
   type ClusterId,
@@ -32,7 +31,7 @@ import {
   type Lsn,
   type SessionToken,
 } from '@engram/replication/core';
-import type { ClusterEffect, ClusterEvent, NodeInfo, SeenNode } from './cluster-messages.js';
+import type { ClusterEffect, ClusterEvent, NodeInfo } from './cluster-messages.js';
 import { controlProblem, decodeControl, type ControlMessage } from './control-codec.js';
 import { NodeDirectory } from './node-directory.js';
 import { BuiltInCoordinator } from './built-in-coordinator.js';
@@ -49,7 +48,7 @@ import { FailureSigns } from './failure-signs.js';
 import { Failovers } from './failovers.js';
 import { MapSource, saysMore } from './map-source.js';
 import { RefusedClaims } from './refused-claims.js';
-import { isRoutine, isRoutineMessage, Rest } from './rest.js';
+import { isRoutine, isRoutineMessage, Ticks } from './rest.js';
 import { Unheard, unheardMs } from './unheard.js';
 import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
 import { Outbox } from './outbox.js';
@@ -97,8 +96,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #neighbours: NodeDirectory;
   #state: RegisterState<MapContent> | undefined;
   #map: ClusterMap | undefined;
-  #tickAt: Instant;
-  readonly #rest: Rest;
+  readonly #ticks: Ticks;
   readonly #steppingDown: SteppingDown;
   readonly #assignments: Assignments;
   readonly #fencedEpochs = new FencedEpochs();
@@ -152,8 +150,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           heardOfVersion: (from, version, now) => this.#source.heardOfVersion(from, version, now),
         },
       );
-    this.#tickAt = start.now;
-    this.#rest = new Rest(start.now);
+    this.#ticks = new Ticks(this.#options.tickMs, start.now);
     this.#neighbours = new NodeDirectory(start.card, () => this.#steppingDown.isLeaving, start.now);
     const holder = new LeaseHolder(this.#id, lease, random.fork('lease').below(2 ** 31));
     if (start.minorityMode === true) void holder.handle({ kind: 'declined' }, start.now);
@@ -171,7 +168,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       haveLeasesExpired: (deposed, now) => this.#lease.haveExpired(deposed, now),
       assign: (entries, now) => this.#replicate({ kind: 'assignments-changed', entries }, now),
     });
-    const tickAt = (at: Instant): void => void (this.#tickAt = at);
     this.#writer = new MapWriter(random, {
       id: this.#id,
       coordinator: this.#coordinator,
@@ -180,7 +176,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       learn: (state, now) => this.#learn(state, now),
       askVoters: (now) => this.#source.askVoters(now),
       isUrgent: () => this.#steppingDown.isHandingOver,
-      tickAt,
+      ticks: this.#ticks,
     });
     this.#failovers = new Failovers({
       inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
@@ -214,7 +210,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       reconciler: this.#reconciler,
       writer: this.#writer,
       outbox: this.#outbox,
-      tickAt,
+      ticks: this.#ticks,
     });
     this.#unheard = new Unheard(this.#id);
     this.#source = new MapSource(
@@ -259,7 +255,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       planMoves: (now) => this.#askForPlan(now),
       learn: (state, now) => this.#learn(state, now),
       answer,
-      tickAt,
+      ticks: this.#ticks,
     });
   }
 
@@ -374,18 +370,18 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#now = now;
     const effects = this.#outbox.open();
     this.#absorb(event, now);
-    if (!isRoutine(event, effects)) this.#stir(now);
-    if (now >= this.#tickAt) {
+    if (!isRoutine(event, effects)) this.#ticks.stir(now);
+    if (now >= this.#ticks.next) {
       const before = effects.length;
-      this.#tickAt = this.#rest.nextTick(now, () => this.#isAllWell(now)) ?? plusMs(now, this.#options.tickMs);
+      this.#ticks.advance(now, () => this.#isAllWell(now));
       this.#tick(now);
-      if (effects.length > before) this.#stir(now);
+      if (effects.length > before) this.#ticks.stir(now);
     }
     return effects;
   }
 
   nextWake(): Instant | undefined {
-    let next: Instant | undefined = this.#clusterId === undefined ? undefined : this.#tickAt;
+    let next: Instant | undefined = this.#clusterId === undefined ? undefined : this.#ticks.next;
     for (const at of [
       this.#coordinator.nextWake,
       this.#lease.nextWake,
@@ -404,7 +400,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'cluster-joined':
         return this.#join(event.clusterId, event.bootstraps, now);
       case 'members-changed':
-        return this.#meet(event.nodes, now);
+        // A change of membership is handled at once, not at the next tick.
+        if (this.#neighbours.updateMembers(event.nodes, now)) this.#ticks.dueAt(now);
+        return;
       case 'addresses-changed':
         this.#card = { ...this.#card, addresses: event.addresses };
         return;
@@ -461,7 +459,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#clusterId = clusterId;
     this.#founds = founded;
     this.#neighbours.joined(now);
-    this.#tickAt = now;
+    this.#ticks.dueAt(now);
     this.#replication = new ReplicationCore(
       { clusterId, nodeId: this.#id, storageId: this.#storageId },
       this.#random.fork('replication'),
@@ -469,15 +467,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#start.replication,
       { ...this.#options.replication, partitions: this.#options.founding.partitions },
     );
-  }
-
-  #meet(nodes: readonly SeenNode[], now: Instant): void {
-    // A change of membership is handled at once, not at the next tick.
-    if (this.#neighbours.updateMembers(nodes, now)) this.#tickAt = now;
-  }
-
-  #stir(now: Instant): void {
-    if (this.#rest.stir(now)) this.#tickAt = now;
   }
 
   /** Whether nothing is under way, and no node has missed the renewal of its lease. */
@@ -507,7 +496,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#state?.previousVoters !== undefined) this.#source.settleVoters(now);
     if (this.#state && this.#lease.awaitsVoters) this.#lease.ask(this.#state, now);
     const silentAt = this.#signs.update(this.#map, now);
-    if (silentAt !== undefined && silentAt < this.#tickAt) this.#tickAt = silentAt;
+    if (silentAt !== undefined && silentAt < this.#ticks.next) this.#ticks.dueAt(silentAt);
     this.#neighbours.watch(now);
     this.#commands.expire(now);
     if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
@@ -647,7 +636,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Plans moves at once, as if membership had been stable for long. */
   #planNow(now: Instant): void {
     this.#duties.skipWait();
-    this.#tickAt = now;
+    this.#ticks.dueAt(now);
   }
 
   // ── Replication ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -680,7 +669,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // A disk that the map does not name has none of the earlier promises.
     if (!granted || !this.#map || this.#neighbours.storages.get(node) !== storage) return;
     this.#failovers.fenced(partition, epoch, node, position, now);
-    if (this.#reconciler.fenced(this.#map, partition, epoch, node, position)) this.#tickAt = now;
+    if (this.#reconciler.fenced(this.#map, partition, epoch, node, position)) this.#ticks.dueAt(now);
   }
 
   /** A replica has promised a higher epoch than the one of this primary. */
@@ -726,7 +715,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
             effect.node,
             effect.storage,
           );
-          this.#tickAt = now;
+          this.#ticks.dueAt(now);
           break;
         case 'acknowledged':
         case 'indeterminate':
@@ -734,7 +723,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           // Requests with negative numbers belong to the reconciler.
           if (effect.request < 0) {
             this.#reconciler.confirmed(effect.request, effect.kind === 'acknowledged', now);
-            this.#tickAt = now;
+            this.#ticks.dueAt(now);
             break;
           }
           this.#outbox.push({ kind: 'replication', effect });
@@ -751,7 +740,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const message = decodeControl(bytes);
     if (!message) return this.#distrust(from, controlProblem(bytes), now);
     if (this.#clusterId === undefined) return;
-    if (!isRoutineMessage(message, this.#map?.version)) this.#stir(now);
+    if (!isRoutineMessage(message, this.#map?.version)) this.#ticks.stir(now);
     switch (message.kind) {
       case 'register':
       case 'lease-request':

@@ -3,6 +3,7 @@ import type { ClusterMap, MapContent, RegisterState, Voter } from '@engram/place
 import { encodeControl } from './control-codec.js';
 import type { Coordinator, RegisterOutcome } from './coordinator.js';
 import type { Outbox } from './outbox.js';
+import type { Ticks } from './rest.js';
 
 /** Delay before the next map change after a refused one. */
 const retryMs = 500;
@@ -20,7 +21,7 @@ interface MapWriterPorts {
   askVoters(now: Instant): void;
   /** A node that hands over everything has little time, so it retries at once. */
   isUrgent(): boolean;
-  tickAt(at: Instant): void;
+  readonly ticks: Pick<Ticks, 'dueAt'>;
 }
 
 /** Proposes this node's changes of the map, spreads those that are chosen, and backs off after a refusal. */
@@ -79,7 +80,7 @@ export class MapWriter {
     if (outcome.kind === 'completed') {
       this.#retryAt = undefined;
       // Work that has become due during the change follows at once.
-      ports.tickAt(now);
+      ports.ticks.dueAt(now);
       const before = ports.map().roster;
       ports.learn(outcome.state, now);
       // Lease replies would spread the map within one renewal; this is faster. Removed nodes receive it too.
@@ -100,8 +101,8 @@ export class MapWriter {
       now,
       isOvertaken ? overtakenMs * this.#random.float() : retryMs * (0.5 + this.#random.float()),
     );
-    if (isOvertaken) ports.tickAt(this.#retryAt);
-    if (ports.isUrgent()) ports.tickAt(now);
+    if (isOvertaken) ports.ticks.dueAt(this.#retryAt);
+    if (ports.isUrgent()) ports.ticks.dueAt(now);
     if (refusal.kind === 'version-mismatch' || refusal.kind === 'bad-voters') ports.learn(refusal.current, now);
     else if (refusal.kind === 'indeterminate') ports.askVoters(now);
   }

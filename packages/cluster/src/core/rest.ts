@@ -1,4 +1,4 @@
-import { beatMs, msBetween, nextStep, type Instant, type Wake } from '@engram/kernel';
+import { beatMs, msBetween, nextStep, plusMs, type Instant, type Wake } from '@engram/kernel';
 import type { ClusterEffect, ClusterEvent } from './cluster-messages.js';
 import type { ControlMessage } from './control-codec.js';
 
@@ -8,29 +8,40 @@ const restAfterMs = 12_000;
 const restingTickMs = 3 * beatMs;
 
 /**
- * Whether a node may tick rarely. It may while nothing happens but routine: leases are renewed and granted, and heartbeats
- * come and go. Everything else ends the rest at once.
+ * When a node next checks for due work. It rests, and ticks rarely, while nothing happens but routine: leases are renewed and
+ * granted, and heartbeats come and go. Everything else ends the rest at once.
  */
-export class Rest {
+export class Ticks {
+  readonly #everyMs: number;
+  #next: Instant;
   #stirredAt: Instant;
   #isResting = false;
 
-  constructor(now: Instant) {
+  constructor(everyMs: number, now: Instant) {
+    this.#everyMs = everyMs;
+    this.#next = now;
     this.#stirredAt = now;
   }
 
-  /** Something has happened that is no routine. Returns true if that ends a rest. */
-  stir(now: Instant): boolean {
-    const wasResting = this.#isResting;
+  get next(): Instant {
+    return this.#next;
+  }
+
+  dueAt(at: Instant): void {
+    this.#next = at;
+  }
+
+  /** Something has happened that is no routine. */
+  stir(now: Instant): void {
+    if (this.#isResting) this.#next = now;
     this.#stirredAt = now;
     this.#isResting = false;
-    return wasResting;
   }
 
-  /** The next tick of a node that rests from now on. Undefined if it must not rest. */
-  nextTick(now: Instant, isAllWell: () => boolean): Instant | undefined {
+  /** Schedules the tick after the one at `now`. */
+  advance(now: Instant, isAllWell: () => boolean): void {
     this.#isResting = msBetween(this.#stirredAt, now) >= restAfterMs && isAllWell();
-    return this.#isResting ? nextStep(now, restingTickMs) : undefined;
+    this.#next = this.#isResting ? nextStep(now, restingTickMs) : plusMs(now, this.#everyMs);
   }
 }
 

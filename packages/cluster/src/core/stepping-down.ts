@@ -5,6 +5,7 @@ import type { MapWriter } from './map-writer.js';
 import type { NodeLease } from './node-lease.js';
 import type { Outbox } from './outbox.js';
 import type { ReplicaReconciler } from './replica-reconciler.js';
+import type { Ticks } from './rest.js';
 
 /** If there is a longer time between two ticks, the process was paused. */
 const longestTickMs = 2_000;
@@ -20,7 +21,7 @@ interface SteppingDownPorts {
   readonly reconciler: Pick<ReplicaReconciler, 'isDecided' | 'handingOver' | 'handAllOver' | 'reconcile'>;
   readonly writer: Pick<MapWriter, 'isChanging' | 'change'>;
   readonly outbox: Outbox;
-  tickAt(at: Instant): void;
+  readonly ticks: Pick<Ticks, 'dueAt'>;
 }
 
 /** Makes this node primary of nothing: because it stops, because it is in minority mode, or because its disk hangs. */
@@ -64,7 +65,7 @@ export class SteppingDown {
     this.#leaving = true;
     if (!hasMap) return this.#ports.outbox.push({ kind: 'handed-over' });
     this.#handOverUntil = plusMs(now, leaveMs);
-    this.#ports.tickAt(now);
+    this.#ports.ticks.dueAt(now);
   }
 
   /**
@@ -77,7 +78,7 @@ export class SteppingDown {
     this.#minorityMode = isOn;
     if (isOn && !wasOn && this.#ports.lease.isHeld(now)) {
       this.#handOverUntil = plusMs(now, leaveMs);
-      this.#ports.tickAt(now);
+      this.#ports.ticks.dueAt(now);
       return;
     }
     // Asked again while it hands over, it answers when that is done.
