@@ -47,7 +47,7 @@ import { ReplicaReconciler } from './replica-reconciler.js';
 import { FailureSigns } from './failure-signs.js';
 import { Failovers } from './failovers.js';
 import { MapSource, saysMore } from './map-source.js';
-import { RefusedClaims } from './refused-claims.js';
+import { describeClaim, RefusedClaims } from './refused-claims.js';
 import { isRoutine, isRoutineMessage, Ticks } from './rest.js';
 import { Unheard, unheardMs } from './unheard.js';
 import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
@@ -107,7 +107,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #unheard: Unheard;
   readonly #source: MapSource;
   readonly #signs: FailureSigns;
-  readonly #refused = new RefusedClaims();
+  readonly #refused = new RefusedClaims(this.#outbox);
   #isRemoved = false;
   #hasLostVote = false;
   readonly #duties: ControllerDuties;
@@ -125,7 +125,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const ports: CoordinatorPorts = {
       persist: (bytes) => this.#outbox.push({ kind: 'persist-vote', bytes }),
       leaseAnswered: (from, reply, now) => this.#leaseAnswered(from, reply, now),
-      distrusted: (from, claim, now) => this.#distrust(from, claim, now),
+      distrusted: (from, claim, now) => this.#refused.add(from, claim, now),
     };
     const self = { id: this.#id, storageId: this.#storageId };
     const { isExternal, lease } = this.#options;
@@ -222,7 +222,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         others: () => this.#neighbours.others,
         send: (to, message) => this.#outbox.send(to, message),
         learn: (state, now) => this.#learn(state, now),
-        distrust: (from, claim, now) => this.#distrust(from, claim, now),
+        distrust: (from, claim, now) => this.#refused.add(from, claim, now),
         notice: (what, details) => this.#outbox.report('warn', what, details),
       },
       random,
@@ -678,7 +678,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     now: Instant,
   ): void {
     if (isPlausibleNext(promised, epoch)) return this.#fencedEpochs.add(partition, promised);
-    this.#distrust(by, `the promise of epoch ${promised} for partition ${partition}, after ${epoch}`, now);
+    this.#refused.add(by, `the promise of epoch ${promised} for partition ${partition}, after ${epoch}`, now);
     const placement = this.#map?.table[partition];
     if (placement) this.#fencedEpochs.addImplausible(partition, epoch, by, replicasOf(placement));
   }
@@ -693,13 +693,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           this.#fencedBy(effect, now);
           break;
         case 'implausible-claim':
-          this.#distrust(
-            effect.peer ?? this.#id,
-            effect.what === 'partition'
-              ? `partition ${effect.partition}, where there are ${effect.known}`
-              : `${effect.what} ${effect.claimed} of partition ${effect.partition}, after ${effect.known}`,
-            now,
-          );
+          this.#refused.add(effect.peer ?? this.#id, describeClaim(effect), now);
           break;
         case 'append-log':
           this.#steppingDown.log.began(now);
@@ -738,7 +732,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   #received(from: NodeId, bytes: Uint8Array, now: Instant): void {
     const message = decodeControl(bytes);
-    if (!message) return this.#distrust(from, controlProblem(bytes), now);
+    if (!message) return this.#refused.add(from, controlProblem(bytes), now);
     if (this.#clusterId === undefined) return;
     if (!isRoutineMessage(message, this.#map?.version)) this.#ticks.stir(now);
     switch (message.kind) {
@@ -763,11 +757,5 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       default:
         return unreachable(message);
     }
-  }
-
-  /** Another node sent something impossible: it is broken, runs another version, or lies. Its message had no effect. */
-  #distrust(from: NodeId, reason: string, now: Instant): void {
-    if (!this.#refused.add(from, now)) return;
-    this.#outbox.report('warn', 'a message of another node was refused', { from, reason });
   }
 }
