@@ -23,8 +23,6 @@ import {
   storedOutside,
   type ClusterEffect,
   type ClusterEvent,
-  type BootstrapPolicies,
-  type ClusterCoreOptions,
   type NodeInfo,
   type SeenNode,
   type AdminCommand,
@@ -46,7 +44,6 @@ import {
   type ClusterId,
   type Instant,
   type NodeId,
-  type Random,
   type SpaceId,
 } from '@engram/kernel';
 import { backgroundClock, sleep, wallClockMs } from '@engram/kernel/node';
@@ -57,7 +54,6 @@ import {
   encodeAcceptorState,
   type AcceptorState,
   type ClusterMap,
-  type MapChange,
   type MapContent,
   type PlacementStrategy,
 } from '@engram/placement';
@@ -65,22 +61,19 @@ import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
 import {
   defaultReplicationOptions,
   type AckLevel,
-  type PeerLag,
   type Position,
   type ReplicationEffect,
   type ReplicationInput,
-  type ReplicationOptions,
   type ReplicationStatus,
   type SessionToken,
   type WriteRefusal,
 } from '@engram/replication/core';
-import type { PeerKeys } from '@engram/rpc';
 import { adminError } from './admin-error.js';
-import type { CoordinatorStatus, ExternalEngine } from './external-engine.js';
+import type { CoordinatorStatus } from './external-engine.js';
 import { ExternalRequests } from './external-requests.js';
 import { ReplicaComparer, type ComparisonReport } from './replica-comparer.js';
 import type { CallProblem } from './transport/control-link.js';
-import { PeerLinks, type ForwardedCalls, type PeerLinksOptions, type PeerLog } from './transport/peer-links.js';
+import { PeerLinks, type ForwardedCalls } from './transport/peer-links.js';
 import { RequestStreams } from './transport/request-streams.js';
 import { refusedInMinorityMode } from './minority-mode.js';
 import { MoveProgress } from './move-progress.js';
@@ -97,57 +90,9 @@ import { ReplicationPerformer, type ReplicatedParts } from './replication-perfor
 import { recoverReplicas } from './storage/recover-replicas.js';
 import { rebuildHint } from './storage/replica-record-codec.js';
 import { openStateStore, promisesIn, type StateStore } from './storage/state-store.js';
+import type { ReplicatedNodeOptions } from './driver-options.js';
 
-/** Identity, policies and limits of a node, and the callbacks that report what happens to it. */
-export interface ReplicatedNodeOptions {
-  readonly nodeId: NodeId;
-  readonly dataDirectory: string;
-  readonly random: Random;
-  readonly log: PeerLog & {
-    /** Receives the failure after which this node takes no more writes. */
-    error(details: object, message: string): void;
-  };
-  /** Keys with which the nodes of the cluster authenticate each other. @default nothing */
-  readonly keys?: PeerKeys | undefined;
-  readonly founding: BootstrapPolicies;
-  readonly replication: ReplicationOptions;
-  /** @default those of the core */
-  readonly timing?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs'>;
-  /** How often this node compares the replicas of its partitions. @default 5000 */
-  readonly compareEveryMs?: number;
-  readonly ack: AckLevel;
-  /** The formats of a cluster that this node reads. @default those of this release */
-  readonly formats?: ReadableFormats | undefined;
-  /** The engine that keeps the map of the cluster. The node closes it. @default nodes of the cluster vote */
-  readonly engine?: ExternalEngine | undefined;
-  readonly maxMessageBytes: number;
-  /** Location of the node, for placement. */
-  readonly zone: string;
-  readonly rack: string;
-  /** Returns the partition of a space. Must give the same result on all nodes. */
-  readonly partitionOf: (space: SpaceId) => number;
-  /** Called with each new map of the cluster, and with its differences from the map before. */
-  readonly onMapChanged: (map: ClusterMap, changes: readonly MapChange[]) => void;
-  /** Called when this node receives or loses its lease. Without a lease it takes no writes. */
-  readonly onLeaseChanged: (held: boolean) => void;
-  /** Called when an operator has turned the minority mode on or off. @default nothing */
-  readonly onMinorityModeChanged?: (isOn: boolean) => void;
-  /** Called when another process or a failure ended a replication stream. The node may have failed. */
-  readonly onStreamLost: (peer: NodeId) => void;
-  /** Called when a follower has fallen far behind this primary, and when it has caught up. */
-  readonly onLagChanged: (lag: PeerLag, isHigh: boolean) => void;
-  /** Opens connections to other nodes, such as `connect` of `PeerTls`. @default that of `ports`, or TCP connections */
-  readonly connect?: PeerLinksOptions['connect'];
-  /** Clock, file system and network of the node. @default the machine's */
-  readonly ports?: {
-    readonly clock: Clock;
-    /** Milliseconds since 1970, the clock of deadlines. */
-    readonly wallClockMs: () => number;
-    readonly files: LogFileSystem;
-    /** Opens connections to other nodes. */
-    readonly connect: PeerLinksOptions['connect'];
-  };
-}
+export type { ReplicatedNodeOptions };
 
 /** Parts that exist once the node belongs to a cluster. */
 interface Running {
@@ -160,7 +105,7 @@ interface Running {
 /**
  * Commit log of a node, before and after it joins a cluster. Replication starts when the node joins.
  *
- * The file is long because a running node has many small entry points. None of them decides anything.
+ * Once `failure` is set, no event reaches the core.
  */
 export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly moves = new MoveProgress();
