@@ -14,13 +14,10 @@ import {
   ClusterCore,
   decodeControl,
   encodeControl,
-  formatProblem,
   isKeptOutside,
-  isStoredOutside,
   newestFormat,
   readableFormats,
   splitStatus,
-  storedOutside,
   type ClusterEffect,
   type ClusterEvent,
   type NodeInfo,
@@ -47,17 +44,7 @@ import {
   type SpaceId,
 } from '@engram/kernel';
 import { backgroundClock, sleep, wallClockMs } from '@engram/kernel/node';
-import {
-  clusterMapCodec,
-  replicasOf,
-  decodeAcceptorState,
-  encodeAcceptorState,
-  type AcceptorState,
-  type ClusterMap,
-  type MapContent,
-  type PlacementStrategy,
-} from '@engram/placement';
-import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
+import { replicasOf, type ClusterMap, type PlacementStrategy } from '@engram/placement';
 import {
   defaultReplicationOptions,
   type AckLevel,
@@ -79,7 +66,6 @@ import { refusedInMinorityMode } from './minority-mode.js';
 import { MoveProgress } from './move-progress.js';
 import type { ClusterAdmin } from './cluster-admin.js';
 import { recordFormat } from './storage/data-directory.js';
-import { clusterOfDirectory } from './storage/formation-file.js';
 import { unsplit, type PeerRefusals, type PlacementView } from './placement-view.js';
 import type { Primaries } from './replica-contents.js';
 import { copiesFor, copiesWantedOf, levelOf } from './replica-count.js';
@@ -88,9 +74,16 @@ import { SleepWatch } from './sleep-watch.js';
 import { ReplicatedLog, type Durability, type NewWrite } from './replicated-log.js';
 import { ReplicationPerformer, type ReplicatedParts } from './replication-performer.js';
 import { recoverReplicas } from './storage/recover-replicas.js';
-import { rebuildHint } from './storage/replica-record-codec.js';
 import { openStateStore, promisesIn, type StateStore } from './storage/state-store.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
+import {
+  checkCoordinator,
+  checkPromises,
+  mapMismatch,
+  otherCoordinator,
+  readAcceptor,
+  votedForOtherCluster,
+} from './join-checks.js';
 
 export type { ReplicatedNodeOptions };
 
@@ -392,31 +385,18 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     if (this.#clusterId !== undefined) return;
     this.#clusterId = clusterId;
     const { founding, replication, timing, random, dataDirectory, ack } = this.#options;
-    const acceptor = readAcceptor(this.#state, join(dataDirectory, promisesIn));
-    const voted = acceptor?.accepted?.state.value.clusterId;
-    if (voted !== undefined && voted !== clusterId) {
-      this.#clusterId = undefined;
-      throw new EngramError(
-        'store_damaged',
-        `cluster.json says that this node belongs to ${clusterId}, and its last vote was for ${voted}.`,
-        {
-          hint: 'Was it recovered with `engram cluster recover`? Then apply the plan again, or take it back with `engram cluster recover undo`.',
-        },
-      );
-    }
-    await this.#checkCoordinator(acceptor, how).catch((error: unknown) => {
+    const isExternal = this.#external !== undefined;
+    const giveUp = (error: unknown): never => {
       this.#clusterId = undefined;
       throw error;
-    });
+    };
+    const acceptor = readAcceptor(this.#state, dataDirectory);
+    const mismatch = votedForOtherCluster(acceptor, clusterId);
+    if (mismatch) giveUp(mismatch);
+    await checkCoordinator(this.#state, acceptor, isExternal, how).catch(giveUp);
     const { log, state } = this.#parts;
-    const start = await recoverReplicas(
-      log,
-      this.#state,
-      founded ? { adoptLocalLog: state.storage.positions() } : {},
-    ).catch((error: unknown) => {
-      this.#clusterId = undefined;
-      throw error;
-    });
+    const adopted = founded ? { adoptLocalLog: state.storage.positions() } : {};
+    const start = await recoverReplicas(log, this.#state, adopted).catch(giveUp);
     const core = new ClusterCore(
       random.fork('cluster'),
       crc32,
@@ -428,7 +408,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         replication: start,
         minorityMode: this.#isInMinorityMode,
       },
-      { founding, replication, formats: this.#formats, isExternal: this.#external !== undefined, ...timing },
+      { founding, replication, formats: this.#formats, isExternal, ...timing },
     );
     const performer = new ReplicationPerformer(
       this.#parts,
@@ -457,17 +437,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     // The members come first: the bootstrap node places replicas on the nodes that it sees.
     this.#dispatch({ kind: 'members-changed', nodes: this.#seen });
     // In an engine the first map wins, so every node that has agreed on the cluster may create it.
-    const bootstraps = founded || (this.#external !== undefined && how === 'bootstrapped');
+    const bootstraps = founded || (isExternal && how === 'bootstrapped');
     this.#dispatch({ kind: 'cluster-joined', clusterId, bootstraps });
-  }
-
-  /** A node whose map is kept elsewhere must not start a second one. */
-  async #checkCoordinator(stored: AcceptorState<MapContent> | undefined, how: JoinedHow | undefined): Promise<void> {
-    const isExternal = this.#external !== undefined;
-    const wasExternal = stored ? isStoredOutside(stored) : isExternal && how !== undefined;
-    if (isExternal !== wasExternal) throw otherCoordinator(wasExternal);
-    if (isExternal && stored === undefined)
-      await this.#state.putVote(encodeAcceptorState(storedOutside(), clusterMapCodec));
   }
 
   /**
@@ -750,8 +721,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       case 'replication':
         return this.#running?.performer.perform(effect.effect);
       case 'map-changed':
-        this.#checkFormat(effect.map);
-        this.#checkPartitions(effect.map);
+        this.#checkMap(effect.map);
         void this.#followFormat();
         this.#addresses.agreed(new Map(effect.map.roster.map(({ id, addresses }) => [id, addresses])));
         this.moves.learned(effect.changes, this.#clock.now());
@@ -791,12 +761,6 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     }
   }
 
-  /** A node that does not read the format of its cluster would take what it receives for damaged. */
-  #checkFormat({ format }: ClusterMap): void {
-    const problem = formatProblem(format, this.#formats);
-    if (problem) this.#fail(new EngramError('invalid_config', `${problem.reason}. ${problem.hint}`));
-  }
-
   /** Nothing is written in a new format before the data directory says so. */
   async #followFormat(): Promise<void> {
     if (this.#isRecordingFormat) return;
@@ -816,16 +780,9 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#isRecordingFormat = false;
   }
 
-  /** A node with another number of partitions would look for spaces, and store them, in the wrong partitions. */
-  #checkPartitions({ partitions }: ClusterMap): void {
-    const ours = this.#options.founding.partitions;
-    if (partitions !== ours)
-      this.#fail(
-        new EngramError(
-          'invalid_config',
-          `cluster.placement.partitions is ${ours}, but the cluster was formed with ${partitions}: set it to that`,
-        ),
-      );
+  #checkMap(map: ClusterMap): void {
+    const mismatch = mapMismatch(map, this.#formats, this.#options.founding.partitions);
+    if (mismatch) this.#fail(mismatch);
   }
 
   #report(effect: ReplicationEffect): void {
@@ -899,52 +856,3 @@ const quorumGraceMs = 3_000;
 
 /** Maximum age of a report from the primary. A primary reports its position to its followers every half second. */
 const heardLatelyMs = 2_000;
-
-/**
- * A node that lost its votes would come back as a new disk, and the other nodes would fill its replicas. Entries
- * that only its own log has would then appear in its replicas and in no others. So the node starts with both its
- * log and its votes, or with neither.
- *
- * @throws EngramError `store_damaged` when this node belongs to a cluster and its votes are missing. No files are
- *   created then.
- */
-async function checkPromises(dataDirectory: string, fileSystem: LogFileSystem = nodeFileSystem): Promise<void> {
-  const cluster = await clusterOfDirectory(dataDirectory, fileSystem);
-  const directory = join(dataDirectory, promisesIn);
-  const files = await fileSystem.list(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
-  if (cluster === undefined || files.length > 0) return;
-  throw new EngramError(
-    'store_damaged',
-    `This node belongs to cluster ${cluster} and its log has entries, but what it promised to that cluster is gone: there is nothing in ${directory}.`,
-    { hint: rebuildHint, details: { directory } },
-  );
-}
-
-/** The node would otherwise look for the map where it is not. */
-function otherCoordinator(isExternal: boolean): EngramError {
-  const [keeper, other, way] = isExternal
-    ? ['etcd', 'its nodes', 'If that etcd is gone for good, `engram cluster recover` makes a cluster that needs none']
-    : ['its nodes', 'etcd', 'To move it to etcd, restore a backup of it into a new cluster'];
-  return new EngramError(
-    'invalid_config',
-    `${keeper} ${isExternal ? 'keeps' : 'keep'} the map of this cluster, not ${other}: set cluster.coordinator as on the other nodes. ${way}`,
-  );
-}
-
-function readAcceptor(state: StateStore, directory: string): AcceptorState<MapContent> | undefined {
-  const bytes = state.acceptor();
-  if (bytes === undefined) return undefined;
-  const decoded = decodeAcceptorState(bytes, clusterMapCodec);
-  if (decoded.kind === 'decoded') return decoded.message;
-  // Treating it as an empty disk would let this node vote again without its earlier promises.
-  throw new EngramError(
-    'store_damaged',
-    `What this node voted on the cluster map cannot be read (${decoded.reason}) in ${directory}.`,
-    {
-      hint: `Start the release that wrote it. Otherwise: ${rebuildHint}`,
-    },
-  );
-}
