@@ -49,7 +49,6 @@ import {
   defaultReplicationOptions,
   type AckLevel,
   type Position,
-  type ReplicationEffect,
   type ReplicationInput,
   type ReplicationStatus,
   type SessionToken,
@@ -84,6 +83,7 @@ import {
   readAcceptor,
   votedForOtherCluster,
 } from './join-checks.js';
+import { reportReplication } from './replication-reports.js';
 
 export type { ReplicatedNodeOptions };
 
@@ -417,7 +417,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       (event) => this.#replicate(event),
       {
         clock: this.#options.ports?.clock,
-        onReport: (effect) => this.#report(effect),
+        onReport: (effect) => reportReplication(effect, this.#options),
         onFailed: (error) => this.#fail(error),
       },
     );
@@ -783,44 +783,6 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   #checkMap(map: ClusterMap): void {
     const mismatch = mapMismatch(map, this.#formats, this.#options.founding.partitions);
     if (mismatch) this.#fail(mismatch);
-  }
-
-  #report(effect: ReplicationEffect): void {
-    const { log } = this.#options;
-    switch (effect.kind) {
-      case 'lag-high':
-      case 'lag-normal':
-        return this.#options.onLagChanged(effect, effect.kind === 'lag-high');
-      case 'corrupt-entry':
-        return log.warn(
-          { peer: effect.peer, partition: effect.partition, epoch: effect.epoch, seq: effect.seq },
-          'an entry arrived damaged; it was refused and is asked for again',
-        );
-      case 'log-unreadable':
-        return log.warn(
-          { peer: effect.peer, partitions: effect.partitions, reason: effect.reason },
-          'the log of this node cannot be read where a copy lacks entries; the copy is given all of its memories instead',
-        );
-      case 'peer-refused':
-        return log.warn(
-          { peer: effect.peer, reason: effect.reason, ours: effect.ours, theirs: effect.theirs },
-          'replication with a node was refused',
-        );
-      case 'entries-diverged':
-        return log.warn(
-          { partition: effect.partition, entries: effect.entries },
-          'found log entries that the current primary does not have; sending them to the primary',
-        );
-      case 'remove-replica':
-        return log.info({ partition: effect.partition }, 'removed a replica that is now assigned to another node');
-      case 'entries-reappended':
-        return log.info(
-          { partition: effect.partition, from: effect.from, entries: effect.entries },
-          'reappended entries that a former primary had not replicated',
-        );
-      default:
-        return;
-    }
   }
 
   #refuseCommands(code: AdminRefusal['code'], message: string): void {
