@@ -64,7 +64,6 @@ import { RequestStreams } from './transport/request-streams.js';
 import { refusedInMinorityMode } from './minority-mode.js';
 import { MoveProgress } from './move-progress.js';
 import type { ClusterAdmin } from './cluster-admin.js';
-import { recordFormat } from './storage/data-directory.js';
 import { unsplit, type PeerRefusals, type PlacementView } from './placement-view.js';
 import type { Primaries } from './replica-contents.js';
 import { copiesFor, copiesWantedOf, levelOf } from './replica-count.js';
@@ -84,6 +83,7 @@ import {
   votedForOtherCluster,
 } from './join-checks.js';
 import { reportReplication } from './replication-reports.js';
+import { FormatRecorder } from './format-recorder.js';
 
 export type { ReplicatedNodeOptions };
 
@@ -123,9 +123,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly #addresses = new NodeAddresses();
   #failure: string | undefined;
   readonly #formats: ReadableFormats;
-  /** The format that this node may write. Its data directory says so too. */
-  #format = 1;
-  #isRecordingFormat = false;
+  readonly #formatRecorder: FormatRecorder;
   #batchEntries: number;
   #lastVerb = 0;
   /** Admin commands without an answer. The core limits how many wait, and refuses the rest at once. */
@@ -158,6 +156,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#options = options;
     this.#state = state;
     this.#formats = options.formats ?? readableFormats;
+    this.#formatRecorder = new FormatRecorder(options, this.#clock);
     this.#isInMinorityMode = state.minorityMode();
     this.#batchEntries = options.replication.batchEntries ?? defaultReplicationOptions.batchEntries;
     this.#card = { id, storageId: state.storageId, addresses: {}, zone, rack, capacity: 1 };
@@ -255,7 +254,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * may still go back to a release that cannot read it.
    */
   mayWrite(format: number): boolean {
-    return format <= this.#format;
+    return this.#formatRecorder.mayWrite(format);
   }
 
   /** Undefined before the node belongs to a cluster. */
@@ -550,6 +549,10 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     throw adminError(answer, this.coordinator);
   }
 
+  get #isWorking(): boolean {
+    return this.#failure === undefined && this.#closed === undefined;
+  }
+
   #checkRunning(): void {
     if (this.#closed !== undefined) throw new EngramError('shutting_down', 'This node is closed.');
     if (!this.#running || this.#failure !== undefined)
@@ -722,7 +725,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         return this.#running?.performer.perform(effect.effect);
       case 'map-changed':
         this.#checkMap(effect.map);
-        void this.#followFormat();
+        void this.#formatRecorder.follow(() => (this.#isWorking ? this.map()?.format : undefined));
         this.#addresses.agreed(new Map(effect.map.roster.map(({ id, addresses }) => [id, addresses])));
         this.moves.learned(effect.changes, this.#clock.now());
         this.#options.onMapChanged(effect.map, effect.changes);
@@ -749,7 +752,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * next failover, perhaps weeks later. The vote is lost only if it is unknown what the disk has stored.
    */
   async #persistVote(bytes: Uint8Array): Promise<void> {
-    while (this.#failure === undefined && this.#closed === undefined) {
+    while (this.#isWorking) {
       try {
         await this.#state.putVote(bytes);
         return this.#dispatch({ kind: 'vote-persisted' });
@@ -759,25 +762,6 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         await sleep(this.#clock, diskRetryMs);
       }
     }
-  }
-
-  /** Nothing is written in a new format before the data directory says so. */
-  async #followFormat(): Promise<void> {
-    if (this.#isRecordingFormat) return;
-    this.#isRecordingFormat = true;
-    const { nodeId, dataDirectory, ports, log } = this.#options;
-    while (this.#failure === undefined && this.#closed === undefined) {
-      const format = this.map()?.format;
-      if (format === undefined || this.mayWrite(format.number)) break;
-      try {
-        await recordFormat(dataDirectory, nodeId, format, ports?.files);
-        this.#format = format.number;
-      } catch (error) {
-        log.warn({ err: error }, `format ${format.number} of the cluster cannot be used yet: it could not be recorded`);
-        await sleep(this.#clock, diskRetryMs);
-      }
-    }
-    this.#isRecordingFormat = false;
   }
 
   #checkMap(map: ClusterMap): void {
