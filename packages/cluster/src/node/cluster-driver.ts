@@ -44,7 +44,7 @@ import {
   type SpaceId,
 } from '@engram/kernel';
 import { backgroundClock, sleep, wallClockMs } from '@engram/kernel/node';
-import { replicasOf, type ClusterMap, type PlacementStrategy } from '@engram/placement';
+import type { ClusterMap, PlacementStrategy } from '@engram/placement';
 import {
   defaultReplicationOptions,
   type AckLevel,
@@ -66,7 +66,7 @@ import { MoveProgress } from './move-progress.js';
 import type { ClusterAdmin } from './cluster-admin.js';
 import { unsplit, type PeerRefusals, type PlacementView } from './placement-view.js';
 import type { Primaries } from './replica-contents.js';
-import { copiesFor, copiesWantedOf, levelOf } from './replica-count.js';
+import { checkCopies, measured } from './replica-count.js';
 import { NodeAddresses } from './node-addresses.js';
 import { SleepWatch } from './sleep-watch.js';
 import { ReplicatedLog, type Durability, type NewWrite } from './replicated-log.js';
@@ -597,15 +597,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   /** A level that the request names is met or refused. Only the default level accepts fewer replicas. */
   checkLevel(level: AckLevel, partition?: number): void {
-    const map = this.map();
-    const placement = partition === undefined ? undefined : map?.table[partition];
-    if (!map || !placement) return;
-    const [copies, needed] = [replicasOf(placement).length, copiesFor(level, copiesWantedOf(map))];
-    if (copies >= needed) return;
-    throw new EngramError('unavailable', `ack=${level} needs ${needed} copies, and this space has ${copies} so far.`, {
-      hint: 'Omit ack: the answer then reports how many copies have the write. Or wait for more copies: `engram status` shows what is missing.',
-      details: { copies, needed },
-    });
+    checkCopies(this.map(), level, partition);
   }
 
   /**
@@ -625,23 +617,12 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * @throws EngramError Nothing was stored, unless `details.indeterminate` is true.
    */
   async write(writes: readonly NewWrite[], level: AckLevel): Promise<Durability> {
-    return this.#measured(await this.#replicatedLog().write(writes, level));
+    return measured(await this.#replicatedLog().write(writes, level), this.map());
   }
 
   /** Resolves when all earlier writes of the partition have reached `level`. For a write that is repeated. */
   async confirm(partition: number, level: AckLevel): Promise<Durability> {
-    return this.#measured(await this.#replicatedLog().confirm(partition, level));
-  }
-
-  /**
-   * A partition may have fewer replicas than the cluster wants. The level is then measured by the wanted number: a
-   * write on the only one of three replicas is `local`, not `all`.
-   */
-  #measured(durability: Durability): Durability {
-    const map = this.map();
-    return map && durability.copies < copiesWantedOf(map)
-      ? { ...durability, reached: levelOf(durability.copies, copiesWantedOf(map)) }
-      : durability;
+    return measured(await this.#replicatedLog().confirm(partition, level), this.map());
   }
 
   /** The first entry that must stay in the log. Undefined before the node belongs to a cluster. */

@@ -1,9 +1,10 @@
 /**
  * Number of replicas that exist and that are wanted, and the acknowledgement level that a number of replicas reaches.
  */
-import type { NodeId } from '@engram/kernel';
+import { EngramError, type NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap, type PartitionPlacement } from '@engram/placement';
 import type { AckLevel } from '@engram/replication/core';
+import type { Durability } from './replicated-log.js';
 
 /** Number of replicas that the cluster wants for a partition: the primary and its followers. */
 export function copiesWantedOf({ policies }: ClusterMap): number {
@@ -43,6 +44,28 @@ export function copiesFor(level: AckLevel, wanted: number): number {
 export function levelOf(copies: number, wanted: number): AckLevel {
   const levels = ['all', 'quorum', 'replica'] as const;
   return levels.find((level) => copies >= copiesFor(level, wanted)) ?? 'local';
+}
+
+/** @throws EngramError `unavailable` if the partition has fewer replicas than the level requires */
+export function checkCopies(map: ClusterMap | undefined, level: AckLevel, partition: number | undefined): void {
+  const placement = partition === undefined ? undefined : map?.table[partition];
+  if (!map || !placement) return;
+  const [copies, needed] = [replicasOf(placement).length, copiesFor(level, copiesWantedOf(map))];
+  if (copies >= needed) return;
+  throw new EngramError('unavailable', `ack=${level} needs ${needed} copies, and this space has ${copies} so far.`, {
+    hint: 'Omit ack: the answer then reports how many copies have the write. Or wait for more copies: `engram status` shows what is missing.',
+    details: { copies, needed },
+  });
+}
+
+/**
+ * A partition may have fewer replicas than the cluster wants. The level is then measured by the wanted number: a
+ * write on the only one of three replicas is `local`, not `all`.
+ */
+export function measured(durability: Durability, map: ClusterMap | undefined): Durability {
+  return map && durability.copies < copiesWantedOf(map)
+    ? { ...durability, reached: levelOf(durability.copies, copiesWantedOf(map)) }
+    : durability;
 }
 
 /** Describes how many partitions lack replicas and how to solve it. Undefined if no partition does. */
