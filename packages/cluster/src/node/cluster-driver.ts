@@ -12,9 +12,6 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import {
   ClusterCore,
-  decodeControl,
-  encodeControl,
-  isKeptOutside,
   newestFormat,
   readableFormats,
   splitStatus,
@@ -35,7 +32,6 @@ import {
   after,
   Driver,
   EngramError,
-  every,
   msBetween,
   type Clock,
   type ClusterId,
@@ -74,16 +70,10 @@ import { ReplicationPerformer, type ReplicatedParts } from './replication-perfor
 import { recoverReplicas } from './storage/recover-replicas.js';
 import { openStateStore, promisesIn, type StateStore } from './storage/state-store.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
-import {
-  checkCoordinator,
-  checkPromises,
-  mapMismatch,
-  otherCoordinator,
-  readAcceptor,
-  votedForOtherCluster,
-} from './join-checks.js';
+import { checkCoordinator, checkPromises, mapMismatch, readAcceptor, votedForOtherCluster } from './join-checks.js';
 import { reportReplication } from './replication-reports.js';
 import { FormatRecorder } from './format-recorder.js';
+import { ClusterRumour } from './cluster-rumour.js';
 
 export type { ReplicatedNodeOptions };
 
@@ -115,8 +105,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly #external: ExternalRequests | undefined;
   #running: Running | undefined;
   #clusterId: ClusterId | undefined;
-  /** A cluster that this node has learned of through membership, but whose map it has not received yet. */
-  #rumour: { readonly clusterId: ClusterId; readonly confirmed: () => void; readonly stop: () => void } | undefined;
+  #rumour: ClusterRumour | undefined;
   #card: NodeInfo;
   /** Nodes as membership reports them, which is newer than the roster. */
   #seen: readonly SeenNode[] = [];
@@ -177,7 +166,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       connect: options.connect ?? ports?.connect,
       random: () => linkRandom.float(),
       onControl: (from, bytes) =>
-        this.#running ? this.#dispatch({ kind: 'control-received', from, bytes }) : this.#hearOfRumour(bytes),
+        this.#running ? this.#dispatch({ kind: 'control-received', from, bytes }) : this.#rumour?.received(bytes),
       replication: {
         opened: (peer, stream) => {
           this.#comparer?.forget(peer);
@@ -360,16 +349,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    */
   async hearMap(clusterId: ClusterId): Promise<void> {
     if (this.#running) return;
-    const random = this.#options.random.fork('rumour');
-    const ask = (): void => {
-      const alive = this.#seen.filter((node) => node.alive);
-      for (const { id } of random.shuffle(alive).slice(0, 3))
-        this.links.sendControl(id, encodeControl({ kind: 'map-request', epoch: 0 }));
-    };
-    await new Promise<void>((confirmed) => {
-      this.#rumour = { clusterId, confirmed, stop: every(this.#clock, mapRequestMs, ask) };
-      ask();
-    });
+    this.#rumour = new ClusterRumour(clusterId, this.#external !== undefined, (error) => this.#fail(error));
+    await this.#rumour.confirm(this.#clock, this.#options.random.fork('rumour'), this.links, () => this.#seen);
   }
 
   /**
@@ -657,15 +638,6 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     await this.#state.close();
   }
 
-  #hearOfRumour(bytes: Uint8Array): void {
-    const message = decodeControl(bytes);
-    if (message?.kind !== 'map' || message.state.value.clusterId !== this.#rumour?.clusterId) return;
-    const isExternal = isKeptOutside(message.state);
-    if (isExternal !== (this.#external !== undefined)) return this.#fail(otherCoordinator(isExternal));
-    this.#rumour.stop();
-    this.#rumour.confirmed();
-  }
-
   #writeRefusal(partition: number): WriteRefusal {
     const placement = this.map()?.table[partition];
     if (placement?.primary === this.#card.id) return { reason: 'no-lease', epoch: placement.epoch };
@@ -770,8 +742,6 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
 }
 
-/** How often a node asks for the map of a cluster that it has learned of. */
-const mapRequestMs = 200;
 /** How long a change of the minority mode waits for the hand-over. The core ends it a little earlier. */
 const handOverMs = 2_500;
 /** Delay before something is written again after the disk was full. */
