@@ -20,8 +20,6 @@ import {
   type NodeInfo,
   type SeenNode,
   type AdminCommand,
-  type AdminAnswer,
-  type AdminRefusal,
   type FormatStatus,
   type JoinedHow,
   type ReadableFormats,
@@ -29,7 +27,6 @@ import {
   type SplitStatus,
 } from '../core/index.js';
 import {
-  after,
   Driver,
   EngramError,
   msBetween,
@@ -74,6 +71,7 @@ import { checkCoordinator, checkPromises, mapMismatch, readAcceptor, votedForOth
 import { reportReplication } from './replication-reports.js';
 import { FormatRecorder } from './format-recorder.js';
 import { ClusterRumour } from './cluster-rumour.js';
+import { CoreWaiters } from './core-waiters.js';
 
 export type { ReplicatedNodeOptions };
 
@@ -114,14 +112,10 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly #formats: ReadableFormats;
   readonly #formatRecorder: FormatRecorder;
   #batchEntries: number;
-  #lastVerb = 0;
-  /** Admin commands without an answer. The core limits how many wait, and refuses the rest at once. */
-  readonly #verbs = new Map<number, (answer: AdminAnswer) => void>();
   #leaseLostAt: Instant | undefined;
   #closed: Promise<void> | undefined;
   #isInMinorityMode: boolean;
-  readonly #awaitHandedOver = new Set<() => void>();
-  readonly #awaitMap = new Set<() => void>();
+  readonly #waiters = new CoreWaiters();
 
   /** Opens the state store of the node. @throws EngramError `store_damaged`. Nothing stays open then. */
   static async open(parts: ReplicatedParts, options: ReplicatedNodeOptions): Promise<ClusterDriver> {
@@ -255,15 +249,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
   /** Resolves when this node learns of another map, or after `limitMs`. */
   async mapChanged(limitMs: number): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const stop = after(this.#clock, limitMs, () => heard());
-      const heard = (): void => {
-        stop();
-        this.#awaitMap.delete(heard);
-        resolve();
-      };
-      this.#awaitMap.add(heard);
-    });
+    await this.#waiters.nextMap(this.#clock, limitMs);
   }
   replication(): ReplicationStatus | undefined {
     return this.core?.replicationStatus(this.#clock.now());
@@ -480,7 +466,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   async #handOver(event: ClusterEvent, limitMs: number): Promise<void> {
     if (!this.#running || this.#failure !== undefined) return;
-    const handedOver = new Promise<void>((resolve) => this.#awaitHandedOver.add(resolve));
+    const handedOver = this.#waiters.nextHandOver();
     this.#dispatch(event);
     await Promise.race([handedOver, sleep(this.#clock, limitMs)]);
   }
@@ -522,8 +508,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   async execute(verb: AdminCommand): Promise<{ readonly changed: boolean }> {
     this.#checkRunning();
-    const request = ++this.#lastVerb;
-    const answered = new Promise<AdminAnswer>((resolve) => this.#verbs.set(request, resolve));
+    const { request, answered } = this.#waiters.newCommand();
     this.#dispatch({ kind: 'admin-command', request, verb });
     const answer = await answered;
     if (answer.kind === 'done') return answer;
@@ -633,7 +618,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     await this.#running?.replicatedLog.close();
     this.#running?.driver.stop();
     await this.#external?.close();
-    this.#refuseCommands('shutting_down', 'This node has stopped. What was asked for may still be done.');
+    this.#waiters.refuseCommands('shutting_down', 'This node has stopped. What was asked for may still be done.');
     await this.links.close();
     await this.#state.close();
   }
@@ -682,14 +667,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         this.#addresses.agreed(new Map(effect.map.roster.map(({ id, addresses }) => [id, addresses])));
         this.moves.learned(effect.changes, this.#clock.now());
         this.#options.onMapChanged(effect.map, effect.changes);
-        for (const heard of this.#awaitMap) heard();
-        return;
+        return this.#waiters.mapChanged();
       case 'admin-answered':
-        this.#verbs.get(effect.request)?.(effect.answer);
-        return void this.#verbs.delete(effect.request);
+        return this.#waiters.answered(effect.request, effect.answer);
       case 'handed-over':
-        for (const resolve of this.#awaitHandedOver) resolve();
-        return this.#awaitHandedOver.clear();
+        return this.#waiters.handedOver();
       case 'lease-changed':
         this.#leaseLostAt = effect.held ? undefined : this.#clock.now();
         return this.#options.onLeaseChanged(effect.held);
@@ -722,12 +704,6 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     if (mismatch) this.#fail(mismatch);
   }
 
-  #refuseCommands(code: AdminRefusal['code'], message: string): void {
-    for (const answer of this.#verbs.values())
-      answer({ kind: 'refused', code, message, hint: 'Ask another node of the cluster.' });
-    this.#verbs.clear();
-  }
-
   #fail(error: unknown): void {
     if (this.#failure !== undefined) return;
     const { message } = error as Error;
@@ -736,7 +712,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         ? `this node takes no writes: ${message}`
         : `replication stopped because of a defect, so this node takes no writes; restart it (${message})`;
     this.#running?.driver.stop();
-    this.#refuseCommands('not_ready', this.#failure);
+    this.#waiters.refuseCommands('not_ready', this.#failure);
     this.#options.log.error({ err: error }, this.#failure);
     void this.#running?.performer.close(new EngramError('log_failed', this.#failure, { hint: 'Restart the node.' }));
   }
