@@ -127,3 +127,15 @@ describe('layers', () => {
     test(`${file} may import ${name}`, () => expect(violated()).toEqual([]));
   }
 });
+
+describe('import cycles', () => {
+  const cycle = (back: string) => {
+    const [first, second] = [`./planted-${files.size}.js`, `./planted-${files.size + 1}.js`];
+    const violated = plant('packages/memory/src', `export { b } from '${second}';\nexport const a = 1;\n`);
+    plant('packages/memory/src', `${back} { a } from '${first}';\nexport const b: typeof a = 1;\n`);
+    return violated;
+  };
+  const [ofValues, ofTypes] = [cycle('import'), cycle('import type')];
+  test('a cycle of values is refused', () => expect(ofValues()).toContain('import(no-cycle)'));
+  test('a cycle through a type is allowed', () => expect(ofTypes()).toEqual([]));
+});
