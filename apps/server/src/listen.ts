@@ -1,5 +1,5 @@
 /** Opens and closes the HTTP port, and says under which addresses a node is reached. */
-import type { HttpServer } from '@engram/api/http/context';
+import type { HttpServer } from '@engram/api/http';
 import { EngramError, formatAddress, isUnspecified, parseAddress, type Address } from '@engram/kernel';
 import { within } from '@engram/kernel/node';
 

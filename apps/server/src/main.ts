@@ -2,8 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
 import { fileURLToPath } from 'node:url';
-import { runCli } from '@engram/cli/commands/program';
-import { exitCodes, Interrupted, type Cli } from '@engram/cli/commands/cli';
+import { exitCodes, Interrupted, runCli, type Cli } from '@engram/cli/commands';
 
 // A reader that closes the pipe early, such as `head`, is not an error.
 for (const stream of [process.stdout, process.stderr]) {

@@ -1,7 +1,7 @@
 /** Turns a configuration into the options of `openNode`. */
 import { readFileSync } from 'node:fs';
 import type { ServerMetrics } from '@engram/api/metrics';
-import type { Tracing } from '@engram/api/tracing/tracing';
+import type { Tracing } from '@engram/api/tracing';
 import { version } from '@engram/api/version';
 import type { Config } from '@engram/cli/config';
 import type { ClusterKeyring } from '@engram/cluster';

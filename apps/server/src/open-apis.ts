@@ -1,15 +1,12 @@
 /** Puts HTTP and gRPC in front of a node. MCP and the page are routes of HTTP. */
-import { forNodes, type Access } from '@engram/api/access/access';
-import { startGrpcServer, type GrpcServer } from '@engram/api/grpc/grpc-server';
-import { readinessOf } from '@engram/api/health/node-health';
-import { Admission } from '@engram/api/http/admission';
-import type { HttpServer } from '@engram/api/http/context';
-import type { HttpLimits } from '@engram/api/http/limits';
-import { createHttpServer, unplaced } from '@engram/api/http/server';
+import { forNodes, type Access } from '@engram/api/access';
+import { startGrpcServer, type GrpcServer } from '@engram/api/grpc';
+import { readinessOf } from '@engram/api/health';
+import { Admission, createHttpServer, unplaced, type HttpLimits, type HttpServer } from '@engram/api/http';
 import type { ServerMetrics } from '@engram/api/metrics';
-import type { Models } from '@engram/api/models/models';
-import type { NodeCertificates } from '@engram/api/tls/node-certificates';
-import type { Tracing } from '@engram/api/tracing/tracing';
+import type { Models } from '@engram/api/models';
+import type { NodeCertificates } from '@engram/api/tls';
+import type { Tracing } from '@engram/api/tracing';
 import { printableConfig, type Config, type LoadedConfig } from '@engram/cli/config';
 import type { OpenedNode } from '@engram/engine/internal/open-node';
 import { operationsAlone, type OperationsFor } from '@engram/engine/node';

@@ -1,9 +1,14 @@
 import { version } from '@engram/api/version';
-import { NodesOfCluster } from '@engram/backup/backup-nodes';
-import { Backups, type BackupCounters, type BackupsOptions } from '@engram/backup/backups';
-import { LogArchive } from '@engram/backup/log-archive';
-import { agreedRecord, recordOfNode } from '@engram/backup/restore-record';
-import { Restores } from '@engram/backup/restores';
+import {
+  agreedRecord,
+  Backups,
+  LogArchive,
+  NodesOfCluster,
+  recordOfNode,
+  Restores,
+  type BackupCounters,
+  type BackupsOptions,
+} from '@engram/backup/node';
 import type { Config } from '@engram/cli/config';
 import type { ClusterDriver } from '@engram/cluster/node';
 import type { OpenedNode } from '@engram/engine/internal/open-node';

@@ -1,14 +1,13 @@
 /** The composition root: configuration, node, APIs, stop. What is opened goes on one stack, and closes in the reverse order. */
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { withdrawLocalAccess } from '@engram/api/access/local-key';
-import { openAccess, type OpenedAccess } from '@engram/api/access/open-access';
+import { openAccess, withdrawLocalAccess, type OpenedAccess } from '@engram/api/access';
 import { ServerMetrics } from '@engram/api/metrics';
-import { openModels } from '@engram/api/models/models';
-import { NodeCertificates } from '@engram/api/tls/node-certificates';
-import { openTracing } from '@engram/api/tracing/open-tracing';
+import { openModels } from '@engram/api/models';
+import { NodeCertificates } from '@engram/api/tls';
+import { openTracing } from '@engram/api/tracing';
 import { version } from '@engram/api/version';
-import type { RunningServer } from '@engram/cli/commands/started-server';
+import type { RunningServer } from '@engram/cli/commands';
 import { exposedKeys, type Config, type LoadedConfig } from '@engram/cli/config';
 import { machineHost, refuseToLeave } from '@engram/cluster/node';
 import { closeInTime, leaveCluster, openNode, type OpenedNode } from '@engram/engine/internal/open-node';

@@ -10,12 +10,10 @@ import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
 import { startServer, type RunningServer } from '../src/server.js';
-import { Access, forNodes, outdatedAfterMs } from '@engram/api/access/access';
-import { apiKeyOf, storedKey, type ApiKey } from '@engram/api/access/api-key';
-import type { AuditLog } from '@engram/api/access/audit-log';
+import { Access, apiKeyOf, forNodes, outdatedAfterMs, storedKey, type ApiKey, type AuditLog } from '@engram/api/access';
 import type { LocalAccess } from '@engram/api/access/local-access';
 import { roleNames, roles, type Role } from '@engram/api/access/roles';
-import { permissionOf } from '@engram/api/http/resources';
+import { permissionOf } from '@engram/api/http';
 import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });

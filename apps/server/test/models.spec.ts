@@ -13,7 +13,7 @@ import { run } from '@engram/cli/test/fake-cli';
 import { resolveConfig } from '@engram/cli/config';
 import { startServer } from '../src/server.js';
 import { knownModels } from '@engram/api/models/model-names';
-import { otherVectors } from '@engram/api/models/models';
+import { otherVectors } from '@engram/api/models';
 
 let dataDirectory: string;
 beforeEach(() => {

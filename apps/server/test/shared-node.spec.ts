@@ -8,11 +8,9 @@ import { EngramClient } from '@engram/client';
 import { isProcessRunning } from '@engram/kernel/node';
 import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { bundleProgram } from './source-program.js';
-import { createAuthority, issueCertificate } from '@engram/cli/certs/authority';
+import { createAuthority, issueCertificate } from '@engram/cli/certs';
 import { run } from '@engram/cli/test/fake-cli';
-import { runNode } from '@engram/cli/agents/node-process';
-import { readNote, writeNote } from '@engram/cli/agents/noted-models';
-import { SharedNode, type SharedNodeOptions } from '@engram/cli/agents/shared-node';
+import { readNote, runNode, SharedNode, writeNote, type SharedNodeOptions } from '@engram/cli/agents';
 
 const { main, remove } = await bundleProgram();
 afterAll(remove);

@@ -10,9 +10,9 @@ import { encodePacket, packetHeader, parseAddress } from '@engram/swim/core';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FakePlacement, mapOf } from '@engram/api/test/fake-placement';
-import { createCertificates } from '@engram/cli/certs/certificate-directory';
+import { createCertificates } from '@engram/cli/certs';
 import { resolveConfig } from '@engram/cli/config';
-import { clusterSummaryOf, nodeHealthOf } from '@engram/api/health/node-health';
+import { clusterSummaryOf, nodeHealthOf } from '@engram/api/health';
 import { openClusterKeys } from '../src/keys-file.js';
 import { membershipSettings } from '../src/node-options.js';
 import {

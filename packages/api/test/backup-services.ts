@@ -1,10 +1,7 @@
 import { join } from 'node:path';
 import { backgroundClock, systemRandom } from '@engram/kernel/node';
 import { SpacePartitions, type Engine } from '@engram/engine/node';
-import { NodesOfCluster } from '@engram/backup/backup-nodes';
-import { Backups } from '@engram/backup/backups';
-import { recordOfNode } from '@engram/backup/restore-record';
-import { Restores } from '@engram/backup/restores';
+import { Backups, NodesOfCluster, recordOfNode, Restores } from '@engram/backup/node';
 
 export interface BackupServicesOptions {
   /** `inside` lies in the data directory, which is refused. */

@@ -9,7 +9,7 @@ import { pino } from 'pino';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { run } from './fake-cli.js';
 import { httpNode } from '@engram/api/test/http-node';
-import { withVectors } from '@engram/api/models/embedded-operations';
+import { withVectors } from '@engram/api/models';
 
 const notes = parseSpaceId('notes');
 const id = parseMemoryId;

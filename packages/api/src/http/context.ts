@@ -16,8 +16,7 @@ import type { Membership } from '@engram/cluster/internal/membership';
 import type { Engine, MemoryOperations, OperationName } from '@engram/engine/node';
 import type { ModelStatus } from '../models/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
-import type { Backups } from '@engram/backup/backups';
-import type { Restores } from '@engram/backup/restores';
+import type { Backups, Restores } from '@engram/backup/node';
 import type { HttpLimits } from './limits.js';
 import type { RequestValidators } from './validation.js';
 

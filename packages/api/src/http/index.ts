@@ -1,3 +1,5 @@
-export { createHttpServer, type HttpServerOptions } from './server.js';
-export type { HttpEngine, HttpServer } from './context.js';
-export { resolveHttpLimits, type HttpLimits } from './limits.js';
+export { Admission } from './admission.js';
+export type { HttpServer, PrintableValue } from './context.js';
+export type { HttpLimits } from './limits.js';
+export { permissionOf } from './resources.js';
+export { createHttpServer, unplaced } from './server.js';

@@ -13,7 +13,7 @@ import {
 import type { DiscoveryMetrics } from '@engram/discovery';
 import type { MemberState, SwimMetrics } from '@engram/swim';
 import type { SpanCounts } from '../tracing/otlp-spans.js';
-import type { BackupCounters } from '@engram/backup/backups';
+import type { BackupCounters } from '@engram/backup/node';
 import { balanceOf, type PlacementView } from '@engram/cluster/node';
 import type { CertificateState } from '../tls/node-certificates.js';
 import {

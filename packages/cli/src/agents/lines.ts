@@ -7,7 +7,7 @@ import { StdioServerTransport } from '@modelcontextprotocol/server/stdio';
 import { parseKeepingIntegers } from '@engram/api/exact-json';
 import { splitLines } from '../split-lines.js';
 import { wellFormedJson } from '@engram/api/well-formed-json';
-import { noBatches, withObjectArguments } from '@engram/api/mcp/messages';
+import { noBatches, withObjectArguments } from '@engram/api/mcp';
 
 /** What a node accepts by default. */
 const messageBytesMax = 4 * 1_048_576;

@@ -4,7 +4,7 @@ import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
 import { modelRoles, type ModelNames } from '@engram/api/models/model-names';
 import { Lines } from './lines.js';
-import { memoryTools } from '@engram/api/mcp/memory-tools';
+import { memoryTools } from '@engram/api/mcp';
 import { thisProgram } from './node-process.js';
 import type { Settings } from './noted-models.js';
 import { remoteFetch } from './pinned-fetch.js';

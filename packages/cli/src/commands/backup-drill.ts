@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import type { RunningServer } from './started-server.js';
 import { EngramError } from '@engram/kernel';
 import { removePath } from '@engram/kernel/node';
-import type { BackupFiles } from '@engram/backup/backup-files';
-import type { RestorePlan } from '@engram/backup/restore-plan';
+import type { BackupFiles, RestorePlan } from '@engram/backup/copies';
 import { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { everyMemory } from './every-memory.js';
@@ -32,7 +31,7 @@ export async function drill(cli: Cli, files: BackupFiles | undefined, options: D
   const plan =
     files === undefined
       ? await planOf({ ...options, from: from! })
-      : await (await import('@engram/backup/restore-plan')).planOfBackup(files);
+      : await (await import('@engram/backup/copies')).planOfBackup(files);
   const directory = await mkdtemp(join(scratch, 'engram-drill-'));
   const nodes: RunningServer[] = [];
   const beganMs = cli.now();

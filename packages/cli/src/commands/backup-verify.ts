@@ -1,4 +1,4 @@
-import type { BackupFiles } from '@engram/backup/backup-files';
+import type { BackupFiles } from '@engram/backup/copies';
 import type { Cli } from './cli.js';
 import { readableBytes } from './tables.js';
 
@@ -6,8 +6,8 @@ import { readableBytes } from './tables.js';
 export async function verifyWithProgress(cli: Cli, files: BackupFiles) {
   const [{ Progress }, { verifyBackup }, { bytesOf }] = await Promise.all([
     import('./progress.js'),
-    import('@engram/backup/verify-backup'),
-    import('@engram/backup/manifest'),
+    import('@engram/backup/contents'),
+    import('@engram/backup/copies'),
   ]);
   let progress: InstanceType<typeof Progress> | undefined;
   try {

@@ -16,7 +16,7 @@ import { parseSpaceId } from '@engram/kernel';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { backupServices, type BackupServicesOptions } from '@engram/api/test/backup-services';
 import { httpNode, type HttpNode } from '@engram/api/test/http-node';
-import { manifestText, readManifest } from '@engram/backup/manifest';
+import { manifestText, readManifest } from '@engram/backup/copies';
 import { ApiClient } from './api-client.js';
 import { fakeCli, run, type Ran } from '../../test/fake-cli.js';
 import { restore } from './restore.js';

@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
-import type { BackupFiles } from '@engram/backup/backup-files';
+import type { BackupFiles } from '@engram/backup/copies';
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import type { DrillOptions } from './backup-drill.js';
@@ -177,7 +177,7 @@ async function withFiles(
   const { from, keyFile } = options;
   if (from !== undefined && id !== undefined)
     throw new UsageError('a backup has either an id or a place', 'Name the backup, or its place with --from.');
-  if (from !== undefined) return action(await (await import('@engram/backup/encrypted-place')).openCopy(from, keyFile));
+  if (from !== undefined) return action(await (await import('@engram/backup/copies')).openCopy(from, keyFile));
   await withClient(cli, options, async (client) => {
     const chosen = id ?? (await latest(client, ({ status: state }) => state === 'complete')).snapshot_id;
     await action(filesOnNode(client, idOf(chosen)));
@@ -185,8 +185,7 @@ async function withFiles(
 }
 
 async function sync(cli: Cli, { from, destination, keyFile, json }: SyncOptions): Promise<void> {
-  const { openShelf } = await import('@engram/backup/backup-shelf');
-  const { syncBackups } = await import('@engram/backup/sync-backups');
+  const { openShelf, syncBackups } = await import('@engram/backup/copies');
   const source = openShelf(from, undefined);
   if ((await source.ids('backups')).length === 0)
     throw new UsageError(`there is no complete backup in ${from}`, 'Name the backup.directory of a node.');
@@ -203,11 +202,8 @@ async function sync(cli: Cli, { from, destination, keyFile, json }: SyncOptions)
 
 async function exportFiles(cli: Cli, files: BackupFiles, options: ExportOptions): Promise<void> {
   const { destination, keyFile, verify, json } = options;
-  const [{ exportBackup }, { openCopy }, { locationOf }, { bytesOf }, { Progress }] = await Promise.all([
-    import('@engram/backup/export-backup'),
-    import('@engram/backup/encrypted-place'),
-    import('@engram/backup/backup-place'),
-    import('@engram/backup/manifest'),
+  const [{ bytesOf, exportBackup, locationOf, openCopy }, { Progress }] = await Promise.all([
+    import('@engram/backup/copies'),
     import('./progress.js'),
   ]);
   let progress: InstanceType<typeof Progress> | undefined;

@@ -33,7 +33,7 @@ export async function checkConfig(cli: Cli, { config: file, json, ...flags }: Ch
 async function checkCertificates(config: Config): Promise<void> {
   const { server, cluster } = config;
   if (server.tls.cert_file === undefined && cluster.tls.ca_file === undefined) return;
-  const { NodeCertificates } = await import('@engram/api/tls/node-certificates');
+  const { NodeCertificates } = await import('@engram/api/tls');
   const log = { info: () => undefined, warn: () => undefined };
   for (const [key, checked] of [
     ['server.tls', { ...config, cluster: { ...cluster, enabled: false } }],

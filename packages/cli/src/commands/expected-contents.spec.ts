@@ -5,8 +5,7 @@ import type { Memory, Operation } from '@engram/memory';
 import { expect, test } from 'vitest';
 import { memoryFields } from '@engram/api/http/memories/fields';
 import { ExpectedContents } from './expected-contents.js';
-import type { BackupManifest } from '@engram/backup/manifest';
-import type { RestorePlan } from '@engram/backup/restore-plan';
+import type { BackupManifest, RestorePlan } from '@engram/backup/copies';
 
 const space = parseSpaceId('travel');
 

@@ -2,10 +2,8 @@ import { crc32 } from 'node:zlib';
 import { operationsOfChunk } from '@engram/engine/node';
 import type { Memory } from '@engram/memory';
 import { memoryFields } from '@engram/api/http/memories/fields';
-import { readPart } from '@engram/backup/backup-files';
-import { framesOf } from '@engram/backup/frames';
-import { neededFrames } from '@engram/backup/needed-frames';
-import type { RestorePlan } from '@engram/backup/restore-plan';
+import { readPart, type RestorePlan } from '@engram/backup/copies';
+import { framesOf, neededFrames } from '@engram/backup/contents';
 
 const groupBytes = 2 ** 20;
 

@@ -28,7 +28,7 @@ export function choicesFor(role: ModelRole): string {
 async function fetchModels(cli: Cli, { dataDir, ...names }: FetchModelsOptions): Promise<void> {
   const roles = modelRoles.filter((role) => names[role] !== undefined);
   if (roles.length === 0) throw new UsageError('no model is named', 'Add --embedder minilm, for example.');
-  const { modelOptions, modelPackage } = await import('@engram/api/models/models');
+  const { modelOptions, modelPackage } = await import('@engram/api/models');
   const { openEmbedder, openReranker } = await modelPackage(`--${roles[0]}`);
   // Agents refuse a data directory that others may change.
   await mkdir(dataDir, { recursive: true, mode: 0o700 });

@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import pRetry from 'p-retry';
-import type { RestorePlan } from '@engram/backup/restore-plan';
+import type { RestorePlan } from '@engram/backup/copies';
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { verifyWithProgress } from './backup-verify.js';
@@ -50,16 +50,15 @@ export async function restore(cli: Cli, client: ApiClient, options: RestoreOptio
 
 /** Which files a restore needs. @throws EngramError `invalid_argument` when there is no such backup or moment */
 export async function planOf({ from, keyFile, to }: Omit<RestoreOptions, keyof RemoteOptions>): Promise<RestorePlan> {
-  const { planOfBackup, planToMoment } = await import('@engram/backup/restore-plan');
-  const { openCopy } = await import('@engram/backup/encrypted-place');
+  const { openCopy, openShelf, planOfBackup, planToMoment } = await import('@engram/backup/copies');
   if (to === undefined) return planOfBackup(await openCopy(from, keyFile));
-  return planToMoment((await import('@engram/backup/backup-shelf')).openShelf(from, keyFile), to);
+  return planToMoment(openShelf(from, keyFile), to);
 }
 
 /** Checks everything that a restore needs, then writes it through a node. */
 export async function restorePlan(cli: Cli, client: ApiClient, plan: RestorePlan): Promise<void> {
-  const { readPart } = await import('@engram/backup/backup-files');
-  const { neededFrames } = await import('@engram/backup/needed-frames');
+  const { readPart } = await import('@engram/backup/copies');
+  const { neededFrames } = await import('@engram/backup/contents');
   const { Progress } = await import('./progress.js');
   // Fails at once when the node is unreachable.
   await client.status();

@@ -1,4 +1,4 @@
-import type { PrintableValue } from '@engram/api/http/context';
+import type { PrintableValue } from '@engram/api/http';
 import { keys } from './keys.js';
 import type { LoadedConfig } from './load.js';
 import { describeSource } from './settings.js';

@@ -1,5 +1,4 @@
-import type { BackupStatus } from '@engram/backup/backups';
-import type { RestoreState } from '@engram/backup/restore-record';
+import type { BackupStatus, RestoreState } from '@engram/backup/node';
 import type { Static } from 'typebox';
 import type * as schemas from './schemas.js';
 

@@ -7,7 +7,7 @@ import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { backupServices } from '../../../test/backup-services.js';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
-import { manifestText, readManifest } from '@engram/backup/manifest';
+import { manifestText, readManifest } from '@engram/backup/copies';
 
 interface Answer {
   readonly status: number;

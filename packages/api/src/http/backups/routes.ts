@@ -1,5 +1,4 @@
-import type { Backups } from '@engram/backup/backups';
-import type { Restores } from '@engram/backup/restores';
+import type { Backups, Restores } from '@engram/backup/node';
 import { EngramError, type ErrorCode } from '@engram/kernel';
 import { Type } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';

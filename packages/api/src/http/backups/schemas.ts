@@ -1,5 +1,5 @@
 /** The JSON schemas of the routes for backups and restores. */
-import { manifestName } from '@engram/backup/manifest';
+import { manifestName } from '@engram/backup/node';
 import { Type } from 'typebox';
 import { closed, oneOf, ref, Time } from '../schemas.js';
 

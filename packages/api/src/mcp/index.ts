@@ -1,0 +1,2 @@
+export { memoryTools } from './memory-tools.js';
+export { noBatches, withObjectArguments } from './messages.js';

@@ -1,0 +1,3 @@
+export { runNode } from './node-process.js';
+export { readNote, writeNote } from './noted-models.js';
+export { SharedNode, type SharedNodeOptions } from './shared-node.js';
