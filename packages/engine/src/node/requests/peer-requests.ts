@@ -111,6 +111,7 @@ export class PeerRequests {
   readonly #small: RequestStreams;
   readonly #large: RequestStreams;
   readonly #clock: Clock;
+  #closed: Promise<unknown> | undefined;
 
   constructor(options: PeerRequestsOptions) {
     const { dialer, connectTimeoutMs = 500, clock = backgroundClock } = options;
@@ -123,7 +124,7 @@ export class PeerRequests {
 
   /** Waits a while for requests in progress. Must be called before the connections are closed. */
   async close(): Promise<void> {
-    await Promise.all([this.#small.close(), this.#large.close()]);
+    await (this.#closed ??= Promise.all([this.#small.close(), this.#large.close()]));
   }
 
   /**
