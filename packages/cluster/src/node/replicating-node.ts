@@ -44,7 +44,7 @@ export type ReplicationObserver = Partial<
 export interface OpeningNode {
   readonly driver: ClusterDriver;
   /** @throws EngramError `address_in_use`, `store_damaged`. The driver stays open then. */
-  bind(hasData: boolean): Promise<ReplicatingNode>;
+  bind(directory: string, hasData: boolean): Promise<ReplicatingNode>;
 }
 
 /** A node that is not ready by then says what it waits for. */
@@ -94,7 +94,7 @@ export class ReplicatingNode {
         },
       );
       stack.use(opening.driver);
-      const node = await opening.bind(log.recovery.nextLsn > 1);
+      const node = await opening.bind(directory, log.recovery.nextLsn > 1);
       node.peers.observe({ onJoined: (clusterId) => options.log.info({ clusterId }, 'joined cluster') });
       node.#listenPeers = options.listenPeers;
       return node;
@@ -105,7 +105,7 @@ export class ReplicatingNode {
   static async openDriver(
     machine: Host,
     settings: NodeSettings,
-    directory: string,
+    dataDirectory: string,
     parts: ReplicatedParts,
     observer: ReplicationObserver,
   ): Promise<OpeningNode> {
@@ -117,7 +117,7 @@ export class ReplicatingNode {
     const driver = await ClusterDriver.open(parts, {
       ...settings.replication,
       nodeId: parts.nodeId,
-      dataDirectory: directory,
+      dataDirectory,
       random: random.replication,
       log,
       keys: peerKeys,
@@ -141,7 +141,7 @@ export class ReplicatingNode {
     });
     return {
       driver,
-      async bind(hasData) {
+      async bind(directory, hasData) {
         const shared = { host, driver, directory, hasData, peerKeys, random: random.membership, log };
         peers = await NodeMembership.open(membership, shared);
         return new ReplicatingNode(host, settings, driver, peers, events);

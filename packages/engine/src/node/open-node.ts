@@ -96,7 +96,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     }
 
     const { driver } = opening;
-    cluster = await opening.bind(engine.status().log.nextLsn > 1);
+    cluster = await opening.bind(engine.dataDirectory, engine.status().log.nextLsn > 1);
     const reported = (membership = new ReportedMembership(cluster.peers, {
       removed: () => removedFrom(driver.map()),
       wallClockMs: host.wallClockMs,
