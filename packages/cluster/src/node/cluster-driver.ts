@@ -73,8 +73,6 @@ import { FormatRecorder } from './format-recorder.js';
 import { ClusterRumour } from './cluster-rumour.js';
 import { CoreWaiters } from './core-waiters.js';
 
-export type { ReplicatedNodeOptions };
-
 /** Parts that exist once the node belongs to a cluster. */
 interface Running {
   readonly core: ClusterCore;
@@ -349,14 +347,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    */
   async joinCluster(clusterId: ClusterId, founded: boolean, how?: JoinedHow): Promise<void> {
     if (this.#clusterId !== undefined) return;
-    this.#clusterId = clusterId;
     const { founding, replication, timing, random, dataDirectory, ack } = this.#options;
+    const acceptor = readAcceptor(this.#state, dataDirectory);
+    this.#clusterId = clusterId;
     const isExternal = this.#external !== undefined;
     const giveUp = (error: unknown): never => {
       this.#clusterId = undefined;
       throw error;
     };
-    const acceptor = readAcceptor(this.#state, dataDirectory);
     const mismatch = votedForOtherCluster(acceptor, clusterId);
     if (mismatch) giveUp(mismatch);
     await checkCoordinator(this.#state, acceptor, isExternal, how).catch(giveUp);

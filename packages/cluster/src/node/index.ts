@@ -4,7 +4,8 @@
  *
  * @packageDocumentation
  */
-export { ClusterDriver, type ReplicatedNodeOptions } from './cluster-driver.js';
+export { ClusterDriver } from './cluster-driver.js';
+export type { ReplicatedNodeOptions } from './driver-options.js';
 export { checkTimeout, OpenCalls, type CallTerms } from './open-calls.js';
 export { ReplicatedValues, type ReplicatedValue, type ValueOptions } from './replicated-value.js';
 export { NodeHandle } from './node-handle.js';

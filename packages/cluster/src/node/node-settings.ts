@@ -2,9 +2,9 @@
 import { staticSource, type DiscoverySource } from '@engram/discovery';
 import type { ClusterId, Log, Random } from '@engram/kernel';
 import type { SwimOptions, SwimPreset } from '@engram/swim';
-import type { ReplicatedNodeOptions } from './cluster-driver.js';
 import { ClusterKeyring } from './cluster-keyring.js';
 import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
+import type { ReplicatedNodeOptions } from './driver-options.js';
 import type { Host } from './host.js';
 import type { NodeTuning } from './node-tuning.js';
 import { PeerTls } from './tls/peer-tls.js';
