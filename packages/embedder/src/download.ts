@@ -1,5 +1,6 @@
 /** Downloads one file: through the proxy of the environment, with limits of time and size, and again if the server is busy. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { isLoopback } from '@engram/kernel';
 
 const attemptsMax = 3;
 /** A server that asks for a longer wait is not asked again. */
@@ -38,7 +39,7 @@ export async function download(url: string, silenceMs = 30_000): Promise<Buffer>
 /** The `fetch` of Node ignores the proxy variables. */
 async function routeTo({ hostname }: URL): Promise<Route> {
   const [httpProxy, httpsProxy] = [proxyIn('http_proxy'), proxyIn('https_proxy')];
-  if (httpProxy + httpsProxy === '' || /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname))
+  if (httpProxy + httpsProxy === '' || isLoopback(hostname.replace(/^\[|\]$/g, '')))
     return { fetch: (url, init) => fetch(url, init), close: async () => undefined };
   const undici = await import('undici');
   // It reads NO_PROXY. Many proxies allow a tunnel only for https.

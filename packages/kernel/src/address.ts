@@ -15,13 +15,26 @@ const ipv6 = /^[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*(%[A-Za-z0-9]+)?$/;
  * interface and others as loopback.
  */
 export function parseAddress(text: string): Address | undefined {
-  const match = /^(?:\[([^\]]*)\]|([^[\]:]*)):(\d{1,5})$/.exec(text.trim());
-  if (match === null) return undefined;
+  const parts = splitAddress(text.trim());
+  if (parts?.port === undefined || parts.port > 65_535) return undefined;
+  return (parts.isIpv6 ? ipv6 : hostName).test(parts.host) ? { host: parts.host, port: parts.port } : undefined;
+}
+
+/**
+ * Takes an address apart whose port is optional, and checks neither part. An IPv6 address without brackets has no
+ * port, because its colons are ambiguous. `isIpv6` says that the host is written like one.
+ */
+export function splitAddress(
+  text: string,
+): { readonly host: string; readonly isIpv6: boolean; readonly port: number | undefined } | undefined {
+  const match = /^(?:\[([^[\]]+)\]|([^[\]:]+))(?::(\d{1,5}))?$/.exec(text);
+  if (match === null) return /[[\]]/.test(text) ? undefined : { host: text, isIpv6: true, port: undefined };
   const [, bracketed, plain, digits] = match;
-  const port = Number(digits);
-  if (port > 65_535) return undefined;
-  if (bracketed !== undefined) return ipv6.test(bracketed) ? { host: bracketed, port } : undefined;
-  return plain !== undefined && hostName.test(plain) ? { host: plain, port } : undefined;
+  return {
+    host: bracketed ?? plain!,
+    isIpv6: plain === undefined,
+    port: digits === undefined ? undefined : Number(digits),
+  };
 }
 
 /** Writes an address so that {@link parseAddress} reads it. */

@@ -1,4 +1,4 @@
-import { EngramError, describeValue } from '@engram/kernel';
+import { describeValue, EngramError, formatAddress, splitAddress } from '@engram/kernel';
 
 /** Default port of the membership, used for addresses without a port. */
 export const defaultPort = 7_946;
@@ -35,16 +35,16 @@ export function parseEndpoint(text: string, what: string, portWhenNone: number =
  * notation.
  */
 export function tryParseEndpoint(text: unknown, portWhenNone: number = defaultPort): Endpoint | undefined {
-  const parts = typeof text === 'string' && text.length <= endpointCharactersMax ? split(text) : undefined;
+  const parts = typeof text === 'string' && text.length <= endpointCharactersMax ? splitAddress(text) : undefined;
   const host = parts && canonicalHost(parts.host);
-  if (!parts || host === undefined || (parts.bracketed && !parts.host.includes(':'))) return undefined;
-  const port = parts.port === undefined ? portWhenNone : Number(parts.port);
+  if (!parts || host === undefined || (parts.isIpv6 && !parts.host.includes(':'))) return undefined;
+  const port = parts.port ?? portWhenNone;
   return port >= 1 && port <= 65_535 ? { host, port } : undefined;
 }
 
 /** Formats an endpoint in canonical notation. Equal endpoints give equal strings. */
-export function formatEndpoint({ host, port }: Endpoint): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+export function formatEndpoint(endpoint: Endpoint): string {
+  return formatAddress(endpoint);
 }
 
 /** Returns 4 or 6 for an address in canonical notation, and 0 for a name. */
@@ -62,20 +62,6 @@ export function canonicalHost(host: string): string | undefined {
   if (host.includes(':')) return canonicalIpv6(host);
   if (ipv4(host)) return host;
   return hostName.test(host) && !onlyNumbers.test(host) ? host.toLowerCase() : undefined;
-}
-
-interface EndpointText {
-  readonly host: string;
-  readonly bracketed: boolean;
-  readonly port: string | undefined;
-}
-
-function split(text: string): EndpointText | undefined {
-  const bracketed = /^\[([^[\]]+)\](?::(\d{1,5}))?$/.exec(text);
-  if (bracketed) return { host: bracketed[1] ?? '', bracketed: true, port: bracketed[2] };
-  const plain = /^([^:[\]]+)(?::(\d{1,5}))?$/.exec(text);
-  if (plain) return { host: plain[1] ?? '', bracketed: false, port: plain[2] };
-  return text.includes('[') || text.includes(']') ? undefined : { host: text, bracketed: true, port: undefined };
 }
 
 /**

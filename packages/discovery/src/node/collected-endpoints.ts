@@ -1,3 +1,4 @@
+import { isUnspecified } from '@engram/kernel';
 import { canonicalHost, formatEndpoint } from '../core/endpoint.js';
 import type { SourceAnswer } from '../source.js';
 
@@ -59,7 +60,7 @@ function isPort(value: unknown): value is number {
 function usableHost(host: unknown): string | undefined {
   const canonical = typeof host === 'string' && host.length <= hostCharactersMax ? canonicalHost(host) : undefined;
   // An unspecified address is only valid for listening, and an address with a zone is only valid on this machine.
-  return canonical === '0.0.0.0' || canonical === '::' || canonical?.includes('%') ? undefined : canonical;
+  return canonical === undefined || isUnspecified(canonical) || canonical.includes('%') ? undefined : canonical;
 }
 
 function counted(count: number, noun: string): string {

@@ -2,11 +2,13 @@ import { randomBytes } from 'node:crypto';
 import type { RemoteInfo } from 'node:dgram';
 import {
   checkOptions,
+  describeValue,
   EngramError,
   isClusterId,
+  isLoopback,
   isNodeId,
+  isUnspecified,
   OptionsError,
-  describeValue,
   type Random,
 } from '@engram/kernel';
 import { systemClock, systemRandom, wallClockMs } from '@engram/kernel/node';
@@ -211,7 +213,7 @@ class Multicast implements MulticastSource {
   async register(self: SelfRegistration, { signal }: SourceCallOptions): Promise<void> {
     signal.throwIfAborted();
     const { host } = parseEndpoint(self.swim, 'swim');
-    if (host === '0.0.0.0' || host === '::')
+    if (isUnspecified(host))
       throw new EngramError(
         'discovery_failed',
         `${this.name}: ${self.swim} is not an address that other nodes can reach`,
@@ -469,8 +471,5 @@ function isMulticast(host: string): boolean {
 /** Returns false for the loopback address of another machine and for wildcard addresses. */
 function isReachable(endpoint: string, isSameMachine: boolean): boolean {
   const host = tryParseEndpoint(endpoint)?.host ?? '';
-  if (host === '0.0.0.0' || host === '::') return false;
-  return (
-    isSameMachine || !(host === '::1' || host === 'localhost' || (familyOf(host) === 4 && host.startsWith('127.')))
-  );
+  return !isUnspecified(host) && (isSameMachine || !isLoopback(host));
 }

@@ -1,11 +1,12 @@
 import { networkInterfaces } from 'node:os';
 import {
   checkOptions,
+  describeValue,
   EngramError,
+  isUnspecified,
   OptionsError,
   parseClusterId,
   parseNodeId,
-  describeValue,
   type ClusterId,
   type Random,
   type TimerClock,
@@ -24,7 +25,7 @@ import { bindTransports, type TransportOptions, type Transports } from './bind-t
 import { plainFrames, sealedFrames, type FrameGuards } from './frame-guard.js';
 import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './datagram-guard.js';
 import { withSoon, type DeprecatedNodeMethods } from './deprecated.js';
-import { addressOf, familyOf, isWildcard, parseEndpoint, type Endpoint } from './endpoint.js';
+import { addressOf, familyOf, parseEndpoint, type Endpoint } from './endpoint.js';
 import { GenerationFile } from './generation-file.js';
 import type { StallOptions } from './event-loop-stalls.js';
 import { HostResolver } from './host-resolver.js';
@@ -294,11 +295,11 @@ async function literalOf(
 function advertisedAddress(advertise: string | undefined, bound: Endpoint): Address {
   if (advertise !== undefined) {
     const { host, port } = parseEndpoint(advertise, 'advertise', bound.port);
-    if (isWildcard(host))
+    if (isUnspecified(host))
       throw new EngramError('invalid_argument', `advertise must be an address that others can reach, not ${host}`);
     return addressOf(host, port === 0 ? bound.port : port);
   }
-  return addressOf(isWildcard(bound.host) ? outwardHost(bound.host) : bound.host, bound.port);
+  return addressOf(isUnspecified(bound.host) ? outwardHost(bound.host) : bound.host, bound.port);
 }
 
 /** The first external address of this machine, IPv4 before IPv6. The loopback address if there is none. */

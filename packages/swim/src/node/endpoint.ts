@@ -1,5 +1,5 @@
 import { isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
-import { EngramError, describeValue } from '@engram/kernel';
+import { describeValue, EngramError, formatAddress, splitAddress } from '@engram/kernel';
 import { isAddress, type Address } from '../core/index.js';
 
 /** The registered port of Serf and memberlist, used for seeds without a port. */
@@ -17,9 +17,9 @@ export interface Endpoint {
  * @throws EngramError `invalid_argument` that names `what`
  */
 export function parseEndpoint(text: string, what: string, defaultPort: number = defaultSwimPort): Endpoint {
-  const parts = typeof text === 'string' && isAddress(text) ? splitEndpoint(text) : undefined;
-  const port = parts?.port === undefined ? defaultPort : Number(parts.port);
-  if (parts && isHost(parts.host, parts.bracketed) && Number.isInteger(port) && port >= 0 && port <= 65_535)
+  const parts = typeof text === 'string' && isAddress(text) ? splitAddress(text) : undefined;
+  const port = parts?.port ?? defaultPort;
+  if (parts && isHost(parts.host, parts.isIpv6) && Number.isInteger(port) && port >= 0 && port <= 65_535)
     return { host: canonicalHost(parts.host), port };
   throw new EngramError(
     'invalid_argument',
@@ -32,7 +32,7 @@ export function parseEndpoint(text: string, what: string, defaultPort: number = 
 
 /** The canonical text of an endpoint. Advertised addresses and addresses from sockets can be compared as text. */
 export function addressOf(host: string, port: number): Address {
-  return (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`) as Address;
+  return formatAddress({ host, port }) as Address;
 }
 
 /**
@@ -40,9 +40,9 @@ export function addressOf(host: string, port: number): Address {
  * network.
  */
 export function endpointOf(address: Address): Endpoint | undefined {
-  const parts = splitEndpoint(address);
-  const port = Number(parts?.port ?? NaN);
-  return parts && isHost(parts.host, parts.bracketed) && Number.isInteger(port) && port >= 1 && port <= 65_535
+  const parts = splitAddress(address);
+  const port = parts?.port ?? 0;
+  return parts && isHost(parts.host, parts.isIpv6) && port >= 1 && port <= 65_535
     ? { host: parts.host, port }
     : undefined;
 }
@@ -57,27 +57,9 @@ export function canonicalHost(host: string): string {
   return mapped ?? (zone === -1 ? canonical : canonical + host.slice(zone));
 }
 
-export function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
-}
-
 /** 4 or 6 for an IP address, 0 for a name. */
 export function familyOf(host: string): 0 | 4 | 6 {
   return isIPv4(host) ? 4 : isIPv6(host) ? 6 : 0;
-}
-
-interface EndpointText {
-  readonly host: string;
-  readonly bracketed: boolean;
-  readonly port: string | undefined;
-}
-
-function splitEndpoint(text: string): EndpointText | undefined {
-  if (isIPv6(text)) return { host: text, bracketed: true, port: undefined };
-  const bracketed = /^\[([^\]]+)\](?::(\d{1,5}))?$/.exec(text);
-  if (bracketed) return { host: bracketed[1] ?? '', bracketed: true, port: bracketed[2] };
-  const plain = /^([^:[\]]+)(?::(\d{1,5}))?$/.exec(text);
-  return plain ? { host: plain[1] ?? '', bracketed: false, port: plain[2] } : undefined;
 }
 
 /** Letters, digits and hyphens in labels, as in RFC 1123; underscores are common inside container networks. */
@@ -86,7 +68,7 @@ const hostName =
 /** Up to four numbers with dots are a mistyped address, never a name. */
 const onlyNumbers = /^[0-9.]+$/;
 
-function isHost(host: string, bracketed: boolean): boolean {
-  if (bracketed) return isIPv6(host);
+function isHost(host: string, isIpv6: boolean): boolean {
+  if (isIpv6) return isIPv6(host);
   return isIP(host) === 4 || (hostName.test(host) && !onlyNumbers.test(host));
 }
