@@ -10,12 +10,12 @@
  */
 import { join } from 'node:path';
 import { EngramError, nowMs } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
 import { writeDurably } from '@engram/cluster/node';
 import { archiveName, incrementsSince, untilName, type QuietTime } from './archive-names.js';
 import { BackupDirectory, type StartedBackup } from './backup-directory.js';
 import { newManifest, startedNow, type Backups, type BackupsOptions } from './backups.js';
 import type { BackupManifest } from './manifest.js';
-import { pause } from './pause.js';
 import { PartWriter } from './part-writer.js';
 import { Snapshot } from './take-snapshot.js';
 
@@ -89,7 +89,7 @@ export class LogArchive {
         if (!this.#hasFailed) log.warn({ err: error }, 'the log cannot be archived at the moment; this is tried again');
         this.#hasFailed = true;
       }
-      await pause(clock, Math.max(0, everyMs - (nowMs(clock) - beganMs)), signal).catch(() => undefined);
+      await sleep(clock, Math.max(0, everyMs - (nowMs(clock) - beganMs)), signal);
     }
     await this.#going?.snapshot.end();
   }

@@ -12,11 +12,11 @@
  * partition whose primary fails on the way is read again from the next one.
  */
 import { EngramError, nowMs, type Clock, type NodeId } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
 import { decodeLogChunk, encodeLogChunk, type PartitionPosition } from '@engram/engine/node';
 import type { Position } from '@engram/memory';
 import type { BackupNodes } from './backup-nodes.js';
 import { LogTail } from './log-tail.js';
-import { pause } from './pause.js';
 
 /** How a snapshot is taken, and where it goes. */
 export interface SnapshotOptions {
@@ -147,7 +147,8 @@ export class Snapshot {
               cause: error,
             },
           );
-        await pause(clock, pauseMs, signal);
+        await sleep(clock, pauseMs, signal);
+        signal.throwIfAborted();
       }
     }
   }
@@ -315,7 +316,10 @@ export class Snapshot {
     this.#bytes += chunk.length;
     this.#progressAtMs = nowMs(clock);
     const aheadMs = (this.#bytes / bytesPerSecondMax) * 1_000 - (this.#progressAtMs - this.#countedSinceMs);
-    if (aheadMs > 1) await pause(clock, aheadMs, signal);
+    if (aheadMs > 1) {
+      await sleep(clock, aheadMs, signal);
+      signal.throwIfAborted();
+    }
   }
 }
 

@@ -1,4 +1,5 @@
 import { checkOptions, OptionsError } from '@engram/kernel';
+import { sleep, systemClock } from '@engram/kernel/node';
 import type { DiscoverySource, SelfRegistration, SourceAnswer, SourceCallOptions } from '../source.js';
 import { apiAddress, childUrl, isPathPart } from './api-address.js';
 import {
@@ -12,7 +13,6 @@ import {
 } from './bounded-http.js';
 import { endpointsOfCatalogue, endpointsOfHealth, nextIndex, type ConsulIndex } from './consul-answer.js';
 import { serviceDefinition, type ConsulServiceDefinition } from './consul-registration.js';
-import { pause } from './pause.js';
 import { checkTls, checkWhole, type SourceTiming } from './source-options.js';
 
 export interface ConsulSourceOptions extends SourceTiming {
@@ -140,7 +140,7 @@ class ConsulSource implements DiscoverySource {
       const heldQuery = performance.now() - askedAt >= 1_000;
       pauseMs = heldQuery || next > index ? watchPauseMs : Math.min(2 * pauseMs, watchPauseMsMax);
       index = next;
-      await pause(pauseMs, signal);
+      await sleep(systemClock, pauseMs, signal);
     }
   }
 

@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
+import { sleep, systemClock } from '@engram/kernel/node';
 import { grantedLease, remainingTtl } from './etcd-answer.js';
 import type { EtcdClient } from './etcd-client.js';
-import { pause } from './pause.js';
 
 /** Number of renewals within the duration of a lease. All of them must fail before the lease expires. */
 const renewalsPerTtl = 3;
@@ -61,7 +61,7 @@ export class EtcdRegistration {
   async #renew(): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
-      await pause(this.#ttlMs / renewalsPerTtl, signal);
+      await sleep(systemClock, this.#ttlMs / renewalsPerTtl, signal);
       if (signal.aborted) return;
       try {
         await this.#renewOnce(signal);

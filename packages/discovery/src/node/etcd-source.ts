@@ -1,4 +1,5 @@
 import { checkOptions, EngramError, OptionsError, textStart } from '@engram/kernel';
+import { sleep, systemClock } from '@engram/kernel/node';
 import type { DiscoverySource, SelfRegistration, SourceAnswer, SourceCallOptions } from '../source.js';
 import type { TlsOptions } from './bounded-http.js';
 import {
@@ -13,7 +14,6 @@ import {
 } from './etcd-answer.js';
 import { EtcdClient, type EtcdCredentials } from './etcd-client.js';
 import { EtcdRegistration } from './etcd-registration.js';
-import { pause } from './pause.js';
 import { checkWhole, type SourceTiming } from './source-options.js';
 
 export interface EtcdSourceOptions extends SourceTiming {
@@ -115,7 +115,7 @@ class EtcdSource implements DiscoverySource {
       if (compactions > compactionsMax)
         throw this.#failure('the history is compacted faster than it can be followed', 'Compact etcd less often.');
       // The new listing contains all changes since the last one, however many there were.
-      await pause(gatherMs, signal);
+      await sleep(systemClock, gatherMs, signal);
     }
   }
 

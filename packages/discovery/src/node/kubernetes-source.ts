@@ -1,4 +1,5 @@
 import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
+import { sleep, systemClock } from '@engram/kernel/node';
 import { defaultPort } from '../core/endpoint.js';
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
 import { apiAddress, childUrl, isPathPart } from './api-address.js';
@@ -12,7 +13,6 @@ import {
 import { listPage, statusMessage, watchEvent, type KubernetesResource, type PortChoice } from './kubernetes-answer.js';
 import { KubernetesObjects } from './kubernetes-objects.js';
 import type { ImportModule } from './optional-peer.js';
-import { pause } from './pause.js';
 import { checkWhole, type SourceTiming } from './source-options.js';
 
 export interface KubernetesSourceOptions extends SourceTiming {
@@ -151,7 +151,7 @@ class KubernetesSource implements DiscoverySource {
       }
       // Increase the pause if the server closes the watch immediately without an event.
       pauseMs = objects.resourceVersion === before ? Math.min(2 * pauseMs, watchPauseMsMax) : watchPauseMs;
-      await pause(pauseMs, signal);
+      await sleep(systemClock, pauseMs, signal);
     }
   }
 

@@ -11,7 +11,7 @@ import {
   OptionsError,
   type Random,
 } from '@engram/kernel';
-import { systemClock, systemRandom, wallClockMs } from '@engram/kernel/node';
+import { sleep, systemClock, systemRandom, wallClockMs } from '@engram/kernel/node';
 import {
   familyOf,
   AnnouncedNodes,
@@ -23,7 +23,6 @@ import {
 import type { DiscoverySource, SelfRegistration, SourceAnswer, SourceCallOptions } from '../source.js';
 import { decodeFrame, encodeFrame, frameBytesMax, type MulticastFrame } from './multicast-frame.js';
 import { interfacesFor, MulticastSockets, ownHosts } from './multicast-sockets.js';
-import { pause } from './pause.js';
 import { checkWhole, type SourceTiming } from './source-options.js';
 
 /** Options of `multicastSource`. */
@@ -185,7 +184,7 @@ class Multicast implements MulticastSource {
     // Send it twice, because a datagram may be lost.
     for (let times = 0; times < 2 && !signal.aborted; times++) {
       await this.#send(query);
-      await pause(waitMs, signal);
+      await sleep(systemClock, waitMs, signal);
     }
     signal.throwIfAborted();
     return this.#answer();

@@ -1,6 +1,15 @@
 import { after, type Clock } from '../index.js';
 
-/** Resolves when `ms` milliseconds have passed on this clock. */
-export function sleep(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => void after(clock, ms, resolve));
+/** Resolves when `ms` milliseconds have passed on this clock, or as soon as the signal aborts. Never rejects. */
+export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const cancel = after(clock, ms, signal ? end : resolve);
+    signal?.addEventListener('abort', end);
+  });
 }
