@@ -1,5 +1,5 @@
 /** Makes, lists and removes the backups of a node. */
-import { EngramError, type Clock, type ClusterId, type Random } from '@engram/kernel';
+import { EngramError, type Clock, type ClusterId, type Log, type Random } from '@engram/kernel';
 import { BackupDirectory, writeFailure, type FoundBackup, type StartedBackup } from './backup-directory.js';
 import type { BackupNodes } from './backup-nodes.js';
 import { backupFormat, backupIdAt, bytesOf, type BackupManifest, type BackupPart } from './manifest.js';
@@ -20,10 +20,7 @@ export interface BackupsOptions {
   readonly clock: Clock;
   readonly wallClockMs: () => number;
   readonly random: Random;
-  readonly log: {
-    info(details: object, message: string): void;
-    warn(details: object, message: string): void;
-  };
+  readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
 /** How a backup is. */

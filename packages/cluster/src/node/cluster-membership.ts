@@ -13,6 +13,7 @@ import {
   parseClusterId,
   type Clock,
   type ClusterId,
+  type Log,
   type NodeId,
   type Random,
 } from '@engram/kernel';
@@ -57,13 +58,8 @@ export interface ClusterMembershipOptions {
   readonly onMembers?: (members: readonly SwimMember<MemberMetadata>[]) => void;
 }
 
-/** The part of a pino logger that this needs. */
-export interface MembershipErrors {
-  /** Receives problems that do not keep the node from replicating. */
-  warn(details: object, message: string): void;
-  /** Receives the reason why this node takes no part in the cluster, as in `failure`. */
-  error(details: object, message: string): void;
-}
+/** `error` receives the reason why this node takes no part in the cluster, as in `failure`. */
+export type MembershipErrors = Pick<Log, 'warn' | 'error'>;
 
 const fullDiskPauseMs = 1_000;
 
