@@ -3,14 +3,7 @@ import type { Packr as TypedPackr } from 'msgpackr';
 // The entry point without the native addon, which gains next to nothing on such short messages. It has no usable
 // type declarations, so the type comes from the main entry point.
 import { Packr } from 'msgpackr/pack';
-import {
-  addressBytesMax,
-  generationMax,
-  incarnationMax,
-  isAddress,
-  type Identity,
-  type MemberState,
-} from './member.js';
+import { generationMax, incarnationMax, isAddress, type Identity, type MemberState } from './member.js';
 import type { Rejection } from './messages.js';
 import { bucketCount } from './digest.js';
 import type { BroadcastMessage, Channel, Claim, ClaimedMetadata, DigestEntry, Packet, WireMessage } from './wire.js';
@@ -465,6 +458,3 @@ function concat(parts: readonly Uint8Array[]): Uint8Array {
   }
   return whole;
 }
-
-/** Maximum size of a claim in a packet, without metadata. */
-export const claimBytesMax = 1 + 1 + (2 + 64) + (2 + addressBytesMax) + 9 + 9 + (2 + 64) + 9;
