@@ -71,8 +71,6 @@ const datagramAcceptedBytesMax = 8_192;
  *     packet-writer      creates packets                       open-streams   streams for the parts below
  *     full-sync, metadata-pulls, user-messages, id-conflict-check
  *     joining, leaving, reconnect-targets, cluster-identity, stall-guard
- *
- * It is long because it handles every event, and each in a few lines.
  */
 export class SwimCore implements Core<SwimEvent, SwimEffect> {
   readonly #context: SwimContext;

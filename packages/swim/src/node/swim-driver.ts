@@ -97,8 +97,6 @@ const notThere =
 
 /**
  * Runs a core on real sockets. In addition to `SwimNode`, it has the methods that the transports and the seeds call.
- *
- * It is long because it performs every effect, and each in a few lines.
  */
 export class SwimDriver<M> implements SwimNode<M> {
   readonly cluster: ClusterId;

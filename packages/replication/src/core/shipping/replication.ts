@@ -104,8 +104,6 @@ export interface ReplicationStatus {
  *                      ▲                                                │
  *         acknowledged └── count ◀── appended ◀── peer ◀── entries ◀── shipper (recent | log | snapshot)
  * ```
- *
- * It is long because it handles every event, and each in a few lines.
  */
 export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect> {
   readonly #shared: ReplicationContext;
