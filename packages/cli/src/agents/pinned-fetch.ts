@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request, type AgentOptions } from 'node:https';
 import { EngramError, type Fetch } from '@engram/client';
-import { tlsFaultOf } from '../commands/tls-faults.js';
+import { tlsFaultOf } from '../commands/tls-transport.js';
 
 export interface Connection {
   readonly fetch: Fetch;

@@ -8,7 +8,7 @@ import https from 'node:https';
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { partialHeader, sessionHeader, SessionTracker } from '@engram/rpc/headers';
 import type { Wire } from '@engram/api/http/types';
-import { tlsFaultOf } from './tls-faults.js';
+import { tlsFaultOf } from './tls-transport.js';
 
 /** An answer in which these fields may be absent. */
 type MayLack<Answer, Field extends keyof Answer> = Omit<Answer, Field> & Partial<Pick<Answer, Field>>;
