@@ -1,8 +1,6 @@
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
 import { Agent, request, type AgentOptions } from 'node:https';
 import { EngramError, type Fetch } from '@engram/client';
-import { tlsFaultOf } from '../commands/tls-transport.js';
+import { send, tlsFaultOf, trusted } from '../commands/tls-transport.js';
 
 export interface Connection {
   readonly fetch: Fetch;
@@ -11,7 +9,7 @@ export interface Connection {
 
 /** Like `fetch`, for one server: only who has the key of this certificate is believed. */
 export function pinnedFetch(certificate: string): Connection {
-  return httpsFetch({ ca: certificate, allowPartialTrustChain: true, checkServerIdentity: () => undefined });
+  return httpsFetch(trusted(undefined, certificate));
 }
 
 /** Like `fetch`, and trusts this authority if there is one. A refused certificate is an error that clients do not retry. */
@@ -39,8 +37,7 @@ function httpsFetch(options: AgentOptions): Connection {
         headers: headers as Record<string, string>,
         ...(signal && { signal }),
       });
-      asked.end(body);
-      const [answer] = (await once(asked, 'response')) as [IncomingMessage];
+      const answer = await send(asked, body);
       const parts: Buffer[] = [];
       for await (const part of answer) parts.push(part as Buffer);
       const { statusCode: status = 500 } = answer;

@@ -3,12 +3,12 @@
  * `unavailable` without an answer, or `deadline_exceeded` after the timeout. Reads see all earlier writes of the
  * same client, on any node of the cluster.
  */
-import http, { type IncomingMessage, type RequestOptions } from 'node:http';
+import http from 'node:http';
 import https from 'node:https';
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { partialHeader, sessionHeader, SessionTracker } from '@engram/rpc/headers';
 import type { Wire } from '@engram/api/http/types';
-import { tlsFaultOf } from './tls-transport.js';
+import { send, tlsFaultOf, trusted } from './tls-transport.js';
 
 /** An answer in which these fields may be absent. */
 type MayLack<Answer, Field extends keyof Answer> = Omit<Answer, Field> & Partial<Pick<Answer, Field>>;
@@ -308,7 +308,8 @@ export class ApiClient {
       ...(this.#key !== undefined && { authorization: `Bearer ${this.#key}` }),
     };
     try {
-      const answer = await this.#send({ method, path: this.#basePath + path, headers: sent, signal }, options.body);
+      const request = { agent: this.#connections, method, path: this.#basePath + path, headers: sent, signal };
+      const answer = await send(this.#http.request(this.url, request), options.body);
       const { statusCode = 0, headers } = answer;
       const header = (name: string): string | undefined =>
         typeof headers[name] === 'string' ? headers[name] : undefined;
@@ -321,17 +322,6 @@ export class ApiClient {
       this.#signal?.throwIfAborted();
       throw error instanceof EngramError ? error : this.#transportError(error, timeout.aborted);
     }
-  }
-
-  /** Resolves when the answer begins. */
-  #send(options: RequestOptions, body: string | Buffer | undefined): Promise<IncomingMessage> {
-    return new Promise((resolve, reject) => {
-      this.#http
-        .request(this.url, { agent: this.#connections, ...options })
-        .once('response', resolve)
-        .on('error', reject)
-        .end(body);
-    });
   }
 
   #transportError(error: unknown, timedOut: boolean): EngramError {
@@ -352,12 +342,6 @@ export class ApiClient {
       cause: error,
     });
   }
-}
-
-/** What an agent trusts, beside the authorities of the machine if neither is given. */
-function trusted(ca: string | undefined, certificate: string | undefined): https.AgentOptions {
-  if (certificate === undefined) return ca === undefined ? {} : { ca };
-  return { ca: certificate, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
 }
 
 function describeTransportError(error: unknown): string {

@@ -1,3 +1,18 @@
+/** What the clients of a node share: whom they trust, how they send, and the words for a refused certificate. */
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { AgentOptions } from 'node:https';
+
+/** What an agent trusts, beside the authorities of the machine if neither is given. */
+export function trusted(ca: string | undefined, certificate?: string): AgentOptions {
+  if (certificate === undefined) return ca === undefined ? {} : { ca };
+  return { ca: certificate, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
+}
+
+/** Resolves when the response begins. */
+export function send(request: ClientRequest, body: unknown): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => request.once('response', resolve).on('error', reject).end(body));
+}
+
 interface TlsFault {
   readonly reason: string;
   readonly hint: string;
