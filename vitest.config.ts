@@ -40,8 +40,8 @@ export default defineConfig({
         testTimeout: 300_000,
         hookTimeout: 300_000,
         expect: { poll: { timeout: 30_000 } },
-        // Process tests need the build, so they have a configuration and a target of their own.
-        exclude: ['**/node_modules/**', '**/dist/**', '**/out-tsc/**', 'tools/e2e/process/**'],
+        // Process tests and examples need the build, so they have configurations and targets of their own.
+        exclude: ['**/node_modules/**', '**/dist/**', '**/out-tsc/**', 'tools/e2e/{process,examples}/**'],
       },
     })),
   },

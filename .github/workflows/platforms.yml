@@ -28,7 +28,7 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
       - run: npm run platforms
-      - run: node tools/workspace/check-start.mjs
+      - run: node tools/run.mjs tools/workspace/check-start.mjs
 
   # In a container of its own, because the actions of GitHub do not run in Alpine on arm64.
   alpine:
@@ -50,4 +50,4 @@ jobs:
             cp -R /checkout /engram
             cd /engram
             npm run platforms
-            node tools/workspace/check-start.mjs'
+            node tools/run.mjs tools/workspace/check-start.mjs'

@@ -3,12 +3,11 @@
  * directory with an empty home, and uses the result. Each way builds Engram, which takes minutes. `-- global npx` runs only
  * the named ways. It uses the npm on the PATH.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { Terminal } from '../e2e/harness/terminal.ts';
 import { expect, forbidRegistry, run } from './check.mjs';
 import { root } from './ensure-installed.mjs';
 
@@ -63,17 +62,10 @@ async function check(way) {
 
 /** Uses the program that the client starts, after npm's cache was deleted. */
 async function useEngram(way, node, script, options) {
-  const server = spawn(node, [script, 'start', '--data-dir', 'data', '--http-port', '0', '--grpc-port', '0'], options);
-  const ended = once(server, 'exit');
-  let output = '';
-  for (const stream of [server.stdout, server.stderr]) stream.on('data', (chunk) => (output += chunk));
-  const isUp = () => output.includes('  status ');
-  while (!isUp() && server.exitCode === null && server.signalCode === null)
-    await Promise.race([once(server.stdout, 'data'), ended]);
-  expect(`${way}: a node starts`, isUp(), output);
-  if (!isUp()) return;
+  const args = [script, 'start', '--data-dir', 'data', '--http-port', '0', '--grpc-port', '0'];
+  const server = new Terminal(node, args, options);
   try {
-    const address = /http:\/\/[\d.:]+/.exec(output)[0];
+    const address = await server.banner();
     const engram = (...args) => run(node, [script, ...args, '--url', address], options);
     const [stored, recalled] = [await engram('store', 'The grey cat is called Ash'), await engram('recall', 'cat')];
     expect(`${way}: it stores and recalls`, recalled.stdout.includes('called Ash'), { stored, recalled });
@@ -85,8 +77,7 @@ async function useEngram(way, node, script, options) {
     const loaded = await run(node, ['--input-type=module', '-e', optional], { ...options, cwd: join(script, '..') });
     expect(`${way}: it has the S3 client and the runtime for models`, loaded.status === 0, loaded);
   } finally {
-    server.kill('SIGTERM');
-    await ended;
+    await server.kill('SIGTERM');
   }
 }
 

@@ -3,11 +3,10 @@
  * clone. The installed `engram` starts, stores, recalls and stops on every supported version of Node, and every
  * entry point of its libraries can be imported and required. Agents use a cluster of installed nodes. Needs the tarballs.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { Terminal } from '../e2e/harness/terminal.ts';
 import { expect, forbidRegistry, run } from './check.mjs';
 import { root } from './ensure-installed.mjs';
 import { installNode } from './node-versions.mjs';
@@ -84,7 +83,7 @@ try {
   await check(
     'an agent recalls from one node what another told a node that was killed',
     process.execPath,
-    ['--conditions=@engram/source', '--import', 'tsx', 'installed-agents.ts', project],
+    [...process.execArgv, 'installed-agents.ts', project],
     { cwd: import.meta.dirname, timeout: 3 * LIMIT_MS },
   );
   await setUp;
@@ -125,35 +124,15 @@ async function useServer(node) {
   const env = { ...process.env, PATH: `${node}${delimiter}${process.env.PATH}` };
   const version = (await run('node', ['--version'], { env })).stdout.trim();
   const data = mkdtempSync(join(scratch, 'data-'));
-  const server = spawn(...command('engram', 'start', '--data-dir', data, '--http-port', '0', '--grpc-port', '0'), {
-    cwd: project,
-    env,
-    timeout: LIMIT_MS,
-  });
-  let output = '';
-  for (const stream of [server.stdout, server.stderr]) stream.on('data', (chunk) => (output += chunk));
-  const ended = once(server, 'exit');
-  const ready = (async () => {
-    while (!output.includes('  status ')) await once(server.stdout, 'data');
-    return true;
-  })();
-  const started = await Promise.race([ready, ended.then(() => false)]);
-  if (started) {
-    const url = ['--url', /http:\/\/[\d.:]+/.exec(output)[0]];
-    const stored = await run(...command('engram', 'store', 'The grey cat is called Ash', ...url), {
-      env,
-      timeout: LIMIT_MS,
-    });
-    const recalled = await run(...command('engram', 'recall', 'cat', ...url), { env, timeout: LIMIT_MS });
-    expect(`Node ${version}: engram stores and recalls`, recalled.stdout.includes('called Ash'), { stored, recalled });
-    // On Windows every signal ends the process at once.
-    if (isWindows) await fetch(`${url[1]}/api/v1/shutdown`, { method: 'POST' });
-    else server.kill('SIGTERM');
-  }
-  const [status, signal] = await ended;
-  expect(
-    `Node ${version}: engram starts and stops`,
-    started && status === 0,
-    `It ended with ${status ?? signal}.\n${output}`,
-  );
+  const start = command('engram', 'start', '--data-dir', data, '--http-port', '0', '--grpc-port', '0');
+  const server = new Terminal(...start, { cwd: project, env, timeout: LIMIT_MS });
+  const url = await server.banner();
+  const engram = (...args) => run(...command('engram', ...args, '--url', url), { env, timeout: LIMIT_MS });
+  const [stored, recalled] = [await engram('store', 'The grey cat is called Ash'), await engram('recall', 'cat')];
+  expect(`Node ${version}: engram stores and recalls`, recalled.stdout.includes('called Ash'), { stored, recalled });
+  // On Windows every signal ends the process at once.
+  if (isWindows) await fetch(`${url}/api/v1/shutdown`, { method: 'POST' });
+  else server.process.kill('SIGTERM');
+  const status = await server.ended;
+  expect(`Node ${version}: engram starts and stops`, status === 0, `It ended with ${status}.\n${server.output}`);
 }

@@ -2,18 +2,17 @@
  * Runs `npm start` as a newcomer would type it, and the three lines of the README as printed. Ports and data
  * directory are separate, so that a node which already runs on this machine is not affected.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { commandsIn, readmeOf } from '../e2e/examples/readme.ts';
+import { freePorts } from '../e2e/harness/free-ports.ts';
+import { Terminal } from '../e2e/harness/terminal.ts';
 import { expect } from './check.mjs';
 import { root } from './ensure-installed.mjs';
 
-const START_LIMIT_MS = 60_000;
-
-const [httpPort, grpcPort] = await Promise.all([freePort(), freePort()]);
+const [httpPort, grpcPort] = await freePorts(2);
 const url = `http://127.0.0.1:${httpPort}`;
 const data = mkdtempSync(join(tmpdir(), 'engram-start-'));
 
@@ -21,18 +20,11 @@ const isWindows = process.platform === 'win32';
 const flags = ['--data-dir', data, '--http-port', `${httpPort}`, '--grpc-port', `${grpcPort}`];
 // On Windows npm is a batch file, which only a shell can start.
 const [command, ...args] = isWindows ? [`npm start -- "${flags.join('" "')}"`] : ['npm', 'start', '--', ...flags];
-const node = spawn(command, args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'], shell: isWindows });
-const exited = once(node, 'exit');
-let banner = '';
-node.stdout.on('data', (chunk) => (banner += chunk));
+const node = new Terminal(command, args, { cwd: root, shell: isWindows });
 
 try {
-  const began = Date.now();
-  while (!banner.includes('status')) {
-    if (node.exitCode !== null || Date.now() - began > START_LIMIT_MS)
-      throw new Error(`npm start printed no banner:\n${banner}`);
-    await new Promise((settle) => setTimeout(settle, 50));
-  }
+  await node.banner();
+  const banner = node.stdout;
   for (const part of ['engram 0.', 'node-', url, `127.0.0.1:${grpcPort}`, data])
     expect(`the banner names ${part}`, banner.includes(part), banner);
 
@@ -44,19 +36,22 @@ try {
     .filter((line) => /^ {2}(store|recall|status) {2,}/.test(line))
     .map((line) => line.trim().replace(/^\w+\s+/, ''));
   expect('the banner shows three lines', shown.length === 3, banner);
-  for (const line of shown.filter((each) => hasCurl || !each.startsWith('curl ')))
-    expect(`the banner’s line works: ${line}`, run(line).status === 0, run(line));
+  for (const line of shown.filter((each) => hasCurl || !each.startsWith('curl '))) {
+    const result = run(line);
+    expect(`the banner’s line works: ${line}`, result.status === 0, result);
+  }
 } finally {
   // On Windows a signal would end only the shell around npm.
-  if (isWindows) spawnSync('taskkill', ['/pid', `${node.pid}`, '/t', '/f']);
-  else node.kill('SIGTERM');
-  await exited;
+  if (isWindows) spawnSync('taskkill', ['/pid', `${node.process.pid}`, '/t', '/f']);
+  else node.process.kill('SIGTERM');
   expect('stopping npm stops the node', await gone(), `${url} still answers`);
   rmSync(data, { recursive: true, force: true, maxRetries: 10 });
 }
 
 function checkReadme() {
-  const [store, recall, status] = readmeLines();
+  const [store, recall, status] = commandsIn(readmeOf('.'))
+    .find(([first]) => first.startsWith('curl '))
+    .map((line) => line.replaceAll('127.0.0.1:7432', `127.0.0.1:${httpPort}`));
   const stored = run(store);
   expect('the README’s store line stores', stored.stdout.includes('"durability"'), stored);
   const recalled = run(recall);
@@ -67,16 +62,6 @@ function checkReadme() {
     said.status === 0 && /alive: 0/.test(said.stdout),
     said,
   );
-}
-
-/** The lines of the README's shell block that begins with curl, with the port of this run. */
-function readmeLines() {
-  const blocks = [...readFileSync(join(root, 'README.md'), 'utf8').matchAll(/```sh\n([\s\S]*?)```/g)].map(([, text]) =>
-    text.trim().split('\n'),
-  );
-  return blocks
-    .find(([first]) => first.startsWith('curl '))
-    .map((line) => line.replaceAll('127.0.0.1:7432', `127.0.0.1:${httpPort}`));
 }
 
 function run(line) {
@@ -96,13 +81,4 @@ async function gone() {
     await new Promise((settle) => setTimeout(settle, 100));
   }
   return false;
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  server.close();
-  await once(server, 'close');
-  return port;
 }

@@ -11,11 +11,7 @@ export function expect(what, holds, evidence) {
   console.log(typeof evidence === 'string' ? evidence : JSON.stringify(evidence, null, 2));
 }
 
-/**
- * @returns {Promise<{ status: number | string, stdout: string, stderr: string }>} never rejects; a status other than
- * 0
- *   tells how the process ended
- */
+/** @returns {Promise<{ status: number | string, stdout: string, stderr: string }>} never rejects */
 export function run(command, args, options = {}) {
   return new Promise((settle) => {
     execFile(command, args, { encoding: 'utf8', maxBuffer: 64 * 1024 * 1024, ...options }, (error, stdout, stderr) => {
@@ -24,19 +20,10 @@ export function run(command, args, options = {}) {
   });
 }
 
-/** Runs the same work for each item, two at a time. */
-export async function forEachOf(items, work) {
-  const queue = [...items];
-  const worker = async () => {
-    while (queue.length > 0) await work(queue.shift());
-  };
-  await Promise.all([worker(), worker()]);
-}
-
 /**
  * A registry for the scope `@engram` that has nothing. `close()` fails the check if it was asked.
  *
- * @returns {Promise<{ npmrc: string, close(): void }>}
+ * @returns {Promise<{ npmrc: string, asked: string[], close(): void }>}
  */
 export async function forbidRegistry() {
   const asked = [];
@@ -47,6 +34,7 @@ export async function forbidRegistry() {
   await once(server, 'listening');
   return {
     npmrc: `@engram:registry=http://127.0.0.1:${server.address().port}/\n`,
+    asked,
     close() {
       server.close();
       server.closeAllConnections();

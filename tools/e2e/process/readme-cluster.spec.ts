@@ -1,15 +1,15 @@
 /** The commands of "Three nodes" in the server's README, as printed, but with other ports and their own directory. */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { commandsIn, readmeOf } from '../examples/readme.js';
 import { freePorts } from '../harness/free-ports.js';
+import { Terminal } from '../harness/terminal.js';
+import { root } from '../releases/releases.js';
 
-const root = resolve(import.meta.dirname, '../../..');
-const readme = readFileSync(join(root, 'apps/server/README.md'), 'utf8');
-const [, section = ''] = /^## Three nodes$([^]*?)^## /m.exec(readme) ?? [];
-const lines = (/```sh\n([^]*?)```/.exec(section)?.[1] ?? '').trim().split('\n');
+const lines = commandsIn(readmeOf('apps/server', 'Three nodes'))[0]!;
 
 /** The ports that the README uses: HTTP, gRPC and SWIM of each of the three nodes. */
 const printed = ['7432', '50051', '7946', '7433', '50052', '7947', '7434', '50053', '7948'];
@@ -17,7 +17,7 @@ const printed = ['7432', '50051', '7946', '7433', '50052', '7947', '7434', '5005
 let directory: string;
 let environment: NodeJS.ProcessEnv;
 let here: (line: string) => string;
-const started: ChildProcess[] = [];
+const started: Terminal[] = [];
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'engram-readme-'));
@@ -37,35 +37,18 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  // The shell may start the node as its child, so the whole process group is ended.
-  await Promise.all(
-    started.map(
-      (child) =>
-        new Promise((settle) => {
-          if (child.exitCode !== null || child.signalCode !== null) return settle(undefined);
-          child.once('close', settle);
-          process.kill(-child.pid!, 'SIGKILL');
-        }),
-    ),
-  );
+  await Promise.all(started.map(kill));
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Resolves when the node has printed its banner. */
-function startNode(line: string): Promise<void> {
-  const child = spawn('sh', ['-c', line], {
-    cwd: root,
-    env: environment,
-    detached: true,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  started.push(child);
-  let output = '';
-  return new Promise((settle, fail) => {
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (text: Buffer) => (output += text.toString()).includes('  status  ') && settle());
-    child.once('close', (code) => fail(new Error(`${line} ended with ${code}:\n${output}`)));
-  });
+/** The shell may start the node as its child, so the whole process group is ended. */
+async function kill({ process: shell, ended }: Terminal): Promise<void> {
+  if (shell.exitCode === null && shell.signalCode === null) process.kill(-shell.pid!, 'SIGKILL');
+  await ended;
+}
+
+function type(line: string) {
+  return spawnSync('sh', ['-c', here(line)], { cwd: root, env: environment, encoding: 'utf8', timeout: 60_000 });
 }
 
 /** Waits with requests, which cost far less CPU than a command that is repeated. */
@@ -83,30 +66,22 @@ test('three nodes form one cluster and keep three replicas; without a majority, 
     lines.filter((line) => !line.includes(' start ')),
   ];
   expect([starts.length, others]).toEqual([3, ['engram cluster init', 'engram members']]);
-  for (const line of starts) await startNode(here(line));
-  const [init, members] = others.map(
-    (line) => () =>
-      spawnSync('sh', ['-c', here(line)], { cwd: root, env: environment, encoding: 'utf8', timeout: 60_000 }),
-  );
-  expect(init!()).toMatchObject({ status: 0, stdout: expect.stringContaining('formed cluster engram') as string });
+  for (const line of starts) {
+    started.push(new Terminal('sh', ['-c', here(line)], { cwd: root, env: environment, detached: true }));
+    await started.at(-1)!.banner();
+  }
+  expect(type(others[0]!)).toMatchObject({ status: 0, stdout: expect.stringContaining('formed cluster engram') });
   await whenFirstNodeIs('healthy');
-  await expect.poll(() => members!().stdout.match(/│ alive /g)?.length, { timeout: 60_000 }).toBe(3);
-  const status = (): { code: number | null; stdout: string } => {
-    const { status: code, stdout } = spawnSync('sh', ['-c', here('engram status')], {
-      cwd: root,
-      env: environment,
-      encoding: 'utf8',
-      timeout: 60_000,
-    });
-    return { code, stdout };
-  };
+  await expect.poll(() => type(others[1]!).stdout.match(/│ alive /g)?.length).toBe(3);
   await expect
-    .poll(status, { timeout: 60_000 })
-    .toEqual({ code: 0, stdout: expect.stringMatching(/ healthy .* quorum, 3 copies /) as string });
-  for (const { pid } of started.slice(1)) process.kill(-pid!, 'SIGKILL');
+    .poll(() => type('engram status'))
+    .toMatchObject({ status: 0, stdout: expect.stringMatching(/ healthy .* quorum, 3 copies /) });
+  await Promise.all(started.slice(1).map(kill));
   await whenFirstNodeIs('no_quorum');
-  await expect.poll(status, { timeout: 60_000 }).toEqual({
-    code: 4,
-    stdout: expect.stringMatching(/ no_quorum .* no new writes [^]*majority of the voters/) as string,
-  });
+  await expect
+    .poll(() => type('engram status'))
+    .toMatchObject({
+      status: 4,
+      stdout: expect.stringMatching(/ no_quorum .* no new writes [^]*majority of the voters/),
+    });
 });

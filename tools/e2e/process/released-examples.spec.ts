@@ -1,8 +1,8 @@
 /** Every example in a README of a release runs on today's build, and prints what it printed then. */
 import { test } from 'vitest';
+import { runExample } from '../examples/run-example.js';
 import { readExamples } from '../releases/examples.js';
 import { recordOf, releases, root } from '../releases/releases.js';
-import { runExample } from '../releases/run-example.js';
 
 const all = releases.flatMap((release) =>
   readExamples(recordOf(release, 'examples.txt')).map((example) => ({ release, ...example })),

@@ -1,14 +1,12 @@
 /** The examples in the READMEs and in `docs/examples` of a release, and the text in which they are recorded. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runExample } from './run-example.js';
+import { examplesIn, type Example } from '../examples/readme.js';
+import { asksOtherServices, runExample } from '../examples/run-example.js';
 
-export interface Example {
+interface Recorded extends Example {
   /** `packages/swim/README.md 2` for the second block of JavaScript or TypeScript in that file. */
   readonly name: string;
-  readonly code: string;
-  /** What it prints. Undefined if that varies. */
-  readonly output?: string | undefined;
 }
 
 const heading = '=== ';
@@ -17,11 +15,11 @@ const prints = '--- prints\n';
 /** Runs every example on the build of its own checkout. Returns the record of those that work, and prints the others. */
 export async function recordExamples(checkout: string): Promise<string> {
   let record = '';
-  for (const { name, code } of [...examplesIn(checkout), ...exampleFilesIn(checkout)]) {
+  for (const { name, code } of [...readmeExamplesIn(checkout), ...exampleFilesIn(checkout)]) {
     try {
       if (!/^import /m.test(code)) throw new Error('it is a fragment');
       const [first, second] = [await runExample(code, checkout), await runExample(code, checkout)];
-      record += `${heading}${name}\n${code}${first !== undefined && first === second ? prints + first : ''}`;
+      record += `${heading}${name}\n${code}${first === second && !asksOtherServices(code) ? prints + first : ''}`;
     } catch (error) {
       console.log(`Left out ${name}: ${(error as Error).message}`);
     }
@@ -29,7 +27,7 @@ export async function recordExamples(checkout: string): Promise<string> {
   return record;
 }
 
-export function readExamples(file: string): Example[] {
+export function readExamples(file: string): Recorded[] {
   return readFileSync(file, 'utf8')
     .replaceAll('\r\n', '\n')
     .split(new RegExp(`^${heading}`, 'm'))
@@ -41,20 +39,21 @@ export function readExamples(file: string): Example[] {
     });
 }
 
-function examplesIn(checkout: string): Example[] {
+function readmeExamplesIn(checkout: string): Recorded[] {
   const readmes = ['packages', 'apps'].flatMap((folder) =>
     readdirSync(join(checkout, folder)).map((name) => `${folder}/${name}/README.md`),
   );
   return ['README.md', ...readmes]
     .filter((file) => existsSync(join(checkout, file)))
     .flatMap((file) =>
-      [
-        ...readFileSync(join(checkout, file), 'utf8').matchAll(/```(?:js|ts|javascript|typescript)\n([\s\S]*?)```/g),
-      ].map(([, code = ''], index) => ({ name: `${file} ${index + 1}`, code })),
+      examplesIn(readFileSync(join(checkout, file), 'utf8')).map(({ code }, at) => ({
+        name: `${file} ${at + 1}`,
+        code,
+      })),
     );
 }
 
-function exampleFilesIn(checkout: string): Example[] {
+function exampleFilesIn(checkout: string): Recorded[] {
   const directory = join(checkout, 'docs/examples');
   return (existsSync(directory) ? readdirSync(directory) : [])
     .filter((file) => file.endsWith('.ts'))

@@ -107,6 +107,19 @@ export function stepsOf(page: string, whyNot: (need: string) => string | undefin
   return steps;
 }
 
+/** Every block of a page, with the output below it. */
+export function blocksOf(page: string): (Fence & { readonly output: Output | undefined })[] {
+  const lines = page.split(/\r?\n/);
+  const blocks = [];
+  for (let at = 0; at < lines.length; at += 1) {
+    const fence = fenceAt(lines, at);
+    if (fence === undefined) continue;
+    blocks.push({ ...fence, output: outputBelow(lines, fence.to) });
+    at = fence.to - 1;
+  }
+  return blocks;
+}
+
 /** Replaces the output below a command. */
 export function withOutput(page: string, { from, to, indent }: Output, actual: string): string {
   const lines = page.split('\n');

@@ -1,18 +1,17 @@
 /**
  * Runs an example of a README as a program, with the packages that a checkout has built. Only its addresses are
- * changed, so that it reaches nothing but what is started here.
+ * changed, so that it reaches the servers that are started here.
  */
-import { execFile } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { transform } from 'esbuild';
 import { freePorts } from '../harness/free-ports.js';
 import { startServerProcess, type ServerProcess } from '../harness/server-process.js';
+import { Terminal } from '../harness/terminal.js';
 
 const limitMs = 120_000;
 const httpOfEngram = '127.0.0.1:7432';
@@ -23,11 +22,17 @@ const ownSwim = /127\.0\.0\.1:1?794[67]\b/g;
 const others = /127\.0\.0\.1:(5300|8500|2379|6443)\b/g;
 const multicastGroup = /group: '(239\.[\d.]+):\d+'/g;
 
+/** Whether what an example prints is the report of a service which is not there. */
+export function asksOtherServices(code: string): boolean {
+  return code.search(others) >= 0 || code.includes('awsSource');
+}
+
 /**
- * @returns What it printed, or undefined if that is the report of a service which is not there.
+ * @param project of a reader: it imports from there, and has this environment, so it may download a model
+ * @returns What it printed.
  * @throws Error with its output if it fails or does not end
  */
-export async function runExample(code: string, checkout: string): Promise<string | undefined> {
+export async function runExample(code: string, checkout: string, project?: string): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'engram-example-'));
   const [swimPort, refusingPort] = (await freePorts(2)) as [number, number];
   const [swim, refusing] = [`127.0.0.1:${swimPort}`, `127.0.0.1:${refusingPort}`];
@@ -44,11 +49,9 @@ export async function runExample(code: string, checkout: string): Promise<string
       .replaceAll(grpcOfEngram, server?.grpcAddress ?? '');
     const program = await transform(local, { loader: 'ts', target: 'node20' });
     writeFileSync(join(directory, 'example.mjs'), program.code);
-    symlinkSync(join(checkout, 'node_modules'), join(directory, 'node_modules'), 'junction');
-    const output = await (code.includes('SIGINT')
-      ? run(directory, refusing, ['api-1', swim], true)
-      : run(directory, refusing, [], false));
-    return local.includes(refusing) || code.includes('awsSource') ? undefined : output;
+    symlinkSync(join(project ?? checkout, 'node_modules'), join(directory, 'node_modules'), 'junction');
+    const env = project === undefined ? isolated(directory, refusing) : process.env;
+    return await run(directory, env, code.includes('SIGINT') ? ['api-1', swim] : []);
   } finally {
     stopRefusing();
     await server?.kill('SIGKILL');
@@ -56,9 +59,9 @@ export async function runExample(code: string, checkout: string): Promise<string
   }
 }
 
-/** @param isService Whether it runs until Ctrl-C, which it gets after its first output. */
-async function run(directory: string, refusing: string, args: readonly string[], isService: boolean): Promise<string> {
-  const env = {
+/** Without the credentials of this machine, and without a way to its cloud. */
+function isolated(directory: string, refusing: string): NodeJS.ProcessEnv {
+  return {
     SystemRoot: process.env['SystemRoot'],
     HOME: directory,
     USERPROFILE: directory,
@@ -67,17 +70,17 @@ async function run(directory: string, refusing: string, args: readonly string[],
     AWS_ENDPOINT_URL: `http://${refusing}`,
     HF_ENDPOINT: `http://${refusing}`,
   };
+}
+
+/** @param args Only a service has them. It runs until Ctrl-C, which it gets after its first output. */
+async function run(directory: string, env: NodeJS.ProcessEnv, args: readonly string[]): Promise<string> {
   const options = { cwd: directory, env, timeout: limitMs, killSignal: 'SIGKILL' } as const;
-  const running = promisify(execFile)(process.execPath, ['example.mjs', ...args], options);
-  if (isService) running.child.stdout?.once('data', () => running.child.kill('SIGINT'));
-  try {
-    return (await running).stdout;
-  } catch (error) {
-    const { signal, stdout } = error as { signal?: string; stdout: string };
-    // Windows cannot deliver the signal, and ends the process instead.
-    if (process.platform === 'win32' && signal === 'SIGINT') return stdout;
-    throw error;
-  }
+  const terminal = new Terminal(process.execPath, ['example.mjs', ...args], options);
+  if (args.length > 0) terminal.process.stdout!.once('data', () => void terminal.kill('SIGINT'));
+  const status = await terminal.ended;
+  // Windows cannot deliver the signal, and ends the process instead.
+  if (status === 0 || (process.platform === 'win32' && status === 'SIGINT')) return terminal.stdout;
+  throw new Error(`it ended with ${status}:\n${terminal.output}`);
 }
 
 /** Stands for every service that is not there: closes connections, and answers datagrams as a DNS server that refuses. */

@@ -1,0 +1,1 @@
+export { default } from '../process/vitest.config.js';
