@@ -2,8 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { createProjectGraphAsync } from '@nx/devkit';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+// The rule for layers reads the project graph from Nx's cache, which does not exist in a fresh clone.
+import './project-graph.js';
 
 const root = resolve(import.meta.dirname, '../../..');
 /** Oxlint reads only files. In the real workspace, targets that run at the same time would see the planted ones. */
@@ -20,9 +21,7 @@ function plant(folder: string, text: string): () => string[] {
   return () => diagnostics.filter(({ filename }) => basename(filename) === name).map(({ code }) => code);
 }
 
-beforeAll(async () => {
-  // The rule for layers reads the project graph from Nx's cache, which does not exist in a fresh clone.
-  await createProjectGraphAsync({ exitOnError: false });
+beforeAll(() => {
   for (const file of [
     '.oxlintrc.json',
     'nx.json',
