@@ -35,7 +35,17 @@ const unnamed = {
   '@engram/kernel': ['Id'],
   '@engram/memory': ['Database', 'DeprecatedStoreMethods'],
   '@engram/replication': ['EffectKinds', 'LegacyEvent', 'LegacyWireMessage', 'Renamed'],
-  '@engram/rpc': ['HandlerOf', 'PartialHandlerOf', 'MessageFns', 'Builtin'],
+  '@engram/rpc': [
+    'HandlerOf',
+    'MemoryContract',
+    'Requiring',
+    'FirstMethods',
+    'SecondMethods',
+    'ResponseOf',
+    'StreamsOf',
+    'MessageFns',
+    'Builtin',
+  ],
   '@engram/swim': [
     'WithoutMember',
     'ByEpoch',
