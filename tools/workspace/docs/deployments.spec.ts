@@ -61,7 +61,9 @@ describe('the alerts', () => {
     ['are valid for Prometheus', ['check', 'config', join(prometheus, 'prometheus.yml')]],
     ['fire, and clear when the cause is gone', ['test', 'rules', ...tests]],
   ])('%s', { meta: { skipReason: 'promtool is not installed' } }, (_what, command) => {
-    const { status, stdout, stderr } = spawnSync('promtool', command, { encoding: 'utf8' });
+    // Most of its CPU time would go into collecting garbage.
+    const env = { ...process.env, GOGC: '400', GOMAXPROCS: '1' };
+    const { status, stdout, stderr } = spawnSync('promtool', command, { encoding: 'utf8', env });
     expect({ status, output: stdout + stderr }).toMatchObject({ status: 0 });
   });
 });
