@@ -17,7 +17,7 @@ export interface Requests {
 }
 
 /** Whether a status means that the server cannot accept the request at the moment. */
-export function isRefusal(status: number): boolean {
+function isRefusal(status: number): boolean {
   return status === 503 || status === 504;
 }
 

@@ -19,7 +19,7 @@ export interface Count {
   readonly problem?: string;
 }
 
-export const playgroundSpace = 'playground';
+const playgroundSpace = 'playground';
 /** More would only make the reading slow. */
 const writtenMax = 10_000;
 const betweenWritesMs = 50;

@@ -6,7 +6,7 @@ import { askAll, figuresOf, type Figures, type Outcome, type Search } from './me
 import { searchPlain, table } from './report.js';
 
 /** The conversations by which the models, their weights and the related words were chosen. */
-export const modelsChosenOn: readonly string[] = ['kitchen', '26', '30', '41'];
+const modelsChosenOn: readonly string[] = ['kitchen', '26', '30', '41'];
 
 /** A way to answer questions. */
 export interface System {

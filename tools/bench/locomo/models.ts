@@ -31,11 +31,7 @@ export async function withModels(
 }
 
 /** The vectors of all turns and questions. */
-export function vectorsBy(
-  model: string,
-  conversations: readonly Conversation[],
-  cacheDirectory: string,
-): Promise<Vectors> {
+function vectorsBy(model: string, conversations: readonly Conversation[], cacheDirectory: string): Promise<Vectors> {
   const texts = conversations.flatMap(({ turns, questions }) => [
     ...turns.map(({ content }) => ['text', content] as const),
     ...questions.map(({ text }) => ['question', text] as const),
@@ -61,7 +57,7 @@ export async function keptVectors(
   }
 }
 
-export async function keptReranker(model: string, cacheDirectory: string): Promise<Reranker> {
+async function keptReranker(model: string, cacheDirectory: string): Promise<Reranker> {
   const reranker = await openReranker({ model, cacheDirectory });
   const kept = keptResults(cacheDirectory, model);
   return {

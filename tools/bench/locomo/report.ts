@@ -7,7 +7,7 @@ import { PlainBm25 } from './plain-bm25.js';
  * The conversations that were used to tune the constants of recall: five of LoCoMo, and two whose questions use
  * other words than the evidence.
  */
-export const tunedOn: readonly string[] = ['26', '30', '41', '42', '43', 'field', 'kitchen'];
+const tunedOn: readonly string[] = ['26', '30', '41', '42', '43', 'field', 'kitchen'];
 
 export interface Row {
   readonly name: string;

@@ -1,5 +1,5 @@
 /** How many times faster the alerts are tried out than they work. */
-export const speed = 12;
+const speed = 12;
 
 const secondsOf = { s: 1, m: 60, h: 3_600, d: 86_400 };
 

@@ -10,7 +10,7 @@ import { freePorts } from '../harness/free-ports.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
 
 const spaces = ['travel', 'code', 'planned'] as const;
-export const clusterNames = ['one', 'two', 'three'] as const;
+const clusterNames = ['one', 'two', 'three'] as const;
 
 /** Writes `single`, `backup`, `export.jsonl`, `cluster`, `memory`, `engine` and `contents.json` into a directory. */
 export async function writeStoredData(checkout: string, directory: string): Promise<void> {
