@@ -10,7 +10,7 @@ import { recordBuild } from './tools/workspace/require-build.mjs';
  *
  * @param {readonly string[]} entry Entry points, e.g. `['src/index.ts', 'src/core/index.ts']`.
  * @param {readonly string[]} [bundled] Development dependencies that become part of the build. Their licenses are copied.
- * @param {() => void} [finish] Adds further files to `dist`.
+ * @param {() => void | Promise<void>} [finish] Adds further files to `dist`.
  * @returns {import('tsup').Options}
  */
 export function application(entry, bundled = [], finish = undefined) {
@@ -24,7 +24,7 @@ export function application(entry, bundled = [], finish = undefined) {
     noExternal: [...bundled],
     onSuccess: async () => {
       bundled.forEach(copyLicense);
-      finish?.();
+      await finish?.();
       recordBuild(process.cwd());
     },
   };

@@ -43,15 +43,20 @@ if (argv[0] !== 'start') {
     });
 }
 
-process.exitCode = await runCli(argv, cli, process);
-// A stopped node has closed everything. A handle that was left open, or a node that is still starting, must not keep the
-// process alive.
-if (argv[0] === 'start' || argv[0] === 'mcp' || argv[0] === 'remind') {
-  // Outside Linux, output to a pipe or a terminal may still be queued.
-  const queued = [process.stdout, process.stderr].filter((stream) => stream.writableLength > 0);
-  await Promise.race([
-    Promise.all(queued.map((stream) => new Promise((done) => stream.write('', done)))),
-    pause(2_000),
-  ]);
-  process.exit();
+/** The bundle is a script, which cannot wait at its top level. */
+export const finished: Promise<void> = run();
+
+async function run(): Promise<void> {
+  process.exitCode = await runCli(argv, cli, process);
+  // A stopped node has closed everything. A handle that was left open, or a node that is still starting, must not keep the
+  // process alive.
+  if (argv[0] === 'start' || argv[0] === 'mcp' || argv[0] === 'remind') {
+    // Outside Linux, output to a pipe or a terminal may still be queued.
+    const queued = [process.stdout, process.stderr].filter((stream) => stream.writableLength > 0);
+    await Promise.race([
+      Promise.all(queued.map((stream) => new Promise((done) => stream.write('', done)))),
+      pause(2_000),
+    ]);
+    process.exit();
+  }
 }

@@ -68,7 +68,7 @@ export function programDigest(packages: readonly ProgramPackage[]): string {
     const built = join(source, 'dist');
     if (!isOurs(manifest.name) || !existsSync(built)) continue;
     for (const file of readdirSync(built, { recursive: true, encoding: 'utf8' }).sort())
-      if (file.endsWith('.js')) digest.update(readFileSync(join(built, file)));
+      if (/\.c?js$/.test(file)) digest.update(readFileSync(join(built, file)));
   }
   return digest.digest('hex').slice(0, 12);
 }

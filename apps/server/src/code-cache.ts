@@ -1,0 +1,94 @@
+/** Keeps what V8 compiled for the next process. Node.js has such a cache only from version 22 on. */
+import {
+  closeSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+  type Stats,
+} from 'node:fs';
+import { join } from 'node:path';
+import { Script } from 'node:vm';
+import zlib from 'node:zlib';
+
+export interface CachedScript {
+  readonly script: Script;
+  /** Stores the code of the functions that have run so far. Does nothing if the cache has code already, or cannot be written. */
+  readonly save: () => void;
+}
+
+/** Every build, version of Node.js and variant has a file of some megabytes. */
+const filesMax = 24;
+
+/**
+ * Compiles an ASCII file, with the code in `directory` if that is usable.
+ *
+ * @param variant separates the runs of one script that need different code
+ */
+export function compileCached(file: string, directory: string | undefined, variant: string): CachedScript {
+  const source = readFileSync(file);
+  const compile = (cachedData?: Buffer) =>
+    new Script(source.toString('latin1'), { filename: file, ...(cachedData && { cachedData }) });
+  // `crc32` is missing before Node.js 22.2, apart from 20.
+  if (directory === undefined || zlib.crc32 === undefined) return { script: compile(), save: () => undefined };
+
+  // Of the source V8 compares only the length. The code contains the path, for stack traces.
+  const key = [source, `${file} ${variant}`].map((part) => zlib.crc32(part).toString(16));
+  const entry = join(directory, [process.version, process.arch, ...key].join('-'));
+  const code = read(directory, entry);
+  const script = compile(code);
+  let isSaved = code !== undefined && !script.cachedDataRejected;
+  const save = () => {
+    if (!isSaved) write(directory, entry, script);
+    isSaved = true;
+  };
+  return { script, save };
+}
+
+/** An entry is a checksum followed by the code. V8 does not verify the code, and would crash on a damaged one. */
+function read(directory: string, entry: string): Buffer | undefined {
+  let fd: number | undefined;
+  try {
+    fd = openSync(entry, 'r');
+    if (!isOwn(statSync(directory)) || !isOwn(fstatSync(fd))) return undefined;
+    const bytes = readFileSync(fd);
+    const code = bytes.subarray(8);
+    return bytes.readDoubleLE() === zlib.crc32(code) ? code : undefined;
+  } catch {
+    return undefined;
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+  }
+}
+
+function write(directory: string, entry: string, script: Script): void {
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    if (!isOwn(statSync(directory))) return;
+    const newestFirst = readdirSync(directory)
+      .map((name) => join(directory, name))
+      .map((path) => ({ path, written: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
+      .sort((a, b) => b.written - a.written);
+    for (const { path } of newestFirst.slice(filesMax - 1)) rmSync(path, { force: true });
+
+    const code = script.createCachedData();
+    // Eight bytes keep the code aligned, so that V8 need not copy it.
+    const checksum = Buffer.alloc(8);
+    checksum.writeDoubleLE(zlib.crc32(code));
+    const partial = `${entry}.${process.pid}`;
+    writeFileSync(partial, Buffer.concat([checksum, code]), { mode: 0o600 });
+    renameSync(partial, entry);
+  } catch {
+    // The next process compiles again.
+  }
+}
+
+/** Whoever can write the cache can run code as this user. Windows has no modes, and protects the profile of a user. */
+function isOwn({ uid, mode }: Stats): boolean {
+  return process.geteuid === undefined || (uid === process.geteuid() && (mode & 0o022) === 0);
+}
