@@ -171,7 +171,7 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     keys.length === 0 &&
     !keyring &&
     options.allowUnauthenticated !== true &&
-    !/^(127\.|localhost$|\[::1\]$)/.test(host)
+    !/^(127\.[\d.]+|localhost|\[::1\])$/.test(host)
   )
     throw new OptionsError(
       'keys',

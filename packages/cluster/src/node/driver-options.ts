@@ -1,21 +1,18 @@
-import type { Clock, NodeId, Random, SpaceId } from '@engram/kernel';
+import type { Clock, Log, NodeId, Random, SpaceId } from '@engram/kernel';
 import type { ClusterMap, MapChange } from '@engram/placement';
 import type { LogFileSystem } from '@engram/replication';
 import type { AckLevel, PeerLag, ReplicationOptions } from '@engram/replication/core';
 import type { PeerKeys } from '@engram/rpc';
 import type { BootstrapPolicies, ClusterCoreOptions, ReadableFormats } from '../core/index.js';
 import type { ExternalEngine } from './external-engine.js';
-import type { PeerLinksOptions, PeerLog } from './transport/peer-links.js';
+import type { PeerLinksOptions } from './transport/peer-links.js';
 
 /** Identity, policies and limits of a node, and the callbacks that report what happens to it. */
 export interface ReplicatedNodeOptions {
   readonly nodeId: NodeId;
   readonly dataDirectory: string;
   readonly random: Random;
-  readonly log: PeerLog & {
-    /** Receives the failure after which this node takes no more writes. */
-    error(details: object, message: string): void;
-  };
+  readonly log: Log;
   /** Keys with which the nodes of the cluster authenticate each other. @default nothing */
   readonly keys?: PeerKeys | undefined;
   readonly founding: BootstrapPolicies;

@@ -222,6 +222,7 @@ test('keys are rotated while the nodes run, and a node with only the new key joi
 test.each([
   [{ discovery: ['10.0.0.1:7946'] }, /discovery.*sources of @engram\/discovery/],
   [{ keyring: ['a key'] }, /keyring.*ClusterKeyring/],
+  [{ listen: '127.example.invalid:0' }, /keys.*can be reached from other machines/],
   [{ advertise: 7946 }, /advertise.*text/],
 ])('the options %j are refused', async (options, message) => {
   await expect(start('a', options)).rejects.toThrow(message);

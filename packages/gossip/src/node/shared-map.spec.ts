@@ -89,6 +89,7 @@ describe('only the right processes are heard', () => {
 
 test.each([
   [{ listen: '0.0.0.0:0' }, 'key is needed'],
+  [{ listen: '127.example.invalid:0' }, 'key is needed'],
   [{ listen: '7950' }, 'listen must be like'],
   [{ peers: ['somewhere'] }, 'peers must be like'],
   [{ key: 'short' }, '32 random bytes'],

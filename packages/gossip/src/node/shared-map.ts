@@ -105,7 +105,7 @@ export async function openSharedMap<Value>(
   if (!Array.isArray(peers))
     throw new OptionsError('peers', `must be a list of addresses, not ${describeValue(peers)}`);
   const { host } = addressOf('listen', listen);
-  if (key === undefined && !allowUnauthenticated && !/^(127\.|localhost$|\[?::1\]?$)/.test(host))
+  if (key === undefined && !allowUnauthenticated && !/^(127\.[\d.]+|localhost|\[?::1\]?)$/.test(host))
     throw new OptionsError('key', `is needed, because ${listen} can be reached from other machines`);
   for (const peer of peers) addressOf('peers', peer);
   const map = new GossipMap(merge, timing, key === undefined ? unsealed : sealOf(key, name), name);
