@@ -7,6 +7,12 @@ test('the dependencies of a project are checked before it, each once', () => {
   expect(server.at(-1)).toBe('apps/server');
   expect(server).toEqual([...new Set(server)]);
   expect(server).toEqual(
-    expect.arrayContaining(['packages/kernel', 'packages/swim', 'packages/memory', 'packages/replication']),
+    expect.arrayContaining([
+      'packages/kernel',
+      'packages/swim',
+      'packages/memory',
+      'packages/replication',
+      'packages/api',
+    ]),
   );
 });

@@ -7,7 +7,8 @@ const root = resolve(import.meta.dirname, '../..');
 /** Why the build of these projects or their dependencies is out of date. Undefined if it is up to date. */
 export function complaintAboutBuild(projects: readonly string[]): string | undefined {
   for (const project of withDependencies(projects)) {
-    const built = join(root, project, 'dist');
+    // A private package has no build of its own: it is part of the server's.
+    const built = join(root, manifestOf(project).private ? 'apps/server' : project, 'dist');
     if (!existsSync(built)) return `${project} is not built. Run \`npm run build\` first.`;
     if (newestChangeMs(join(root, project, 'src')) > newestChangeMs(built)) {
       return `${project} has changed since it was built. Run \`npm run build\` first, or measure the old build with --stale.`;
@@ -20,15 +21,18 @@ export function complaintAboutBuild(projects: readonly string[]): string | undef
 export function withDependencies(projects: readonly string[]): readonly string[] {
   const found = new Set<string>();
   const add = (project: string): void => {
-    const { dependencies = {} } = JSON.parse(readFileSync(join(root, project, 'package.json'), 'utf8')) as {
-      dependencies?: Record<string, string>;
-    };
-    for (const name of Object.keys(dependencies))
+    if (found.has(project)) return;
+    const { dependencies, devDependencies } = manifestOf(project);
+    for (const name of Object.keys({ ...dependencies, ...(project === 'apps/server' && devDependencies) }))
       if (name.startsWith('@engram/')) add(name.replace('@engram', 'packages'));
     found.add(project);
   };
   projects.forEach(add);
   return [...found];
+}
+
+function manifestOf(project: string): { private?: boolean; dependencies?: object; devDependencies?: object } {
+  return JSON.parse(readFileSync(join(root, project, 'package.json'), 'utf8')) as object;
 }
 
 function newestChangeMs(directory: string): number {

@@ -1,26 +1,12 @@
 /** The cost of reading a configuration (parse, validate, cross-check, freeze), compared with parsing its TOML alone. */
 import { execFileSync } from 'node:child_process';
-import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { resolveConfig } from '@engram/cli/config';
+import { parse } from 'smol-toml';
 import type { Figure } from './figure.js';
 import { LatencyHistogram } from './histogram.js';
 import { interleavedRatio, median, noiseOf } from './ratio.js';
 import type { BenchContext } from './bench-context.js';
 import { fromSource } from '../e2e/harness/server-process.js';
-
-// The server is an application without exports, so the measured code is imported by path.
-const server = resolve(import.meta.dirname, '../../apps/server');
-const sources = pathToFileURL(resolve(server, 'src/config/index.ts')).href;
-const parser = pathToFileURL(createRequire(resolve(server, 'package.json')).resolve('smol-toml')).href;
-
-interface Configuration {
-  resolveConfig(from: { content: { name: string; text: string }; env: Record<string, string>; flags: object }): unknown;
-}
-
-interface Parser {
-  parse(text: string): unknown;
-}
 
 const CALLS = 500;
 const FRESH_PROCESSES = 7;
@@ -69,8 +55,6 @@ timeout_ms = "5s"
 const env = { PATH: '/usr/bin', ENGRAM_LOG_LEVEL: 'warn', ENGRAM_CLUSTER_DISCOVERY_DNS_PORT: '7946' };
 
 export async function measureConfig({ sizes, progress }: BenchContext): Promise<Figure> {
-  const { resolveConfig } = (await import(sources)) as Configuration;
-  const { parse } = (await import(parser)) as Parser;
   const json = JSON.stringify(parse(text));
   const whole = new Series('engram: file and variables, checked', () =>
     resolveConfig({ content: { name: 'engram.toml', text }, env, flags: {} }),
@@ -143,7 +127,7 @@ function timed(call: () => unknown): number {
 
 function firstCallMs(): number {
   const script = `
-    import { resolveConfig } from ${JSON.stringify(sources)};
+    import { resolveConfig } from ${JSON.stringify(import.meta.resolve('@engram/cli/config'))};
     const given = { content: { name: 'engram.toml', text: ${JSON.stringify(text)} }, env: ${JSON.stringify(env)}, flags: {} };
     const startedAt = process.hrtime.bigint();
     resolveConfig(given);

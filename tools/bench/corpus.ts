@@ -123,3 +123,14 @@ function syllable(draw: Random): string {
 function capitalised(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
+
+/** The request body of a single store: a memory with an explicit time. */
+export function storeBody(corpus: Corpus, index: number, space: string): Buffer {
+  return Buffer.from(JSON.stringify({ memory_space: space, ...corpus.memory(index) }));
+}
+
+/** The same without an explicit time, as in most requests: the memory is about the present. */
+export function liveStoreBody(corpus: Corpus, index: number, space: string): Buffer {
+  const { content, tags } = corpus.memory(index);
+  return Buffer.from(JSON.stringify({ memory_space: space, content, tags }));
+}

@@ -1,7 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expectMemories, storeStreamed } from './node-api.js';
 import { diskBytes, residentBytes, type ResidentBytes } from './process-facts.js';
-import { storeBody, type BenchContext } from './bench-context.js';
+import type { BenchContext } from './bench-context.js';
+import { storeBody } from './corpus.js';
 
 export const FILLED_SPACE = 'bench';
 

@@ -7,7 +7,8 @@ import { LatencyHistogram } from '../histogram.js';
 import { expectMemories, storeStreamed } from '../node-api.js';
 import { processorSeconds } from '../process-facts.js';
 import { interleavedRatio, noiseOf } from '../ratio.js';
-import { liveStoreBody, type BenchContext } from '../bench-context.js';
+import type { BenchContext } from '../bench-context.js';
+import { liveStoreBody } from '../corpus.js';
 
 const SPACE = 'batches';
 const ARRAY_ITEMS = 100;

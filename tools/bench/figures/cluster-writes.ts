@@ -7,7 +7,8 @@ import { LatencyHistogram } from '../histogram.js';
 import type { Target } from '../node-cost.js';
 import { interleavedRatio, noiseOf } from '../ratio.js';
 import { WriteSeries } from '../write-series.js';
-import { liveStoreBody, type BenchContext } from '../bench-context.js';
+import type { BenchContext } from '../bench-context.js';
+import { liveStoreBody } from '../corpus.js';
 
 const CONNECTIONS = 63;
 /** Enough spaces that each node is primary of about a third of the writes. */

@@ -1,44 +1,12 @@
 /** The cost of links between nodes: frames on a replication stream, compared with a plain gRPC stream. */
 import { once } from 'node:events';
-import { createRequire } from 'node:module';
 import { createServer, type AddressInfo } from 'node:net';
-import { resolve } from 'node:path';
 import { PeerLinks } from '@engram/cluster/node';
 import { parseClusterId, parseNodeId } from '@engram/kernel';
+import * as grpc from '@grpc/grpc-js';
 import type { Figure, Finding } from '../figure.js';
 import { interleavedRatio, median, noiseOf } from '../ratio.js';
 import type { BenchContext } from '../bench-context.js';
-
-/** The tools do not depend on gRPC themselves. */
-const dependent = resolve(import.meta.dirname, '../../../apps/server/package.json');
-
-/** The parts that this figure uses. */
-interface GrpcHost {
-  addService(definition: object, handlers: object): void;
-  bindAsync(address: string, credentials: unknown, bound: (error: Error | null, port: number) => void): void;
-  forceShutdown(): void;
-}
-interface GrpcCall {
-  write(frame: Uint8Array): boolean;
-  cancel(): void;
-  on(event: 'data' | 'error', listener: () => void): void;
-}
-interface Grpc {
-  readonly Server: new (options?: object) => GrpcHost;
-  readonly Client: new (
-    address: string,
-    credentials: unknown,
-  ) => {
-    makeBidiStreamRequest(
-      path: string,
-      serialize: (frame: Uint8Array) => Buffer,
-      deserialize: (bytes: Buffer) => Buffer,
-    ): GrpcCall;
-    close(): void;
-  };
-  readonly credentials: { createInsecure(): unknown };
-  readonly ServerCredentials: { createInsecure(): unknown };
-}
 
 const ENTRIES_OF_BATCH = 64;
 /** The size of a small memory in the log. */
@@ -59,13 +27,12 @@ interface Pipe {
 }
 
 export async function measureLinks({ sizes, progress }: BenchContext): Promise<Figure> {
-  const grpc = createRequire(dependent)('@grpc/grpc-js') as Grpc;
   const bars: Figure['bars'][number][] = [];
   const findings: Finding[] = [];
   let noise: Figure['noise'] | undefined;
   for (const { label, bytes, entries } of loads) {
     const frame = new Uint8Array(bytes).fill(7);
-    const bare = await barePipe(grpc);
+    const bare = await barePipe();
     const links = await linkedPipe();
     try {
       const [base, ours]: [Round[], Round[]] = [[], []];
@@ -159,7 +126,7 @@ function measured(pipe: Pipe, frame: Uint8Array, ms: number): Promise<Round> {
   });
 }
 
-async function barePipe(grpc: Grpc): Promise<Pipe> {
+async function barePipe(): Promise<Pipe> {
   const same = (bytes: Buffer): Buffer => bytes;
   const path = '/bare.Frames/Stream';
   const method = {
@@ -180,13 +147,13 @@ async function barePipe(grpc: Grpc): Promise<Pipe> {
   host.addService(
     { stream: method },
     {
-      stream: (call: GrpcCall) => {
+      stream: (call: grpc.ServerDuplexStream<Buffer, Buffer>) => {
         call.on('error', () => undefined);
         call.on('data', () => pipe.received());
       },
     },
   );
-  const client = new grpc.Client(`127.0.0.1:${await listening(grpc, host)}`, grpc.credentials.createInsecure());
+  const client = new grpc.Client(`127.0.0.1:${await listening(host)}`, grpc.credentials.createInsecure());
   const call = client.makeBidiStreamRequest(
     path,
     (frame: Uint8Array) => Buffer.from(frame.buffer, frame.byteOffset, frame.byteLength),
@@ -247,7 +214,7 @@ async function linkedPipe(): Promise<Pipe> {
   return pipe;
 }
 
-function listening(grpc: Grpc, host: GrpcHost): Promise<number> {
+function listening(host: grpc.Server): Promise<number> {
   return new Promise((resolve, reject) => {
     host.bindAsync('127.0.0.1:0', grpc.ServerCredentials.createInsecure(), (error, port) =>
       error === null ? resolve(port) : reject(error),

@@ -1,12 +1,13 @@
 /** Stores and recalls at full rate on one node: what is left of each when both run at the same time. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { liveStoreBody, storeBody, type BenchContext } from '../bench-context.js';
 import type { Figure } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
 import { runHttpLoad, type HttpLoad } from '../http-load.js';
 import { expectMemories, storeStreamed } from '../node-api.js';
 import { processorSeconds } from '../process-facts.js';
 import { interleavedRatio, median, noiseOf } from '../ratio.js';
+import type { BenchContext } from '../bench-context.js';
+import { liveStoreBody, storeBody } from '../corpus.js';
 
 /** Recalls read one space while stores fill another, so that all rounds recall among the same memories. */
 const RECALLED = 'recalled';

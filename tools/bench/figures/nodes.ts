@@ -5,8 +5,9 @@ import type { Bar, Figure, Finding } from '../figure.js';
 import { costOf, type Cost } from '../node-cost.js';
 import { runPacedLoad } from '../paced-load.js';
 import { median, noiseOf } from '../ratio.js';
-import { liveStoreBody, quickSizes, type BenchContext } from '../bench-context.js';
 import { simulatedNodes, type SimulatedCost } from './simulated-nodes.js';
+import { quickSizes, type BenchContext } from '../bench-context.js';
+import { liveStoreBody } from '../corpus.js';
 
 const COUNTS = [3, 5, 9] as const;
 const SIMULATED = [5, 20, 50, 100] as const;

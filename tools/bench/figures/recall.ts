@@ -8,7 +8,8 @@ import { LatencyHistogram } from '../histogram.js';
 import { LinearScan } from '../linear-scan.js';
 import { expectMemories, storeStreamed } from '../node-api.js';
 import { noiseOf } from '../ratio.js';
-import { storeBody, type BenchContext } from '../bench-context.js';
+import type { BenchContext } from '../bench-context.js';
+import { storeBody } from '../corpus.js';
 
 const LIMIT = 10;
 const SEVERAL = 8;

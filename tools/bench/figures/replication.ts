@@ -1,63 +1,28 @@
 /** The cost of replicas: three nodes in one process at `quorum` and at `local`, compared with one, on the same disk. */
-import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { openEngine, type Engine } from '@engram/engine/node';
+import { partition, ReplicatedNodes, space, until } from '@engram/engine/testing';
+import { Random } from '@engram/kernel';
 import type { Bar, Figure } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
 import { interleavedRatio, median, noiseOf } from '../ratio.js';
 import type { BenchContext } from '../bench-context.js';
-
-// The server is an application without exports, so the measured code is imported by path.
-const server = resolve(import.meta.dirname, '../../../apps/server');
-const pathOf = (file: string): string => pathToFileURL(resolve(server, file)).href;
-
-interface Engine {
-  checkpoint(): Promise<void>;
-  store(draft: object, options?: { readonly ack?: string }): Promise<unknown>;
-  close(): Promise<void>;
-}
-
-interface Node {
-  readonly engine: Engine;
-  readonly core: {
-    partition(partition: number): { readonly position: { readonly seq: number } };
-    counters(): { readonly snapshotsReceived: number };
-  };
-}
-
-interface Nodes {
-  get(name: string): Node;
-  start(name: string, directory?: string, options?: object): Promise<Node>;
-  setTable(primary: string, copies: readonly string[]): void;
-  cut(name: string): void;
-  join(name: string): void;
-  end(): Promise<void>;
-}
-
-interface Sources {
-  readonly ReplicatedNodes: new () => Nodes;
-  readonly partition: number;
-  until(holds: () => boolean): Promise<void>;
-  openEngine(options: object): Promise<Engine>;
-  readonly Random: { fromSeed(seed: number): unknown };
-}
 
 const WRITERS = 256;
 /** The settings of a server, but with long timeouts, because three nodes share this process with the writers. */
 const replication = { heartbeatMs: 500, peerTimeoutMs: 10_000, ackTimeoutMs: 10_000, appendBytes: 600_000 };
 
 export async function measureReplication(world: BenchContext): Promise<Figure> {
-  const sources = await load();
   const alone = new Series('one node, local (baseline)');
   const quorum = new Series('three nodes in one process, quorum');
   const local = new Series('three nodes in one process, local');
-  await round(world, new Series('warm-up'), 'quorum', sources, true);
+  await round(world, new Series('warm-up'), 'quorum', true);
   for (let turn = 0; turn < world.sizes.rounds; turn += 1) {
     world.progress(`replication, round ${turn + 1} of ${world.sizes.rounds}`);
-    await round(world, alone, undefined, sources);
-    await round(world, quorum, 'quorum', sources);
-    await round(world, local, 'local', sources);
+    await round(world, alone, undefined);
+    await round(world, quorum, 'quorum');
+    await round(world, local, 'local');
   }
-  await round(world, alone, undefined, sources);
+  await round(world, alone, undefined);
   const fromLog = new Series('catch-up of one copy from the log');
   const fromSnapshot = new Series('catch-up of one copy from a snapshot');
   for (const [series, cutLog] of [
@@ -65,7 +30,7 @@ export async function measureReplication(world: BenchContext): Promise<Figure> {
     [fromSnapshot, true],
   ] as const) {
     world.progress(`replication, ${series.label}`);
-    await catchUp(world, series, cutLog, sources);
+    await catchUp(world, series, cutLog);
   }
   const atQuorum = interleavedRatio(quorum.perSecond, alone.perSecond);
   const atLocal = interleavedRatio(local.perSecond, alone.perSecond);
@@ -113,49 +78,35 @@ export async function measureReplication(world: BenchContext): Promise<Figure> {
   };
 }
 
-async function load(): Promise<Sources> {
-  const [nodes, engine, kernel] = await Promise.all([
-    import(pathOf('test/replicated-nodes.ts')),
-    import(pathOf('src/engine/engine.ts')),
-    import('@engram/kernel'),
-  ]);
-  return {
-    ...(nodes as Pick<Sources, 'ReplicatedNodes' | 'partition' | 'until'>),
-    ...(engine as Pick<Sources, 'openEngine'>),
-    Random: kernel.Random,
-  };
-}
-
 /** Each round uses new directories, so that it does not pay for the previous one. */
 async function round(
   world: BenchContext,
   series: Series,
   ack: 'quorum' | 'local' | undefined,
-  sources: Sources,
   brief = false,
 ): Promise<void> {
   const { sizes, corpus } = world;
-  const nodes = new sources.ReplicatedNodes();
+  const nodes = new ReplicatedNodes();
   const engine =
     ack === undefined
-      ? await sources.openEngine({
+      ? await openEngine({
           dataDirectory: world.directory(),
           version: '0.0.0-bench',
-          random: sources.Random.fromSeed(1),
+          random: Random.fromSeed(1),
           wallClockMs: () => Date.now(),
         })
       : await three(nodes);
   let index = 0;
   let stored = 0;
-  const until = performance.now() + (brief ? sizes.warmUpMs : sizes.roundMs);
+  const endsAt = performance.now() + (brief ? sizes.warmUpMs : sizes.roundMs);
   const cpu = process.cpuUsage();
   const from = performance.now();
   await Promise.all(
     Array.from({ length: WRITERS }, async () => {
-      while (performance.now() < until) {
+      while (performance.now() < endsAt) {
         const { content, tags } = corpus.memory(index++ % sizes.memories);
         const began = performance.now();
-        await engine.store({ space: 'default', content, tags }, ack === undefined ? {} : { ack });
+        await engine.store({ space, content, tags }, ack === undefined ? {} : { ack });
         series.latency.record(performance.now() - began);
         stored += 1;
       }
@@ -170,9 +121,9 @@ async function round(
 }
 
 /** Measures how a replica catches up that was down while all memories of the corpus were stored. */
-async function catchUp(world: BenchContext, series: Series, cutLog: boolean, sources: Sources): Promise<void> {
+async function catchUp(world: BenchContext, series: Series, cutLog: boolean): Promise<void> {
   const { sizes, corpus } = world;
-  const nodes = new sources.ReplicatedNodes();
+  const nodes = new ReplicatedNodes();
   // The segments are small and none is retained, so that a checkpoint removes nearly the whole log. Little of it is
   // cached in memory.
   const engine = await three(
@@ -182,14 +133,14 @@ async function catchUp(world: BenchContext, series: Series, cutLog: boolean, sou
       : {},
     { ringEntries: 1_000 },
   );
-  const seqOf = (name: string): number => nodes.get(name).core.partition(sources.partition).position.seq;
+  const seqOf = (name: string): number => nodes.get(name).core.partition(partition).position.seq;
   nodes.cut('c');
   let index = 0;
   await Promise.all(
     Array.from({ length: WRITERS }, async () => {
       while (index < sizes.memories) {
         const { content, tags } = corpus.memory(index++);
-        await engine.store({ space: 'default', content, tags }, { ack: 'quorum' });
+        await engine.store({ space, content, tags }, { ack: 'quorum' });
       }
     }),
   );
@@ -198,7 +149,7 @@ async function catchUp(world: BenchContext, series: Series, cutLog: boolean, sou
   const cpu = process.cpuUsage();
   const from = performance.now();
   nodes.join('c');
-  await sources.until(() => seqOf('c') >= seqOf('a'));
+  await until(() => seqOf('c') >= seqOf('a'));
   const seconds = (performance.now() - from) / 1_000;
   const { user, system } = process.cpuUsage(cpu);
   if (nodes.get('c').core.counters().snapshotsReceived > 0 !== cutLog)
@@ -208,7 +159,7 @@ async function catchUp(world: BenchContext, series: Series, cutLog: boolean, sou
   await nodes.end();
 }
 
-async function three(nodes: Nodes, engine: object = {}, more: object = {}): Promise<Engine> {
+async function three(nodes: ReplicatedNodes, engine: object = {}, more: object = {}): Promise<Engine> {
   const options = { engine, replication: { ...replication, ...more } };
   const [first] = [
     await nodes.start('a', undefined, options),
@@ -216,7 +167,7 @@ async function three(nodes: Nodes, engine: object = {}, more: object = {}): Prom
     await nodes.start('c', undefined, options),
   ];
   nodes.setTable('a', ['a', 'b', 'c']);
-  await first.engine.store({ space: 'default', content: 'the copies have met', tags: [] }, { ack: 'all' });
+  await first.engine.store({ space, content: 'the copies have met', tags: [] }, { ack: 'all' });
   return first.engine;
 }
 

@@ -5,7 +5,8 @@ import { DrillCluster } from '../../e2e/durability/drill-cluster.js';
 import type { Figure, Finding } from '../figure.js';
 import { LatencyHistogram } from '../histogram.js';
 import { interleavedRatio, median, noiseOf } from '../ratio.js';
-import { liveStoreBody, type BenchContext } from '../bench-context.js';
+import type { BenchContext } from '../bench-context.js';
+import { liveStoreBody } from '../corpus.js';
 
 const NODES = 5;
 const SPACES = 40;

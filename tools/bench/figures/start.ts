@@ -14,7 +14,8 @@ import { LatencyHistogram } from '../histogram.js';
 import { countMemories, expectMemories } from '../node-api.js';
 import { processorSeconds } from '../process-facts.js';
 import { median, noiseOf } from '../ratio.js';
-import { storeBody, type BenchContext } from '../bench-context.js';
+import type { BenchContext } from '../bench-context.js';
+import { storeBody } from '../corpus.js';
 
 const LOAD_MS = 1_000;
 

@@ -7,7 +7,8 @@ import { LatencyHistogram, type LatencySummary } from '../histogram.js';
 import { expectMemories } from '../node-api.js';
 import { processorSeconds } from '../process-facts.js';
 import { interleavedRatio, median, noiseOf } from '../ratio.js';
-import { liveStoreBody, type BenchContext } from '../bench-context.js';
+import type { BenchContext } from '../bench-context.js';
+import { liveStoreBody } from '../corpus.js';
 
 const CONNECTIONS = 64;
 const SPACE = 'single';
