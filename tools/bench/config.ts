@@ -134,7 +134,6 @@ function firstCallMs(): number {
     console.log(Number(process.hrtime.bigint() - startedAt) / 1e6);`;
   return Number(
     execFileSync(process.execPath, [fromSource, '--input-type=module', '-e', script], {
-      cwd: server,
       encoding: 'utf8',
       timeout: 60_000,
     }),

@@ -5,11 +5,15 @@ import { expect, test } from 'vitest';
 const root = join(import.meta.dirname, '../..');
 const manifestOf = (folder: string) => JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
 
-/** tsup bundles whatever the manifest of the server does not name, and would say nothing. */
-test.each(['api', 'backup', 'cli'])('the server declares the dependencies of the private package %s', (name) => {
-  const { dependencies, peerDependencies, devDependencies } = manifestOf('apps/server');
-  const declared = { ...peerDependencies, ...devDependencies, ...dependencies };
-  expect(declared).toMatchObject(manifestOf(`packages/${name}`).dependencies);
+test('the add-ons outside the bundle have the versions that the bundled libraries ask for', () => {
+  const asked = readdirSync(join(root, 'packages')).flatMap((name) =>
+    Object.entries(manifestOf(`packages/${name}`).dependencies ?? {}),
+  );
+  const { dependencies } = manifestOf('apps/server');
+  for (const [name, range] of Object.entries(dependencies))
+    expect(new Set(asked.filter(([each]) => each === name).map(([, wanted]) => wanted)), name).toEqual(
+      new Set([range]),
+    );
 });
 
 test('the server is thin: its source has at most 1 200 lines', () => {

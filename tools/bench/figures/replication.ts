@@ -133,8 +133,8 @@ async function catchUp(world: BenchContext, series: Series, cutLog: boolean): Pr
       : {},
     { ringEntries: 1_000 },
   );
-  const seqOf = (name: string): number => nodes.get(name).core.partition(partition).position.seq;
-  nodes.cut('c');
+  const seqOf = (name: string): number => nodes.get(name).core.partition(partition)!.position.seq;
+  nodes.disconnect('c');
   let index = 0;
   await Promise.all(
     Array.from({ length: WRITERS }, async () => {
@@ -148,7 +148,7 @@ async function catchUp(world: BenchContext, series: Series, cutLog: boolean): Pr
   const behind = seqOf('a') - seqOf('c');
   const cpu = process.cpuUsage();
   const from = performance.now();
-  nodes.join('c');
+  nodes.reconnect('c');
   await until(() => seqOf('c') >= seqOf('a'));
   const seconds = (performance.now() - from) / 1_000;
   const { user, system } = process.cpuUsage(cpu);
