@@ -34,6 +34,7 @@ enabled = true
 name = "orders"
 advertise = "10.0.0.5:7946"
 bootstrap_expect = 3
+allow_keyless = true
 
 [cluster.discovery]
 sources = ["static", "dns"]
