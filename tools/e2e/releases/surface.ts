@@ -14,8 +14,8 @@ import { routesOf, type OpenApi } from './routes.js';
 
 export async function surfaceOf(checkout: string): Promise<string[]> {
   const lines = [
-    ...(await commandsOf(checkout, 'server')),
-    ...(await commandsOf(checkout, 'netsim')),
+    ...(await commandsOf(checkout, 'packages/cli', 'src/commands/program.ts')),
+    ...(await commandsOf(checkout, 'apps/netsim', 'src/cli/program.ts')),
     ...(await keysOf(checkout)),
     ...(await metricsOf(checkout)),
     ...routesOf(JSON.parse(readFileSync(join(checkout, 'docs/openapi.json'), 'utf8')) as OpenApi),
@@ -29,12 +29,12 @@ async function load<Module>(checkout: string, file: string): Promise<Module> {
 }
 
 /** Not every release exports its tree of commands, so it is caught where the program begins to parse. */
-async function commandsOf(checkout: string, app: string): Promise<string[]> {
+async function commandsOf(checkout: string, folder: string, file: string): Promise<string[]> {
   const { runCli } = await load<{ runCli(argv: string[], cli: object, host: object): Promise<unknown> }>(
     checkout,
-    `apps/${app}/src/cli/program.ts`,
+    join(folder, file),
   );
-  const { prototype } = (createRequire(join(checkout, 'apps', app, 'package.json'))('commander') as CommanderModule)
+  const { prototype } = (createRequire(join(checkout, folder, 'package.json'))('commander') as CommanderModule)
     .Command;
   const { parseAsync } = prototype;
   const lines: string[] = [];
@@ -47,7 +47,7 @@ async function commandsOf(checkout: string, app: string): Promise<string[]> {
   } finally {
     prototype.parseAsync = parseAsync;
   }
-  if (lines.length === 0) throw new Error(`found no commands of apps/${app}`);
+  if (lines.length === 0) throw new Error(`found no commands of ${folder}`);
   return lines;
 }
 
