@@ -1,9 +1,15 @@
-/** `node tools/run.mjs FILE ARGUMENT…` installs what is missing, and runs a program of this clone from its sources. */
+/**
+ * `node tools/run.mjs FILE ARGUMENT…` runs a program of this clone from its sources. With `--install` before the file, it
+ * first installs the dependencies if they are missing or out of date.
+ */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureInstalled } from './workspace/ensure-installed.mjs';
 
-ensureInstalled();
+if (process.argv[2] === '--install') {
+  ensureInstalled();
+  process.argv.splice(2, 1);
+}
 const hooks = new URL('workspace/typescript.mjs', import.meta.url).href;
 await import(hooks);
 
