@@ -34,8 +34,7 @@ async function commandsOf(checkout: string, folder: string, file: string): Promi
     checkout,
     join(folder, file),
   );
-  const { prototype } = (createRequire(join(checkout, folder, 'package.json'))('commander') as CommanderModule)
-    .Command;
+  const { prototype } = (createRequire(join(checkout, folder, 'package.json'))('commander') as CommanderModule).Command;
   const { parseAsync } = prototype;
   const lines: string[] = [];
   prototype.parseAsync = async function (this: Command): Promise<Command> {
