@@ -15,6 +15,7 @@ export {
   ClusterNode,
   type AppendOptions,
   type ClusterMember,
+  type ListsMembers,
   type ReplicaView,
   type RunningNode,
 } from './node/cluster-node.js';

@@ -7,7 +7,7 @@ import {
   resolveClusterNodeOptions,
   type Host,
 } from '@engram/cluster/node';
-import type { ClusterNodeOptions, RunningNode } from '@engram/cluster';
+import type { ClusterNodeOptions, ListsMembers, RunningNode } from '@engram/cluster';
 import { CloseStack, sleep } from '@engram/kernel/node';
 import {
   checkOptions,
@@ -145,7 +145,7 @@ export interface MemoryNode extends RunningNode {
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNode> {
+export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNode & ListsMembers> {
   const { maxMemories, maxSpaces, ...cluster } = options ?? {};
   const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces });
   const host = machineHost();

@@ -13,7 +13,6 @@ export const directions = ['in', 'out'] as const;
 export const transports = ['udp', 'tcp'] as const;
 
 /** Type-only link: the values of the label `error_type` are exactly the error codes. */
-export type ErrorType = ErrorCode;
 
 export interface MetricDefinition {
   readonly type: 'counter' | 'gauge' | 'histogram';

@@ -36,6 +36,12 @@ export interface ClusterMember {
   readonly isSelf: boolean;
 }
 
+/** Every running node has this too. It stands apart, so that a program's own implementations of a node need not. */
+export interface ListsMembers {
+  /** The nodes that this one knows of, itself included, sorted by id. Nodes that are gone stay listed for some time. */
+  members(): readonly ClusterMember[];
+}
+
 /** A node of a cluster that is running, whatever it replicates. */
 export interface RunningNode extends AsyncDisposable {
   readonly id: NodeId;
@@ -61,8 +67,6 @@ export interface RunningNode extends AsyncDisposable {
    * ```
    */
   value<Value>(name: string): ReplicatedValue<Value>;
-  /** The nodes that this one knows of, itself included, sorted by id. Nodes that are gone stay listed for some time. */
-  members(): readonly ClusterMember[];
   /** Calls the listener for each event. Returns a function that removes it. */
   on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void;
   /**

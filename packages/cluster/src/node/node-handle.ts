@@ -1,11 +1,11 @@
 import { EngramError, type NodeId } from '@engram/kernel';
-import type { ClusterMember, RunningNode } from './cluster-node.js';
+import type { ClusterMember, ListsMembers, RunningNode } from './cluster-node.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { ReplicatedValue } from './replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
 
 /** What every running node offers. Subclasses add what they replicate, and close it. */
-export abstract class NodeHandle implements RunningNode {
+export abstract class NodeHandle implements RunningNode, ListsMembers {
   /** Membership and replication of the node. */
   protected readonly node: ReplicatingNode;
   #closing: Promise<void> | undefined;

@@ -5,7 +5,7 @@ import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication
 import type { CallResult } from '@engram/rpc';
 import { appendMethod, decodeAppend, encodeAppend } from './append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
-import type { AppendOptions, ClusterNode, ReplicaView } from './cluster-node.js';
+import type { AppendOptions, ClusterNode, ListsMembers, ReplicaView } from './cluster-node.js';
 import {
   resolveClusterNodeOptions,
   type ClusterNodeOptions,
@@ -29,7 +29,10 @@ import { RequestStreams } from './transport/request-streams.js';
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export function startClusterNode(options: ClusterNodeOptions, state: StateMachine): Promise<ClusterNode> {
+export function startClusterNode(
+  options: ClusterNodeOptions,
+  state: StateMachine,
+): Promise<ClusterNode & ListsMembers> {
   return startClusterNodeOn(machineHost(), options, state);
 }
 
@@ -39,7 +42,7 @@ export async function startClusterNodeOn(
   options: ClusterNodeOptions,
   state: StateMachine,
   tuning: NodeTuning = {},
-): Promise<ClusterNode & { readonly driver: ClusterDriver }> {
+): Promise<ClusterNode & ListsMembers & { readonly driver: ClusterDriver }> {
   const resolved = resolveClusterNodeOptions(options);
   checkStateMachineMethods(state);
   const directory = await host.openDirectory(options.dataDirectory, resolved.id, tuning.formats);

@@ -1,6 +1,12 @@
+/** Anything that was opened. */
+export interface Closable {
+  /** A promise that it returns is awaited. */
+  close(): unknown;
+}
+
 /** Closes what was opened, in the reverse order. It stands for `AsyncDisposableStack`, which Node.js 20 lacks. */
 export class CloseStack {
-  readonly #steps = new Set<{ close(): unknown }>();
+  readonly #steps = new Set<Closable>();
   #closing: Promise<void> | undefined;
 
   /** Runs a start. If it throws, what it has opened so far is closed, and its error is passed on. */
@@ -15,7 +21,7 @@ export class CloseStack {
   }
 
   /** Adds a part unless it is undefined, and returns it. A part that is added again closes at its new place instead. */
-  use<Part extends { close(): unknown } | undefined>(part: Part): Part {
+  use<Part extends Closable | undefined>(part: Part): Part {
     if (part === undefined) return part;
     this.#steps.delete(part);
     this.#steps.add(part);

@@ -8,7 +8,7 @@
 export { backgroundClock, systemClock, systemRandom, wallClockMs } from './system-clock.js';
 export { abortAfter } from './abort-after.js';
 export { unlessAborted } from './unless-aborted.js';
-export { CloseStack } from './close-stack.js';
+export { CloseStack, type Closable } from './close-stack.js';
 export { sleep } from './sleep.js';
 export { within } from './within.js';
 export { LineSplitter, type Line } from './line-splitter.js';
