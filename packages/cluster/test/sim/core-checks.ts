@@ -8,8 +8,8 @@ import {
   type ReplicationEffect,
 } from '@engram/replication/core';
 import { ClusterCore, isKeptOutside, type ClusterEffect, type ClusterEvent } from '../../src/core/index.js';
+import { textOf } from '../../src/testing/ledger.js';
 import { patched } from '../../src/testing/patched.js';
-import { textOf } from './ledger.js';
 import { digestOf } from './register-history.js';
 
 /** A request to append entries, as the core of the primary received it. */

@@ -7,8 +7,8 @@ import { isKeptOutside, type AdminAnswer, type AdminCommand, type ClusterCore } 
 import { voterCount } from '../../src/core/controller.js';
 import type { ClusterDriver, Durability } from '../../src/node/index.js';
 import type { NodeTuning } from '../../src/node/node-tuning.js';
+import { Ledger } from '../../src/testing/ledger.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
-import { Ledger } from './ledger.js';
 import { SimulatedEngine } from './simulated-engine.js';
 
 export interface TestClusterOptions {

@@ -1,5 +1,5 @@
 import { utf8Encode } from '@engram/kernel';
-import type { Entry, KeyRange, StateMachine } from '../../src/index.js';
+import type { Entry, KeyRange, StateMachine } from '../node/state-machine.js';
 
 const decoder = new TextDecoder();
 /** Few names in each part, so that a snapshot has several. */
