@@ -5,6 +5,7 @@ export default library([
   'src/core/index.ts',
   'src/node/index.ts',
   'src/testing/index.ts',
+  'src/testing/internal.ts',
   'src/node/membership/index.ts',
   'src/node/membership/incompatible-release.ts',
 ]);

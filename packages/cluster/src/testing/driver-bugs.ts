@@ -1,6 +1,10 @@
-/** Mistakes of a driver that {@link DriverContract} has to detect. Each function plants one, and returns how to remove it. */
+/** Mistakes of a driver that simulations have to detect. Each function plants one, and returns how to remove it. */
+import type { Instant } from '@engram/kernel';
+import type { LogFile } from '@engram/replication';
+import { ReplicationCore } from '@engram/replication/core';
+import { SimulatedFileSystem } from '@engram/replication/testing';
 import { ClusterCore, type ClusterEvent } from '../core/index.js';
-import { patched } from './patched.js';
+import { allOf, patched } from './patched.js';
 
 /** Delivers the last message of a stream again after the stream was closed. */
 export function deliverLastMessageLate(): () => void {
@@ -38,4 +42,36 @@ export function keepFirstVoteOnly(): () => void {
         });
       },
   );
+}
+
+/** Tells replication that its lease never expires. */
+export function ignoreLease(): () => void {
+  const forever = { kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant } as const;
+  return patched(
+    ReplicationCore.prototype,
+    'handle',
+    (right) =>
+      function (this: ReplicationCore, event, now) {
+        return right.call(this, event.kind === 'lease' ? forever : event, now);
+      },
+  );
+}
+
+/** The write-ahead log reports data as durable at once, and syncs it much later. */
+export function answerBeforeSync(): () => void {
+  let asked = 0;
+  return patchFiles('/wal/', (file) => ({
+    dataSync: async () => (++asked % 10 === 0 ? void file.dataSync() : undefined),
+  }));
+}
+
+/** Replaces methods of the simulated files that are opened for writing, and have `part` in their path. */
+export function patchFiles(part: string, other: (file: LogFile) => Partial<LogFile>): () => void {
+  const changed = (right: SimulatedFileSystem['create']): SimulatedFileSystem['create'] =>
+    async function (this: SimulatedFileSystem, path) {
+      const file = await right.call(this, path);
+      return path.includes(part) ? { ...file, ...other(file) } : file;
+    };
+  const { prototype } = SimulatedFileSystem;
+  return allOf(patched(prototype, 'create', changed), patched(prototype, 'openForWriting', changed));
 }

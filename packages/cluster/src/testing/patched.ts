@@ -10,3 +10,8 @@ export function patched<T extends object, K extends keyof T>(
     prototype[name] = right;
   };
 }
+
+/** One function that removes several patches, the last one first. */
+export function allOf(...ends: readonly ((() => void) | undefined)[]): () => void {
+  return () => ends.toReversed().forEach((end) => end?.());
+}

@@ -1,17 +1,14 @@
-import { checkOptions, EngramError, OptionsError, type Instant, type Random } from '@engram/kernel';
-import { runAsync } from '@engram/kernel/node';
-import { SimWorld, type KillKind, type LifeEvent, type LinkOptions, type SimEnv } from '@engram/kernel/sim';
-import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
-import { simulatedMachine } from '@engram/swim/testing';
+import { checkOptions, EngramError, OptionsError, type Instant } from '@engram/kernel';
+import type { KillKind, LifeEvent, LinkOptions, SimEnv, SimWorld } from '@engram/kernel/sim';
 import type { ClusterNodeOptions } from '../node/cluster-node-options.js';
 import type { Durability } from '../node/replicated-log.js';
 import type { AppendOptions, ClusterNode } from '../node/cluster-node.js';
-import { clusterNodeEventNames, type ClusterNodeEvents } from '../node/node-events.js';
+import type { ClusterNodeEvents } from '../node/node-events.js';
 import type { NodeTuning } from '../node/node-tuning.js';
 import { startClusterNodeOn } from '../node/start-cluster-node.js';
 import type { StateMachine } from '../node/state-machine.js';
-import { diskLatency, Listeners } from './listeners.js';
-import { simulatedListen, SimulatedSocket } from './simulated-socket.js';
+import { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
+import { Simulation } from './simulation.js';
 
 /** The seed of a simulated cluster, its state machine, and the number and network of its nodes. */
 export interface SimulateClusterOptions<State extends StateMachine> {
@@ -137,10 +134,9 @@ export async function simulateCluster<State extends StateMachine>(
   return cluster;
 }
 
-/** The cluster behind `simulateCluster`, before it has formed. Simulations of this package use it to look inside. */
-export class Cluster<State extends StateMachine> implements SimulatedCluster<State> {
+/** The cluster behind `simulateCluster`, before it has formed. Simulations of this repository use it to look inside. */
+export class Cluster<State extends StateMachine> extends Simulation implements SimulatedCluster<State> {
   readonly nodes: Machine<State>[] = [];
-  readonly world: SimWorld;
   readonly #stateMachine: () => State;
   readonly #settings: Partial<ClusterNodeOptions> & { readonly join: readonly string[] };
   readonly #tuning: NodeTuning;
@@ -159,17 +155,10 @@ export class Cluster<State extends StateMachine> implements SimulatedCluster<Sta
     tuning: NodeTuning = {},
   ) {
     if (!Number.isSafeInteger(nodes) || nodes < 1) throw new OptionsError('nodes', 'must be a whole number from 1 on');
-    this.world = new SimWorld({
-      seed,
-      link: link ?? { loss: 0.001 },
-      ...(transcriptLines > 0 && {
-        transcript: { linesMax: transcriptLines, kinds: ['life', 'fault', 'trace'] as const },
-      }),
-    });
+    super(seed, transcriptLines, link);
     this.#stateMachine = stateMachine;
     this.#tuning = tuning;
     this.#onEvent = onEvent;
-    this.world.onLife(({ atMs, node: id, what }) => onEvent({ atMs, node: id, kind: what }));
     const join = Array.from({ length: nodes }, (_, index) => swimAddressOf(index + 1));
     this.#settings = { policies: { partitions: 16 }, ...node, join };
     for (let added = 0; added < nodes; added++) this.addNode();
@@ -178,36 +167,8 @@ export class Cluster<State extends StateMachine> implements SimulatedCluster<Sta
   addNode(): Machine<State> {
     const number = this.nodes.length + 1;
     const node = new Machine(this.world, number, this.#stateMachine, this.#settings, this.#tuning, this.#onEvent);
-    this.nodes.push(node);
+    this.nodes.push(node.switchOn());
     return node;
-  }
-
-  get nowMs(): number {
-    return this.world.nowMs;
-  }
-
-  async run(forMs: number, until: () => boolean = () => false): Promise<boolean> {
-    let askAtMs = this.nowMs;
-    const isOver = (): boolean => {
-      if (this.nowMs < askAtMs) return false;
-      askAtMs = this.nowMs + askEveryMs;
-      return until();
-    };
-    return this.#run(forMs, isOver);
-  }
-
-  async settle<Result>(work: Promise<Result>, limitMs = 60_000): Promise<Result> {
-    let isSettled = false;
-    const settled = (): void => void (isSettled = true);
-    work.then(settled, settled);
-    if (await this.#run(limitMs, () => isSettled)) return work;
-    throw new EngramError('deadline_exceeded', `The work was not settled after ${limitMs} simulated milliseconds.`, {
-      hint: 'Work of a node that was killed never settles. Otherwise, transcript() shows what the cluster did.',
-    });
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.world.at(this.nowMs + ms, resolve));
   }
 
   primaryOf(key: string): SimulatedNode<State> | undefined {
@@ -237,17 +198,7 @@ export class Cluster<State extends StateMachine> implements SimulatedCluster<Sta
   hash(): string {
     return this.world.hash();
   }
-
-  async #run(forMs: number, until: () => boolean): Promise<boolean> {
-    const { reason } = await runAsync(this.world, { untilMs: this.nowMs + forMs, until });
-    return reason === 'until' || until();
-  }
 }
-
-/** How often `run` evaluates its condition, in simulated time. */
-const askEveryMs = 10;
-const swimAddressOf = (number: number): string => `10.0.0.${number}:7946`;
-const grpcAddressOf = (number: number): string => `10.0.0.${number}:50051`;
 
 /** A process on a simulated machine. */
 interface Process<State> {
@@ -259,16 +210,13 @@ interface Process<State> {
 }
 
 /** The node behind a `SimulatedNode`. */
-export class Machine<State extends StateMachine> implements SimulatedNode<State> {
-  readonly id: string;
-  diskSyncMs = 1;
-  /** Whether a full disk also refuses writes into space that the log has reserved. */
-  diskCopiesOnWrite = true;
-  readonly #world: SimWorld;
-  readonly #random: Random;
-  readonly #onEvent: (event: SimulatedEvent) => void;
-  #files = new SimulatedFileSystem();
-  #latest: Process<State> | undefined;
+export class Machine<State extends StateMachine>
+  extends SimulatedMachine<Process<State>>
+  implements SimulatedNode<State>
+{
+  readonly #stateMachine: () => State;
+  readonly #settings: Partial<ClusterNodeOptions>;
+  readonly #tuning: NodeTuning;
 
   constructor(
     world: SimWorld,
@@ -278,56 +226,28 @@ export class Machine<State extends StateMachine> implements SimulatedNode<State>
     tuning: NodeTuning,
     onEvent: (event: SimulatedEvent) => void,
   ) {
-    this.id = `n${number}`;
-    this.#world = world;
-    this.#onEvent = onEvent;
-    this.#random = world.random(`machine ${number}`);
-    const options = {
-      ...settings,
-      id: this.id,
-      dataDirectory: '/data',
-      listen: swimAddressOf(number),
-      listenPeers: grpcAddressOf(number),
-      allowUnauthenticated: true,
-    };
-    world.addNode(this.id, (env) => (this.#latest = this.#start(env, options, stateMachine(), tuning)), {
-      address: swimAddressOf(number),
-      otherAddresses: [grpcAddressOf(number)],
-      startAtMs: 1 + this.#random.below(300),
-    });
+    super(world, number, onEvent);
+    this.#stateMachine = stateMachine;
+    this.#settings = settings;
+    this.#tuning = tuning;
   }
 
   get state(): State {
-    if (this.#latest === undefined) throw new EngramError('not_ready', `Node ${this.id} has not started yet.`);
-    return this.#latest.state;
+    if (this.latest === undefined) throw new EngramError('not_ready', `Node ${this.id} has not started yet.`);
+    return this.latest.state;
   }
 
   get node(): Process<State>['node'] {
-    return this.#node.alive ? this.#latest?.node : undefined;
+    return this.isAlive ? this.latest?.node : undefined;
   }
 
   get isReady(): boolean {
-    return this.#node.alive && this.#latest?.isReady === true;
+    return this.isAlive && this.latest?.isReady === true;
   }
 
   /** The time on the clock of the latest process. */
   get now(): Instant {
-    return this.#latest?.env.clock.now() ?? (0 as Instant);
-  }
-
-  get diskIsFull(): boolean {
-    return this.#files.isFull;
-  }
-  set diskIsFull(isFull: boolean) {
-    this.#files.isFull = isFull;
-    this.#files.copiesOnWrite = isFull && this.diskCopiesOnWrite;
-  }
-
-  get diskFails(): boolean {
-    return this.#files.fails;
-  }
-  set diskFails(fails: boolean) {
-    this.#files.fails = fails;
+    return this.latest?.env.clock.now() ?? (0 as Instant);
   }
 
   append(key: string, payload: Uint8Array, options?: AppendOptions): Promise<Durability> {
@@ -336,99 +256,40 @@ export class Machine<State extends StateMachine> implements SimulatedNode<State>
 
   /** Runs work as an event of the node: a paused process runs it later, and a killed one never. */
   async within<Result>(work: (node: NonNullable<Process<State>['node']>) => Promise<Result>): Promise<Result> {
-    const process = this.#latest;
+    const process = this.latest;
     await new Promise<void>((arrived) => process?.env.clock.soon(arrived));
     if (process?.node === undefined) throw new EngramError('not_ready', `Node ${this.id} is not running.`);
     return work(process.node);
   }
 
-  kill(how: KillKind = 'process'): void {
-    if (!this.#node.alive) return;
-    this.#node.kill(how);
-    if (how === 'power') this.#files = this.#files.afterPowerCut(this.#random);
-  }
-
-  restart(disk: 'kept' | 'empty' = 'kept'): void {
-    this.kill();
-    if (disk === 'empty') this.#files = new SimulatedFileSystem();
-    this.#node.restart({ storage: disk === 'empty' ? 'lost' : 'kept' });
-  }
-
-  stop(): void {
-    this.#node.stop();
-  }
-
-  pause(ms: number): void {
-    this.#node.pause(ms);
-  }
-
-  skew(byMs: number): void {
-    this.#node.jumpWallClock(byMs);
-  }
-
-  get #node() {
-    return this.#world.node(this.id);
-  }
-
-  #start(
-    env: SimEnv,
-    options: ClusterNodeOptions & { readonly listen: string; readonly listenPeers: string },
-    state: State,
-    tuning: NodeTuning,
-  ): Process<State> {
-    const { clock } = env;
-    const wallClockMs = (): number => env.wallClockMs();
-    const listeners = new Listeners(env.streams);
-    const latency = env.random.fork('disk');
-    let nonces = 0;
+  protected boot(env: SimEnv): Process<State> {
     const process: Process<State> = {
       env,
-      state,
+      state: this.#stateMachine(),
       node: undefined,
       isReady: false,
       stop: () => {
         const { node } = process;
         process.node = undefined;
-        void (node?.leave() ?? Promise.resolve()).then(() => clock.soon(() => env.exit('has stopped')));
+        void (node?.leave() ?? Promise.resolve()).then(() => env.clock.soon(() => env.exit('has stopped')));
       },
     };
-    const note = (level: string) => (details: object, message: string) =>
-      env.trace(
-        level,
-        message,
-        JSON.stringify(details, (_key, value: unknown) => (value instanceof Error ? value.message : value)),
-      );
-    const host = {
-      clock,
-      wallClockMs,
-      random: env.random.fork('node'),
-      files: slowFileSystem(this.#files, clock, () => this.diskSyncMs * diskLatency(latency)),
-      openDirectory: async (path: string) => ({ path, walPath: `${path}/wal`, release: async () => undefined }),
-      listen: simulatedListen(listeners.at(options.listenPeers)),
-      connect: (address: string) => SimulatedSocket.connect(listeners.at('out'), address),
-      nonce: () => `${env.id} ${env.bootNumber} ${++nonces}`,
-      swim: simulatedMachine(env, listeners.at(options.listen)),
+    const host = this.hostOf(env);
+    const options = {
+      ...this.#settings,
+      id: this.id,
+      dataDirectory: '/data',
+      listen: this.swimAddress,
+      listenPeers: this.grpcAddress,
+      allowUnauthenticated: true,
+      log: host.log,
     };
-    const log = { info: note('info'), warn: note('warn'), error: note('error') };
-    const happened = (event: object): void =>
-      this.#onEvent({ atMs: this.#world.nowMs, node: this.id, ...event } as SimulatedEvent);
-    startClusterNodeOn(host, { ...options, log }, state, tuning)
+    startClusterNodeOn(host, options, process.state, this.#tuning)
       .then(async (node) => {
         process.node = node;
-        for (const kind of clusterNodeEventNames) node.on(kind, (about) => happened({ kind, about }));
-        node.ready().then(
-          () => {
-            process.isReady = true;
-            happened({ kind: 'ready' });
-          },
-          (error: Error) => env.trace('is not ready:', error.message),
-        );
+        process.isReady = await this.follow(env, node);
       })
-      .catch((error: Error) => {
-        env.trace('cannot start:', error.message);
-        happened({ kind: 'start-failed', about: { reason: error.message } });
-        clock.soon(() => env.exit('could not start'));
-      });
+      .catch((error: Error) => this.giveUp(env, error));
     return process;
   }
 }

@@ -1,15 +1,16 @@
 import { Random, type NodeId } from '@engram/kernel';
-import type { FaultAction } from '@engram/kernel/sim';
 import type { ReplicationOptions } from '@engram/replication/core';
 import type { AdminCommand } from '../../src/core/index.js';
 import type { NodeTuning } from '../../src/node/node-tuning.js';
 import { DriverContract } from '../../src/testing/driver-contract.js';
+import { randomFaults, type ClusterFault, type FaultKind } from '../../src/testing/fault-schedule.js';
+import { Nemesis } from '../../src/testing/nemesis.js';
+import { allOf } from '../../src/testing/patched.js';
 import { watchBounds } from './bounds.js';
 import { Clients } from './clients.js';
 import { CoreChecks, type CheckedCluster } from './core-checks.js';
 import { checkReplicas } from './end-checks.js';
 import { disturbMessages } from './message-faults.js';
-import { causeFaults, performFaults } from './nemesis.js';
 import type { PlantedBug } from './planted-bugs.js';
 import { RegisterHistory, recordRegister } from './register-history.js';
 import { TestCluster } from './test-cluster.js';
@@ -109,7 +110,7 @@ class ClusterTrial implements CheckedCluster {
   readonly #violations = new Set<string>();
   readonly #facts = new Map<string, number>();
   readonly #muted = new Set<string>();
-  #faults = { faults: 0, disksLost: 0 };
+  readonly #nemesis: Nemesis;
 
   constructor(options: TrialOptions) {
     const { seed, transcript = 0, bug, isExternal = bug?.isExternal === true } = options;
@@ -117,12 +118,13 @@ class ClusterTrial implements CheckedCluster {
     this.#drawn = { ...draw(Random.fromSeed(`trial ${seed}`)), ...bug?.settings };
     this.#cluster = new TestCluster({ ...this.#drawn, seed, transcript, isExternal });
     this.#random = this.#cluster.world.random('trial');
-    // A supervisor starts a node again that could not start, for example on a full disk.
-    this.#cluster.world.onTrace(({ node, what }) => {
-      if (what !== 'cannot start:') return;
-      this.count('could not start');
-      this.#cluster.world.at(this.#cluster.nowMs + 500, () => this.#start(node));
-    });
+    const cluster = this.#cluster;
+    this.#nemesis = new Nemesis(
+      cluster.world,
+      () => cluster.nodes,
+      () => void cluster.join(),
+    );
+    this.#nemesis.supervise();
   }
 
   readonly violation = (what: string): void => {
@@ -137,21 +139,21 @@ class ClusterTrial implements CheckedCluster {
 
   async run(): Promise<TrialReport> {
     const history = new RegisterHistory();
-    const ends = [
+    const end = allOf(
       recordRegister(history),
       new DriverContract(this.violation).watch(),
       this.#checks.watch(),
       disturbMessages({ damage: this.#drawn.damage, muted: this.#muted }, this.#cluster.world.random('messages')),
       // Last, so that the checks see what the core is told and wants, and not what a faulty driver makes of it.
       this.#options.bug?.plant(),
-    ];
+    );
     try {
       await this.#live();
     } catch (error) {
       const { message, cause } = error as Error;
       this.violation(`stopped: ${message}${cause instanceof Error ? ` (${cause.stack})` : ''}`);
     } finally {
-      for (const end of ends.reverse()) end?.();
+      end();
     }
     const wrong = history.violation();
     if (wrong !== undefined) this.violation(wrong);
@@ -160,19 +162,17 @@ class ClusterTrial implements CheckedCluster {
 
   #report(registerRequests: number): TrialReport {
     const { world } = this.#cluster;
+    const faults = this.#nemesis.caused.filter(({ kind }) => kind !== 'heal' && kind !== 'restart').length;
     const acknowledged = this.#facts.get('acknowledged') ?? 0;
     return {
       violations: [...this.#violations],
       void:
-        acknowledged < 50
-          ? `only ${acknowledged} writes were acknowledged`
-          : this.#faults.faults < 3
-            ? 'hardly a fault'
-            : undefined,
+        acknowledged < 50 ? `only ${acknowledged} writes were acknowledged` : faults < 3 ? 'hardly a fault' : undefined,
       facts: {
         ...Object.fromEntries(this.#facts),
         ...Object.fromEntries(world.sometimes),
-        ...this.#faults,
+        faults,
+        disksLost: Number(this.#nemesis.hasLostDisk),
         nodes: this.#cluster.nodes.length,
         writes: this.#checks.writes.length,
         maps: this.#checks.maps.size,
@@ -187,13 +187,15 @@ class ClusterTrial implements CheckedCluster {
 
   async #live(): Promise<void> {
     const cluster = this.#cluster;
-    const { mayLoseDisk, hasJoiner, isOperated, disksFill, partitions, tuning } = this.#drawn;
+    const { mayLoseDisk, hasJoiner, isOperated, partitions, tuning } = this.#drawn;
     const hasFormed = (): boolean => cluster.everyPartitionLeads && (!mayLoseDisk || cluster.isSettled);
     if (!(await cluster.until(hasFormed, healMs))) return this.violation(`no cluster: ${cluster.described()}`);
     const fromMs = Math.ceil(cluster.nowMs) + this.#random.below(1_500);
     const untilMs = fromMs + (this.#options.forMs ?? this.#options.bug?.forMs ?? 12_000);
     cluster.engine?.disturb(fromMs, untilMs);
-    this.#causeFaults({ fromMs, untilMs, mayLoseDisk, disksFill, muted: this.#muted });
+    const { faults } = this.#options.bug ?? {};
+    this.#nemesis.schedule(faults ?? this.#drawFaults(untilMs - fromMs), fromMs);
+    if (faults === undefined) this.#muteNodes(fromMs, untilMs);
     if (hasJoiner) cluster.world.at(fromMs + this.#random.below(8_000), () => void cluster.join());
     const clients = new Clients(cluster, this.#random.fork('clients'), this.#checks.known, this, untilMs);
     clients.write();
@@ -210,32 +212,48 @@ class ClusterTrial implements CheckedCluster {
     return bug !== undefined && [...this.#violations].some((what) => bug.shows.test(what));
   }
 
-  #causeFaults(options: Parameters<typeof causeFaults>[2]): void {
-    const schedule = this.#options.bug?.faults;
-    if (schedule === undefined) {
-      this.#faults = causeFaults(this.#cluster, this.#random, options);
-      return;
+  #drawFaults(forMs: number): readonly ClusterFault[] {
+    const random = this.#random;
+    const { nodes, mayLoseDisk, disksFill } = this.#drawn;
+    const kinds: FaultKind[] = [
+      'kill',
+      'power-cut',
+      'pause',
+      'partition',
+      'one-way',
+      'disturb',
+      'jump-wall-clock',
+      'drift',
+    ];
+    if (random.chance(0.3)) kinds.push('stop');
+    if (random.chance(0.15)) kinds.push('blackout');
+    if (disksFill) kinds.push('full-disk');
+    return randomFaults(random.fork('faults'), {
+      nodes: this.#cluster.nodes.map(({ id }) => id),
+      kinds,
+      fromMs: 0,
+      untilMs: forMs,
+      everyMs: random.pick([400, 900, 1_500]),
+      lastsMsMax: random.pick([1_500, 4_000, 8_000]),
+      downMax: random.chance(0.2) ? nodes : Math.ceil(nodes / 2),
+      losesDisk: mayLoseDisk,
+    });
+  }
+
+  #muteNodes(fromMs: number, untilMs: number): void {
+    const [random, { world, nodes }] = [this.#random, this.#cluster];
+    for (let atMs = fromMs + random.below(6_000); atMs < untilMs; atMs += 2_000 + random.below(8_000)) {
+      const { id } = random.pick(nodes);
+      world.at(atMs, () => void this.#muted.add(id));
+      world.at(Math.min(untilMs, atMs + 100 + random.below(2_500)), () => void this.#muted.delete(id));
     }
-    performFaults(
-      this.#cluster,
-      schedule.map((fault): FaultAction => ({ ...fault, atMs: fault.atMs + options.fromMs })),
-    );
-    this.#faults = { faults: schedule.length, disksLost: 0 };
   }
 
   async #endFaults(): Promise<void> {
-    const cluster = this.#cluster;
-    cluster.sim.heal();
-    cluster.world.network.configure('*', '*', { loss: 0, streamReset: 0, streamRefuse: 0, streamHang: 0 });
-    this.#muted.clear();
-    for (const node of cluster.nodes) node.diskIsFull = false;
-    // A node that was told to stop may need some time. A supervisor kills it then.
-    await cluster.run(2_500);
-    for (const node of cluster.nodes) if (node.node === undefined) node.restart();
-  }
-
-  #start(id: string): void {
-    if (!this.#cluster.world.node(id).alive) this.#cluster.node(id).restart();
+    this.#nemesis.repair();
+    this.#cluster.world.network.configure('*', '*', { loss: 0, streamReset: 0, streamRefuse: 0, streamHang: 0 });
+    // The last writes of the clients are answered.
+    await this.#cluster.run(2_500);
   }
 
   /** Everything must work again a while after the last fault. */
@@ -253,7 +271,7 @@ class ClusterTrial implements CheckedCluster {
       this.violation(`replicas are not level ${levelMs} ms after healing: ${cluster.described()}`);
     for (const { id, node } of cluster.nodes)
       if (node?.failure !== undefined && !node.driver.isRemoved) this.violation(`${id} has failed: ${node.failure}`);
-    const mayDiffer = this.#faults.disksLost > 0;
+    const mayDiffer = this.#nemesis.hasLostDisk;
     const losses = { mayDiffer, mayLackLocalWrites: mayDiffer || this.#checks.hasRemovedNode };
     checkReplicas(cluster, this.#checks, losses, this.violation);
   }

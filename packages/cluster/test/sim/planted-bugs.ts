@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { FaultAction } from '@engram/kernel/sim';
 import {
   clusterMapCodec,
   decodeAcceptorState,
@@ -9,11 +8,16 @@ import {
   type MapContent,
 } from '@engram/placement/core';
 import { ReplicationCore, type ReplicationEffect } from '@engram/replication/core';
-import { SimulatedFileSystem } from '@engram/replication/testing';
 import { ClusterCore, encodeControl, type ExternalAnswer } from '../../src/core/index.js';
 import { RegisterParticipant } from '../../src/core/register-participant.js';
-import { deliverLastMessageLate, keepFirstVoteOnly } from '../../src/testing/driver-bugs.js';
-import { patched } from '../../src/testing/patched.js';
+import {
+  answerBeforeSync,
+  deliverLastMessageLate,
+  ignoreLease,
+  keepFirstVoteOnly,
+} from '../../src/testing/driver-bugs.js';
+import type { ClusterFault } from '../../src/testing/fault-schedule.js';
+import { allOf, patched } from '../../src/testing/patched.js';
 import { runTrial, type TrialSettings } from './cluster-trial.js';
 import { SimulatedEngine } from './simulated-engine.js';
 
@@ -27,7 +31,7 @@ export interface PlantedBug {
   /** What the bug needs to show. @default the seed decides */
   readonly settings?: Partial<TrialSettings>;
   /** Replaces the random faults, for bugs that only show in rare situations. */
-  readonly faults?: readonly FaultAction[];
+  readonly faults?: readonly ClusterFault[];
   readonly forMs?: number;
   /** Whether the map is kept by an engine outside of the cluster. @default false */
   readonly isExternal?: boolean;
@@ -36,8 +40,8 @@ export interface PlantedBug {
 }
 
 /** Cuts off each of three nodes in turn, long enough for a failover and short enough that its lease is still valid. */
-const cutOffInTurn: readonly FaultAction[] = ['n1', 'n2', 'n3', 'n1', 'n2', 'n3'].flatMap(
-  (node, index): FaultAction[] => [
+const cutOffInTurn: readonly ClusterFault[] = ['n1', 'n2', 'n3', 'n1', 'n2', 'n3'].flatMap(
+  (node, index): ClusterFault[] => [
     {
       atMs: 500 + index * 3_500,
       kind: 'partition',
@@ -80,7 +84,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     seed: 60,
     shows: /both (acknowledge|lead)|share the p/,
     // With fencing, the replicas would refuse the second primary.
-    plant: () => all(reuseEpochs(), skipFence()),
+    plant: () => allOf(reuseEpochs(), skipFence()),
   },
   {
     name: 'entries are deleted when a primary steps down',
@@ -149,29 +153,9 @@ export async function noticed(bug: PlantedBug): Promise<string> {
   return `nothing in ${trialsMax} trials`;
 }
 
-const all =
-  (...ends: readonly (() => void)[]) =>
-  (): void =>
-    ends.forEach((end) => end());
-
-function ignoreLease(): () => void {
-  return patched(
-    ReplicationCore.prototype,
-    'handle',
-    (right) =>
-      function (this: ReplicationCore, event, now) {
-        return right.call(
-          this,
-          event.kind === 'lease' ? { kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as typeof now } : event,
-          now,
-        );
-      },
-  );
-}
-
 /** Both the promoting and the promoted node treat the lease as expired too early. Either alone is harmless. */
 function hasteWithLeases(): () => void {
-  return all(
+  return allOf(
     patched(LeaseHolder.prototype, 'haveExpired', () => () => true),
     patched(LeaseGranter.prototype, 'runsOutInMs', () => () => 0),
   );
@@ -316,25 +300,8 @@ function reappendTwice(): () => void {
 }
 
 function ignoreChecksums(): () => void {
-  return all(
+  return allOf(
     patched(EntryChecksum.prototype, 'of', () => () => 0),
     patched(EntryChecksum.prototype, 'ofBytes', () => () => 0),
-  );
-}
-
-// ── The driver ───────────────────────────────────────────────────────────────────────────────────────────────────────
-
-/** The write-ahead log reports data as durable at once, and syncs it much later. */
-function answerBeforeSync(): () => void {
-  let asked = 0;
-  const hasty = (right: SimulatedFileSystem['create']): SimulatedFileSystem['create'] =>
-    async function (this: SimulatedFileSystem, path) {
-      const file = await right.call(this, path);
-      if (!path.includes('/wal/')) return file;
-      return { ...file, dataSync: async () => (++asked % 10 === 0 ? void file.dataSync() : undefined) };
-    };
-  return all(
-    patched(SimulatedFileSystem.prototype, 'create', hasty),
-    patched(SimulatedFileSystem.prototype, 'openForWriting', hasty),
   );
 }

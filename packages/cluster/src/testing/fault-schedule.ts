@@ -1,0 +1,110 @@
+import type { Random } from '@engram/kernel';
+import { randomFaultSchedule, type FaultAction } from '@engram/kernel/sim';
+
+/**
+ * A fault of a cluster, or the end of one, as plain data. A fault that makes no sense at its moment has no effect, so a
+ * schedule stays valid when any of its faults are removed.
+ */
+export type ClusterFault = (
+  | Exclude<FaultAction, { kind: 'move-address' }>
+  | ({ readonly atMs: number; readonly node: string } & (
+      | { readonly kind: 'slow-disk'; readonly syncMs: number; readonly forMs: number }
+      | { readonly kind: 'full-disk'; readonly forMs: number }
+      | { readonly kind: 'join' }
+    ))
+) & {
+  /** The random fault that this action is a part of. */
+  readonly of?: FaultKind;
+};
+
+const ofLinksAndClocks = ['disturb', 'jump-wall-clock', 'drift'] as const;
+const ofProcesses = ['power-cut', 'kill', 'stop', 'pause', 'blackout'] as const;
+const ofNetworkAndDisks = ['partition', 'one-way', 'ring', 'slow-disk', 'full-disk'] as const;
+export const faultKinds = [...ofProcesses, ...ofNetworkAndDisks, ...ofLinksAndClocks] as const;
+export type FaultKind = (typeof faultKinds)[number];
+
+export interface RandomFaultsOptions {
+  readonly nodes: readonly string[];
+  readonly kinds: readonly FaultKind[];
+  readonly fromMs: number;
+  /** Every fault is over by then. */
+  readonly untilMs: number;
+  /** Mean time between two faults. */
+  readonly everyMs: number;
+  readonly lastsMsMax: number;
+  /** The most nodes that are down or paused at once, except in a blackout. @default all */
+  readonly downMax?: number;
+  /** Whether one machine returns with an empty disk. Two of three replicas must never be lost together. */
+  readonly losesDisk?: boolean;
+}
+
+/** Draws a schedule, in the order of time. */
+export function randomFaults(random: Random, options: RandomFaultsOptions): ClusterFault[] {
+  const { nodes, kinds, fromMs, untilMs, everyMs, lastsMsMax, downMax = nodes.length } = options;
+  const schedule: ClusterFault[] = [];
+  const downUntilMs = new Map<string, number>();
+  const endAfter = (atMs: number): number => Math.min(untilMs, atMs + 200 + random.below(lastsMsMax));
+  const down = (atMs: number, node: string, endMs: number, storage?: 'lost'): ClusterFault[] => [
+    { atMs, kind: 'kill', node, how: 'power' },
+    { atMs: endMs, kind: 'restart', node, ...(storage && { storage }) },
+  ];
+
+  function one(kind: FaultKind, atMs: number): readonly ClusterFault[] {
+    const [node, ...others] = random.shuffle(nodes) as [string, ...string[]];
+    const endMs = endAfter(atMs);
+    const forMs = endMs - atMs;
+    const restart = { atMs: endMs, kind: 'restart', node } as const;
+    const heal = { atMs: endMs, kind: 'heal' } as const;
+    if (kind !== 'blackout' && ofProcesses.some((each) => each === kind)) {
+      const away = nodes.filter((each) => (downUntilMs.get(each) ?? 0) >= atMs);
+      if (away.length >= downMax || away.includes(node)) return [];
+      downUntilMs.set(node, endMs);
+    }
+    switch (kind) {
+      case 'power-cut':
+        return down(atMs, node, endMs);
+      case 'kill':
+      case 'stop':
+        return [{ atMs, kind, node }, restart];
+      case 'pause':
+        return [{ atMs, kind, node, forMs }];
+      case 'blackout':
+        return nodes.flatMap((each) => down(atMs, each, Math.min(untilMs, atMs + 200 + random.below(everyMs))));
+      case 'partition': {
+        const friends = others.splice(0, random.below(Math.floor(nodes.length / 2)));
+        return [{ atMs, kind, groups: [[node, ...friends].sort(), others.sort()] }, heal];
+      }
+      case 'one-way':
+        return [{ atMs, kind: 'block', from: [node], to: others.slice(0, 1) }, heal];
+      case 'ring': {
+        // Each node reaches its two neighbours, so in a ring of five it sees a majority of its own.
+        const groups = nodes.map((each, at) => [each, nodes[(at + 1) % nodes.length]!]);
+        return [
+          { atMs, kind: 'partition', groups },
+          { ...heal, atMs: endAfter(endMs) },
+        ];
+      }
+      case 'slow-disk':
+        return [{ atMs, kind, node, syncMs: 20 + random.below(500), forMs }];
+      case 'full-disk':
+        // Disks of the same size often fill up together.
+        return (random.chance(0.3) ? nodes : [node]).map((each) => ({ atMs, kind, node: each, forMs }));
+      default: {
+        const span = { nodes, fromMs: 0, untilMs: 3, everyMs: 1 };
+        const fault = { ...randomFaultSchedule(random, { ...span, kinds: [kind] })[0], atMs } as ClusterFault;
+        return kind === 'disturb' ? [fault, heal] : [fault];
+      }
+    }
+  }
+
+  for (let atMs = fromMs + random.below(everyMs); atMs < untilMs; atMs += 1 + random.below(2 * everyMs)) {
+    const kind = random.pick(kinds);
+    const [first, ...rest] = one(kind, atMs);
+    if (first) schedule.push({ ...first, of: kind }, ...rest);
+  }
+  if (options.losesDisk === true) {
+    const atMs = fromMs + random.below(untilMs - fromMs);
+    schedule.push(...down(atMs, random.pick(nodes), atMs + 1, 'lost'));
+  }
+  return schedule.sort((a, b) => a.atMs - b.atMs);
+}

@@ -1,0 +1,10 @@
+/** What the simulations of this repository share. Not a public entry point: it may change in any release. */
+export { answerBeforeSync, ignoreLease, patchFiles } from './driver-bugs.js';
+export { faultKinds, randomFaults, type ClusterFault, type FaultKind } from './fault-schedule.js';
+export { Ledger } from './ledger.js';
+export { Nemesis } from './nemesis.js';
+export { allOf } from './patched.js';
+export type { Cluster } from './simulate-cluster.js';
+export { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
+export { Simulation } from './simulation.js';
+export { Sweep } from './sweep.js';

@@ -1,0 +1,146 @@
+import type { Log, Random } from '@engram/kernel';
+import type { KillKind, SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
+import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
+import { simulatedMachine } from '@engram/swim/testing';
+import type { Host } from '../node/host.js';
+import { clusterNodeEventNames } from '../node/node-events.js';
+import type { ReplicatingNode } from '../node/replicating-node.js';
+import { diskLatency, Listeners } from './listeners.js';
+import type { SimulatedEvent } from './simulate-cluster.js';
+import { simulatedListen, SimulatedSocket } from './simulated-socket.js';
+
+export const swimAddressOf = (number: number): string => `10.0.0.${number}:7946`;
+/** Begins the trace line of a process that cannot start. */
+export const cannotStart = 'cannot start:';
+
+/** A machine with its disk, which outlive the processes on it. The methods cause its faults. */
+export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> {
+  readonly id: string;
+  readonly swimAddress: string;
+  readonly grpcAddress: string;
+  diskSyncMs = 1;
+  /** Whether a full disk also refuses writes into space that the log has reserved. */
+  diskCopiesOnWrite = true;
+  /** The latest process, alive or dead. */
+  protected latest: Process | undefined;
+  readonly #world: SimWorld;
+  readonly #random: Random;
+  readonly #onEvent: (event: SimulatedEvent) => void;
+  #files = new SimulatedFileSystem();
+
+  constructor(world: SimWorld, number: number, onEvent: (event: SimulatedEvent) => void) {
+    this.id = `n${number}`;
+    this.swimAddress = swimAddressOf(number);
+    this.grpcAddress = `10.0.0.${number}:50051`;
+    this.#world = world;
+    this.#onEvent = onEvent;
+    this.#random = world.random(`machine ${number}`);
+    world.onLife(({ node, what }) => node === this.id && this.#report({ kind: what }));
+  }
+
+  /** Adds the machine to its world. In a world that is under way, it boots at once. */
+  switchOn(): this {
+    this.#world.addNode(this.id, (env) => (this.latest = this.boot(env)), {
+      address: this.swimAddress,
+      otherAddresses: [this.grpcAddress],
+      startAtMs: 1 + this.#random.below(300),
+    });
+    return this;
+  }
+
+  protected abstract boot(env: SimEnv): Process;
+
+  get isAlive(): boolean {
+    return this.#node.alive;
+  }
+
+  get diskIsFull(): boolean {
+    return this.#files.isFull;
+  }
+  set diskIsFull(isFull: boolean) {
+    this.#files.isFull = isFull;
+    this.#files.copiesOnWrite = isFull && this.diskCopiesOnWrite;
+  }
+
+  get diskFails(): boolean {
+    return this.#files.fails;
+  }
+  set diskFails(fails: boolean) {
+    this.#files.fails = fails;
+  }
+
+  kill(how: KillKind = 'process'): void {
+    if (!this.isAlive) return;
+    this.#node.kill(how);
+    if (how === 'power') this.#files = this.#files.afterPowerCut(this.#random);
+  }
+
+  restart(disk: 'kept' | 'empty' = 'kept'): void {
+    this.kill();
+    if (disk === 'empty') this.#files = new SimulatedFileSystem();
+    this.#node.restart({ storage: disk === 'empty' ? 'lost' : 'kept' });
+  }
+
+  stop(): void {
+    this.#node.stop();
+  }
+
+  pause(ms: number): void {
+    this.#node.pause(ms);
+  }
+
+  skew(byMs: number): void {
+    this.#node.jumpWallClock(byMs);
+  }
+
+  /** What one process uses of this machine. Its log goes into the trace. */
+  hostOf(env: SimEnv): Host & { readonly log: Log; readonly syncMs: () => number } {
+    const listeners = new Listeners(env.streams);
+    const latency = env.random.fork('disk');
+    const syncMs = (): number => this.diskSyncMs * diskLatency(latency);
+    let nonces = 0;
+    const note = (level: string) => (details: object, message: string) =>
+      env.trace(
+        level,
+        message,
+        JSON.stringify(details, (_key, value: unknown) => (value instanceof Error ? value.message : value)),
+      );
+    return {
+      clock: env.clock,
+      wallClockMs: () => env.wallClockMs(),
+      random: env.random.fork('node'),
+      files: slowFileSystem(this.#files, env.clock, syncMs),
+      openDirectory: async (path) => ({ path, walPath: `${path}/wal`, release: async () => undefined }),
+      listen: simulatedListen(listeners.at(this.grpcAddress)),
+      connect: (address) => SimulatedSocket.connect(listeners.at('out'), address),
+      nonce: () => `${env.id} ${env.bootNumber} ${++nonces}`,
+      swim: simulatedMachine(env, listeners.at(this.swimAddress)),
+      log: { info: note('info'), warn: note('warn'), error: note('error') },
+      syncMs,
+    };
+  }
+
+  /** Reports the events of a node that has started. Resolves to whether it became ready. */
+  follow(env: SimEnv, node: Pick<ReplicatingNode, 'on' | 'ready'>): Promise<boolean> {
+    for (const kind of clusterNodeEventNames) node.on(kind, (about) => this.#report({ kind, about }));
+    return node.ready().then(
+      () => (this.#report({ kind: 'ready' }), true),
+      (error: Error) => (env.trace('is not ready:', error.message), false),
+    );
+  }
+
+  /** Ends a process whose node could not start. */
+  giveUp(env: SimEnv, { message: reason }: Error): void {
+    env.trace(cannotStart, reason);
+    this.#report({ kind: 'start-failed', about: { reason } });
+    env.clock.soon(() => env.exit('could not start'));
+  }
+
+  #report(event: object): void {
+    this.#onEvent({ atMs: this.#world.nowMs, node: this.id, ...event } as SimulatedEvent);
+  }
+
+  get #node() {
+    return this.#world.node(this.id);
+  }
+}
