@@ -16,6 +16,8 @@ export interface Task {
   readonly plan: AnyPlan;
   /** Also measures the time of each call of the membership core, which costs a little. @default false */
   readonly timed?: boolean;
+  /** Number of trace lines that the report of a cluster keeps. */
+  readonly transcript?: number | undefined;
 }
 
 /** The result of a task. `wallMs` and `slices` depend on the machine; the report depends only on the plan. */
@@ -67,7 +69,8 @@ function feed<T extends Task>(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     let task = first;
-    const send = (): void => void worker.send({ plan: task.plan, timed: task.timed ?? false } satisfies Task);
+    const send = (): void =>
+      void worker.send({ plan: task.plan, timed: task.timed ?? false, transcript: task.transcript } satisfies Task);
     worker.on('message', (outcome: Outcome<T['plan']>) => {
       onOutcome(outcome, task);
       const next = queue.next();
@@ -81,10 +84,10 @@ function feed<T extends Task>(
   });
 }
 
-async function perform<T extends Task>({ plan, timed = false }: T): Promise<Outcome<T['plan']>> {
+async function perform<T extends Task>({ plan, timed = false, transcript }: T): Promise<Outcome<T['plan']>> {
   const began = performance.now();
   const wallMs = (): number => performance.now() - began;
-  if (!timed || isClusterPlan(plan)) return { report: await reportOf<T['plan']>(plan), wallMs: wallMs() };
+  if (!timed || isClusterPlan(plan)) return { report: await reportOf<T['plan']>(plan, transcript), wallMs: wallMs() };
   const { result, slices } = timeHandlers(() => runPlan(plan));
   return { report: result.report as ReportOf<T['plan']>, wallMs: wallMs(), slices };
 }

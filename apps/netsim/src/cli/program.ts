@@ -1,9 +1,13 @@
 import { Command, CommanderError, Option } from 'commander';
 import { availableParallelism } from 'node:os';
+import { faultKinds } from '@engram/cluster/internal/simulation';
 import { EngramError } from '@engram/kernel';
 import { expandHome } from '@engram/kernel/node';
 import { clusterFlaws } from '../clusters/flaws/index.js';
 import { clusterScenarios } from '../clusters/scenarios/index.js';
+import { memoryFlaws } from '../memories/flaws.js';
+import { allHabits, habits } from '../memories/habits.js';
+import { memoryScenarios } from '../memories/scenarios.js';
 import { plantedBugs } from '../planted-bugs/index.js';
 import { scenarios } from '../scenarios/index.js';
 import { version } from '../version.js';
@@ -24,6 +28,7 @@ import {
   parseSeed,
   parseSeeds,
   parseShare,
+  parseSome,
   parseUrls,
 } from './values.js';
 
@@ -77,7 +82,7 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
     .addOption(scenarioOption())
     .addOption(new Option('--seed <number>', 'determines the whole run').argParser(parseSeed).default('1', '1'))
     .option('--nodes <count>', 'instead of those of the scenario', parseCount(nodesMax))
-    .option('--flaw <name>', 'plant a bug, to test that a check finds it; `netsim scenarios` lists them')
+    .addOption(flawOption())
     .option('--report <file>', 'draw the run as a page of HTML', readPath)
     .option('--save <file>', 'write the run for `netsim replay`', readPath)
     .option(
@@ -86,6 +91,8 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
       readPath,
     )
     .option('--shrink', 'if the run fails, look for a smaller one that fails the same way')
+    .addOption(habitsOption())
+    .addOption(faultsOption())
     .option('--preset <name>', 'membership: fast, lan or wan; slower ones stretch the times of faults', parsePreset)
     .option('--loss <share>', 'membership: share of the datagrams lost on every link, from 0 to 1', parseShare)
     .option('--no-lifeguard', 'membership: local health, shrinking suspicions and stall detection off')
@@ -96,7 +103,7 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
   program
     .command('sweep')
     .description('run scenarios with many seeds')
-    .argument('[scenario]', 'scenario to run, or clusters, membership or all')
+    .argument('[scenario]', 'scenario to run, or memories, clusters, membership or all')
     .addOption(scenarioOption())
     .addOption(
       new Option('--seeds <a..b>', 'range of seeds, or one seed')
@@ -105,6 +112,16 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
     )
     .option('--jobs <count>', 'processes at one time', parseCount(jobsMax), availableParallelism())
     .option('--nodes <count>', 'instead of those of the scenario', parseCount(nodesMax))
+    .addOption(flawOption())
+    .addOption(new Option('--bug <name>').hideHelp())
+    .option('--verbose', 'print the trace hash and the facts of every run')
+    .option(
+      '--transcript <lines>',
+      'clusters: print the last lines that the nodes of a failed run logged',
+      parseCount(1e6),
+    )
+    .addOption(habitsOption())
+    .addOption(faultsOption())
     .option('--preset <name>', 'membership: fast, lan or wan', parsePreset)
     .option('--no-lifeguard', 'membership: local health, shrinking suspicions and stall detection off')
     .action(async (scenario: string | undefined, options: SweepOptions & ScenarioOption) =>
@@ -190,6 +207,15 @@ interface ScenarioOption {
 }
 
 const scenarioOption = (): Option => new Option('--scenario <name>', 'the same as the argument');
+const flawOption = (): Option =>
+  new Option('--flaw <name>', 'plant a bug, to test that a check finds it; `netsim scenarios` lists them');
+const habitsOption = (): Option =>
+  new Option(
+    '--habits <names>',
+    'memories-storm: what happens besides stores, or none; `netsim scenarios` lists them',
+  ).argParser((text) => (text === 'none' ? [] : parseSome(allHabits)(text)));
+const faultsOption = (): Option =>
+  new Option('--faults <kinds>', `memories-storm: ${faultKinds.join(', ')}`).argParser(parseSome(faultKinds));
 
 function scenarioOf(command: string, argument: string | undefined, { scenario = argument }: ScenarioOption): string {
   if (scenario === undefined)
@@ -214,11 +240,17 @@ function listScenarios(cli: Cli): void {
       name,
       summary: `${summary} (${caughtBy} in ${scenario})`,
     }));
+  list('Whole nodes, with clients that store, forget and recall through every node:', memoryScenarios);
   list('Whole clusters, with clients that write through every node:', clusterScenarios);
   list(
     'Membership alone:',
     scenarios.map(({ name, summary, nodes, preset }) => ({ name, summary: `${summary} (${nodes} nodes, ${preset})` })),
   );
   list('Bugs for `--flaw` in clusters, with the check and the scenario that find them:', found(clusterFlaws));
+  list('Bugs for `--flaw` in whole nodes:', found(memoryFlaws));
   list('Bugs for `--flaw` in membership:', found(plantedBugs));
+  list(
+    'Habits for `--habits`:',
+    Object.entries(habits).map(([name, summary]) => ({ name, summary })),
+  );
 }

@@ -13,7 +13,7 @@ import {
 } from '../any-run.js';
 import { commandName } from '../command-name.js';
 import { clusterPage } from '../clusters/page/page.js';
-import type { ClusterPlan } from '../clusters/plan.js';
+import type { ClusterChoices, ClusterPlan } from '../clusters/plan.js';
 import { recordedHistory } from '../clusters/recorded-history.js';
 import { shownStory, shownSummary } from '../clusters/show-cluster.js';
 import { storyOf } from '../clusters/story.js';
@@ -27,12 +27,9 @@ import { checkWritable, textOf } from './files.js';
 import { showSmaller } from './shrink.js';
 import { shownReport } from './show-report.js';
 
-export interface RunOptions {
-  readonly seed: string;
-  readonly nodes?: number;
+export interface RunOptions extends ClusterChoices {
   readonly preset?: SwimPreset;
   readonly lifeguard: boolean;
-  readonly flaw?: string;
   readonly loss?: number;
   readonly transcript?: boolean;
   readonly save?: string;
@@ -86,14 +83,14 @@ const runAndShow = async (cli: Cli, plan: AnyPlan, again: string, options: ShowO
 
 async function showCluster(cli: Cli, plan: ClusterPlan, again: string, { report: page, history: file }: ShowOptions) {
   const began = cli.now();
-  const { report, history } = await runClusterPlan(plan);
+  const { report, history, requests } = await runClusterPlan(plan);
   const wallMs = cli.now() - began;
   const story = history ? storyOf(history, report.checks) : [];
   print(cli.stdout, `${shownStory(story)}\n`);
   print(cli.stdout, shownSummary(report, history, wallMs, again));
   if (page !== undefined) writeFileSync(page, clusterPage(report, history, story, again));
   if (file !== undefined && history)
-    writeFileSync(file, `${historyLines(recordedHistory(history, again)).join('\n')}\n`);
+    writeFileSync(file, `${historyLines({ ...(requests ?? recordedHistory(history)), source: again }).join('\n')}\n`);
   return report;
 }
 

@@ -41,6 +41,15 @@ export function parseNames(text: string): readonly string[] {
     .filter((name) => name !== '');
 }
 
+/** Some of the known names, comma-separated, or `all`. */
+export function parseSome<Name extends string>(known: readonly Name[]): (text: string) => readonly Name[] {
+  return (text) => {
+    const names = (text === 'all' ? known : parseNames(text)) as readonly Name[];
+    if (names.length > 0 && names.every((name) => known.includes(name))) return names;
+    throw new InvalidArgumentError(`It is all, or some of ${known.join(', ')}.`);
+  };
+}
+
 /** Minutes of wall time; with 0, no run starts. */
 export function parseMinutes(text: string): number {
   if (!/^\d{1,5}(?:\.\d{1,3})?$/.test(text)) throw new InvalidArgumentError('Minutes are a number from 0 on.');

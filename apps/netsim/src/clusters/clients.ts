@@ -1,9 +1,9 @@
-import { Random, type EngramError, type SpaceId } from '@engram/kernel';
+import { Random, utf8Encode, type EngramError, type SpaceId } from '@engram/kernel';
+import type { Ledger } from '@engram/cluster/internal/simulation';
 import type { SimulatedCluster, SimulatedNode } from '@engram/cluster/testing';
 import { partitionOf } from '@engram/placement';
 import type { AckLevel } from '@engram/replication/core';
 import type { Write } from './history.js';
-import { encodeWrites, type Ledger } from './ledger.js';
 
 /** Few enough that a report can show each of them. */
 export const partitions = 6;
@@ -13,10 +13,12 @@ const timeoutMs = 4_000;
 const [pauseMsLeast, pauseMsMost] = [400, 900];
 
 /** A key of each partition. */
-export const keys: readonly string[] = Array.from({ length: partitions }, (_, partition) => {
-  for (let number = 0; ; number++)
-    if (partitionOf(`key-${number}` as SpaceId, partitions) === partition) return `key-${number}`;
-});
+export const keysOf = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, partition) => {
+    for (let number = 0; ; number++)
+      if (partitionOf(`key-${number}` as SpaceId, count) === partition) return `key-${number}`;
+  });
+export const keys = keysOf(partitions);
 
 /**
  * The applications of a cluster: for each node and partition one client, which writes again and again through that
@@ -87,7 +89,7 @@ export class Clients {
       };
       waiting.add(lost);
       node
-        .append(keys[partition] as string, encodeWrites([number]), { ack, timeoutMs })
+        .append(keys[partition] as string, utf8Encode(`${number}`), { ack, timeoutMs })
         .then(
           ({ token }) => {
             write.outcome = 'acknowledged';

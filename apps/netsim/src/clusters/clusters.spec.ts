@@ -4,6 +4,7 @@ import { clusterChecks } from './checks/index.js';
 import type { ClusterFault } from './fault.js';
 import { clusterFlaws } from './flaws/index.js';
 import { clusterPage } from './page/page.js';
+import { memoryScenarios } from '../memories/scenarios.js';
 import { scenarios } from '../scenarios/index.js';
 import { clusterPlanOf } from './plan.js';
 import { runCluster } from './run-cluster.js';
@@ -56,7 +57,7 @@ test('the same seed gives the same run, which is told in plain words and drawn o
 });
 
 test('no scenario has the name of another, or of one of membership alone', () => {
-  const names = [...clusterScenarios, ...scenarios].map(({ name }) => name);
+  const names = [...clusterScenarios, ...memoryScenarios, ...scenarios].map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
 });
 
@@ -77,7 +78,8 @@ test('the README shows what its first command prints', async () => {
 
 test('the README lists every scenario and every check', () => {
   const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
-  for (const { name, summary } of clusterScenarios) expect(readme).toContain(`| \`${name}\` | ${summary} |`);
+  for (const { name, summary } of [...clusterScenarios, ...memoryScenarios])
+    expect(readme).toContain(`| \`${name}\` | ${summary} |`);
   for (const { name, promise } of clusterChecks) expect(readme).toContain(`| \`${name}\` | ${promise} |`);
 });
 

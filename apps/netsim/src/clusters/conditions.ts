@@ -12,6 +12,7 @@ export interface Impairment {
     | 'cut off'
     | 'mute'
     | 'deaf'
+    | 'bad links'
     | 'slow disk'
     | 'full disk';
   readonly fromMs: number;
@@ -42,13 +43,15 @@ export function impairments(faults: readonly ClusterFault[], endMs: number): rea
         return each([fault.node], 'full disk', endOf(fault));
       case 'partition': {
         const largest = fault.groups.reduce((a, b) => (b.length > a.length ? b : a), []);
-        const minority = fault.groups.filter((group) => group !== largest).flat();
+        const minority = [...new Set(fault.groups.filter((group) => group !== largest).flat())];
         return each(minority, 'cut off', healed(['heal', 'partition']));
       }
       case 'block':
         return fault.from.length <= fault.to.length
           ? each(fault.from, 'mute', healed(['heal']))
           : each(fault.to, 'deaf', healed(['heal']));
+      case 'disturb':
+        return each([fault.from], 'bad links', healed(['heal']));
       default:
         return [];
     }

@@ -1,17 +1,6 @@
-import type { FaultAction } from '@engram/kernel/sim';
+import type { ClusterFault } from '@engram/cluster/internal/simulation';
 
-/**
- * A fault of a cluster, or the end of one, as plain data. Those that both kinds of runs know have the same form as in
- * the schedule of a membership scenario. A fault that makes no sense at its moment has no effect, so a schedule stays
- * valid when any of its faults are removed.
- */
-export type ClusterFault =
-  | Extract<FaultAction, { kind: 'kill' | 'restart' | 'stop' | 'pause' | 'partition' | 'block' | 'heal' }>
-  | ({ readonly atMs: number } & (
-      | { readonly kind: 'slow-disk'; readonly node: string; readonly syncMs: number; readonly forMs: number }
-      | { readonly kind: 'full-disk'; readonly node: string; readonly forMs: number }
-      | { readonly kind: 'join'; readonly node: string }
-    ));
+export type { ClusterFault };
 
 /** The nodes that a fault names. */
 export function nodesOf(fault: ClusterFault): readonly string[] {
@@ -20,6 +9,8 @@ export function nodesOf(fault: ClusterFault): readonly string[] {
       return fault.groups.flat();
     case 'block':
       return [...fault.from, ...fault.to];
+    case 'disturb':
+      return [fault.from, fault.to].filter((node) => node !== '*');
     case 'heal':
       return [];
     default:
@@ -51,9 +42,16 @@ export function faultInWords(fault: ClusterFault): string {
     case 'pause':
       return `${fault.node} freezes for ${fault.forMs / 1_000} s`;
     case 'partition':
+      if (fault.of === 'ring') return 'each node reaches only its two neighbours';
       return `the network splits, and ${fault.groups.map(listed).join(' no longer reaches ')}`;
     case 'block':
       return `no packet from ${listed(fault.from)} reaches ${listed(fault.to)}`;
+    case 'disturb':
+      return `links${fault.from === '*' ? '' : ` from ${fault.from}`}${fault.to === '*' ? '' : ` to ${fault.to}`} become bad: ${JSON.stringify(fault.link)}`;
+    case 'jump-wall-clock':
+      return `the clock of ${fault.node} jumps by ${fault.byMs / 1_000} s`;
+    case 'drift':
+      return `the clock of ${fault.node} drifts by ${fault.ppm} ppm`;
     case 'heal':
       return 'the network is whole again';
     case 'slow-disk':

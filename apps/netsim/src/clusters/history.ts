@@ -41,5 +41,6 @@ export interface Write {
 
 export interface Replica {
   readonly node: string;
+  /** Empty for whole nodes, whose replicas are checked as reads of a client. */
   readonly writes: ReadonlySet<number>;
 }

@@ -2,10 +2,7 @@ import type { History, Operation } from '@engram/cluster/testing';
 import type { ClusterHistory } from './history.js';
 
 /** A run of a simulated cluster in the form that `netsim check` reads. At the end, every write is read from every replica. */
-export function recordedHistory(
-  { writes, replicas, equalAtMs, endMs, faults }: ClusterHistory,
-  source: string,
-): History {
+export function recordedHistory({ writes, replicas, equalAtMs, endMs, faults }: ClusterHistory): History {
   // A write at level `local` is on one disk, and is lost with it.
   const diskWasLost = faults.some((fault) => fault.kind === 'restart' && fault.storage === 'lost');
   const keyOf = (partition: number, number: number): string => `${partition}/${number}`;
@@ -40,5 +37,5 @@ export function recordedHistory(
       }),
     ),
   );
-  return { source, operations: [...written, ...read], ...(equalAtMs !== undefined && { healedAtMs: equalAtMs }) };
+  return { operations: [...written, ...read], ...(equalAtMs !== undefined && { healedAtMs: equalAtMs }) };
 }

@@ -1,5 +1,4 @@
 import { verdictLine } from '../cli/show-report.js';
-import { clusterChecks } from './checks/index.js';
 import type { ClusterHistory } from './history.js';
 import { primaryChanges } from './leadership.js';
 import { longestOutages } from './outages.js';
@@ -48,17 +47,18 @@ export function summaryOf(history: ClusterHistory): ClusterSummary {
 
 /** The end of the output: what clients saw, the result of each check, and the command that repeats the run. */
 export function shownSummary(
-  { checks, ...report }: ClusterReport,
+  { checks, facts = {}, ...report }: ClusterReport,
   history: ClusterHistory | undefined,
   wallMs: number,
   again: string,
 ): string {
-  const promises = new Map(clusterChecks.map(({ name, promise }) => [name, promise]));
+  const happened = Object.entries(facts).map(([fact, count]) => `${fact} ${count}`);
   return [
     ...(history ? shownNumbers(summaryOf(history)) : []),
+    ...(happened.length > 0 ? [`happened   ${happened.sort().join(' · ')}`] : []),
     '',
-    ...checks.flatMap(({ checker, violations }) => [
-      `${violations.length === 0 ? 'ok  ' : 'FAIL'}  ${checker.padEnd(17)} ${promises.get(checker) ?? ''}`,
+    ...checks.flatMap(({ checker, promise, violations }) => [
+      `${violations.length === 0 ? 'ok  ' : 'FAIL'}  ${checker.padEnd(17)} ${promise}`,
       ...violations.map((violation) => `        ${violation}`),
     ]),
     '',

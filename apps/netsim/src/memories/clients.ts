@@ -1,10 +1,20 @@
-import type { Completion, History, HistoryRecorder, Operation, Request, Result } from '@engram/cluster/testing';
-import { EngramError, parseSpaceId, type MemoryId, type Random, type SpaceId } from '@engram/kernel';
-import { sleep } from '@engram/kernel/node';
+import {
+  HistoryRecorder,
+  type Completion,
+  type History,
+  type Operation,
+  type Request,
+  type Result,
+} from '@engram/cluster/testing';
 import type { MemoryOperations } from '@engram/engine/node';
-import type { SimulatedCluster } from './cluster.js';
+import { EngramError, parseSpaceId, type MemoryId, type Random, type SpaceId } from '@engram/kernel';
+import { partitionOf } from '@engram/placement';
+import { keysOf } from '../clusters/clients.js';
+import type { Write } from '../clusters/history.js';
+import type { MemorySettings } from '../clusters/plan.js';
+import type { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
-import type { Habit } from './habits.js';
+import type { Violation } from './play.js';
 
 /** The timeout that a client gives to a node, and how much longer it waits for a node that does not answer. */
 const budgetMs = 3_000;
@@ -14,10 +24,6 @@ const repeatsMax = 8;
 /** The result of a request: done, certainly not done, or unknown. */
 type Outcome<Result> =
   { readonly kind: 'done'; readonly result: Result } | { readonly kind: 'refused' | 'unknown'; readonly code: string };
-
-/** The content of a memory in an answer, nothing if there is none, or unknown. */
-export type Answer =
-  { readonly kind: 'content'; readonly content: string } | { readonly kind: 'nothing' } | { readonly kind: 'unknown' };
 
 /** A memory that a client has tried to store. */
 interface Known {
@@ -30,49 +36,61 @@ interface Known {
 
 /** The space that every side of a network partition may write. */
 const diary = parseSpaceId('diary');
+/** The word of the memories that searches look for. */
+const mark = 'landmark';
 
 export interface ClientsOptions {
-  readonly cluster: SimulatedCluster;
-  readonly history: HistoryRecorder;
-  readonly habits: ReadonlySet<Habit>;
-  readonly random: Random;
-  readonly violation: (what: string) => void;
+  readonly cluster: MemoryCluster;
+  readonly settings: MemorySettings;
+  readonly violation: Violation;
   readonly count: (what: string) => void;
 }
 
-/** Clients that store, forget and read through any node that they reach. */
+/** Clients that store, forget, read and recall through any node that they reach. */
 export class Clients {
-  readonly spaces: readonly SpaceId[] = ['travel', 'kitchen', 'garden', 'music', 'letters'].map(parseSpaceId);
-  readonly #options: ClientsOptions;
+  /** The stores that no other client contests, for the transcript and the timeline. */
+  readonly writes: Write[] = [];
+  /** One in each partition. */
+  readonly #spaces: readonly SpaceId[];
+  readonly #options: ClientsOptions & { readonly random: Random };
+  readonly #history: HistoryRecorder;
   readonly #known = new Map<string, Known>();
   #isDiaryOpen = false;
   #written = 0;
 
   constructor(options: ClientsOptions) {
-    this.#options = options;
+    const { cluster, settings } = options;
+    this.#options = { ...options, random: cluster.world.random('clients') };
+    this.#spaces = keysOf(settings.partitions).map(parseSpaceId);
+    this.#history = new HistoryRecorder(() => cluster.nowMs);
   }
 
-  /** Runs one client. */
-  async work(name: string, isOver: () => boolean): Promise<void> {
-    const { cluster, random, habits } = this.#options;
-    while (!isOver()) {
-      await sleep(cluster.clock, 2 + random.below(60));
-      const dice = random.float();
-      if (this.#isDiaryOpen && random.chance(0.3)) await this.#writeDiary(name);
-      if (dice < 0.1 && habits.has('forgets')) await this.#forget(name);
-      else if (dice < 0.35 && habits.has('reads')) await this.#read(name);
-      // All clients share ids. A new one starts every 1.5 s, and the last six stay in use, also during a failover.
-      else if (dice < 0.55 && habits.has('contests'))
-        await this.#store(name, `shared-${Math.floor(cluster.world.nowMs / 1_500) - random.below(6)}` as MemoryId);
-      else await this.#store(name);
-    }
+  /** Runs all clients. */
+  work(isOver: () => boolean): Promise<unknown> {
+    const { cluster, random, settings } = this.#options;
+    const { clients, pauseMsMax, habits } = settings;
+    const work = async (name: string): Promise<void> => {
+      while (!isOver()) {
+        await cluster.sleep(2 + random.below(pauseMsMax));
+        const dice = random.float();
+        if (this.#isDiaryOpen && random.chance(0.3)) await this.#writeDiary(name);
+        if (dice < 0.1 && habits.includes('forgets')) await this.#forget(name);
+        else if (dice < 0.35 && habits.includes('reads')) await this.#read(name);
+        // All clients share ids. A new one starts every 1.5 s, and the last six stay in use, also during a failover.
+        else if (dice < 0.55 && habits.includes('contests'))
+          await this.#store(name, `shared-${Math.floor(cluster.nowMs / 1_500) - random.below(6)}` as MemoryId);
+        else if (dice > 0.96 && habits.includes('searches')) await this.#search(name);
+        else await this.#store(name);
+      }
+    };
+    return Promise.all(Array.from({ length: clients }, (_, index) => work(`client${index + 1}`)));
   }
 
   /** Lets every side of a network partition write to the diary from now on. */
   async openDiary(): Promise<void> {
     const open = (operations: MemoryOperations): Promise<unknown> =>
       operations.setSpacePolicy(diary, { partitionPolicy: 'available' });
-    while ((await this.#ask(this.#anyNode(), open)).kind !== 'done') await sleep(this.#options.cluster.clock, 200);
+    while ((await this.#ask(this.#anyNode(), open)).kind !== 'done') await this.#options.cluster.sleep(200);
     this.#isDiaryOpen = true;
   }
 
@@ -80,7 +98,7 @@ export class Clients {
     const { cluster, random, count } = this.#options;
     // Some pages are written by several clients at once. One of them keeps its content.
     const id = (
-      random.chance(0.3) ? `menu-${Math.floor(cluster.world.nowMs / 1_500)}` : `page-${++this.#written}`
+      random.chance(0.3) ? `menu-${Math.floor(cluster.nowMs / 1_500)}` : `page-${++this.#written}`
     ) as MemoryId;
     const content = `${name} wrote ${++this.#written}`;
     const node = this.#anyNode();
@@ -93,15 +111,17 @@ export class Clients {
     count(isProvisional ? 'provisional' : 'acknowledged');
   }
 
-  /** What the clients were answered, and what the replicas have now, as if each was read. */
+  /** What the clients were answered. A disk that is lost takes the provisional writes of its node with it. */
+  history(): History {
+    const { operations } = this.#history;
+    if (!this.#options.cluster.machines.some(({ hasLostDisk }) => hasLostDisk)) return { operations };
+    return { operations: operations.map((each) => (each.provisional === true ? { ...each, outcome: 'info' } : each)) };
+  }
+
+  /** The same, and what the replicas have now, as if each was read. */
   historyWithReplicas(): History {
-    const { history, cluster } = this.#options;
-    // A disk that is lost takes the provisional writes of its node with it.
-    const hasLostDisk = cluster.machines.some((machine) => machine.hasLostDisk);
-    const sure = hasLostDisk
-      ? history.operations.map((each) => (each.provisional === true ? { ...each, outcome: 'info' as const } : each))
-      : history.operations;
-    const atMs = cluster.world.nowMs;
+    const { cluster } = this.#options;
+    const atMs = cluster.nowMs;
     const read = [...this.#known.entries()].flatMap(([key, { space, id }]) =>
       cluster.holders(space).flatMap((node): readonly Operation[] => {
         const copy = node.copyOf(space, id);
@@ -111,26 +131,27 @@ export class Clients {
         return [{ call: 'read', key, level: 'copy', value, ...about }];
       }),
     );
-    return { operations: [...sure, ...read], healedAtMs: atMs };
+    return { operations: [...this.history().operations, ...read], healedAtMs: atMs };
   }
 
   /** Repeats a store on one node until it succeeds. */
   async storeThrough(node: EngramProcess): Promise<void> {
-    const draft = { space: this.spaces[0]!, content: 'Are you there?', tags: [] };
+    const draft = { space: this.#spaces[0]!, content: 'Are you there?', tags: [] };
     while ((await this.#ask(node, (operations) => operations.store(draft, { ack: 'quorum' }))).kind !== 'done')
-      await sleep(this.#options.cluster.clock, 200);
+      await this.#options.cluster.sleep(200);
   }
 
   /** Checks that nodes that report ready accept writes to any space at the first attempt. */
   async holdToReadiness(nodes: readonly EngramProcess[]): Promise<void> {
     await Promise.all(
       nodes.flatMap((node) =>
-        this.spaces.map(async (space) => {
+        this.#spaces.map(async (space) => {
           const outcome = await this.#ask(node, (operations) =>
             operations.store({ space, content: 'Are you ready?', tags: [] }),
           );
           if (outcome.kind !== 'done')
             this.#options.violation(
+              'ready-is-ready',
               `${node.id} said that it is ready, and refused a write to ${space}: ${outcome.code}`,
             );
         }),
@@ -140,11 +161,12 @@ export class Clients {
 
   /** Stores with an id of the client, or with an idempotency key, from which the node derives the id. */
   async #store(client: string, shared?: MemoryId): Promise<void> {
-    const { random, habits, count, violation, cluster } = this.#options;
+    const { random, settings, count, violation, cluster } = this.#options;
     const number = ++this.#written;
-    const space = random.pick(this.spaces);
-    const content = `memory ${number} of ${client}`;
+    const space = random.pick(this.#spaces);
     const id = shared ?? (random.chance(0.5) ? (`m${number}` as MemoryId) : undefined);
+    const marked = id !== undefined && id !== shared && random.chance(0.1);
+    const content = `${marked ? mark : 'memory'} ${number} of ${client}`;
     const draft = { space, content, tags: [], ...(id !== undefined && { id }) };
     const options = {
       ack: random.chance(0.1) ? ('all' as const) : ('quorum' as const),
@@ -154,22 +176,34 @@ export class Clients {
     for (let tries = 1; ; tries++) {
       const node = this.#anyNode();
       const key = id === undefined ? {} : { key: `${space}/${id}` };
-      const end = this.#begin(client, node, { call: 'write', ...key, value: content });
+      const end = this.#begin(client, node, { call: 'write', ...key, value: content, marked });
+      const startMs = cluster.nowMs;
       const outcome = await this.#ask(node, (operations) => operations.store(draft, options));
+      if (node && shared === undefined)
+        this.writes.push({
+          number: this.writes.length,
+          node: node.id,
+          partition: partitionOf(space, settings.partitions),
+          ack: options.ack,
+          startMs,
+          endMs: cluster.nowMs,
+          outcome: ({ done: 'acknowledged', refused: 'failed', unknown: 'unknown' } as const)[outcome.kind],
+          ...(outcome.kind !== 'done' && { reason: outcome.code }),
+        });
       count(outcome.kind === 'done' ? 'acknowledged' : `${outcome.kind} ${outcome.code}`);
       if (outcome.kind === 'done') {
         const { memory, durability } = outcome.result;
         end.ok({ key: `${space}/${memory.id}`, ...(durability.token && { position: durability.token }) });
         this.#knownAs(space, memory.id).content = content;
         const wrong = this.#tooFewCopies(space, memory.id, content);
-        if (wrong !== undefined) violation(wrong);
+        if (wrong !== undefined) violation('quorum-has-it', wrong);
         return;
       }
       ended(end, outcome);
-      if (outcome.kind === 'refused' && outcome.code === 'nobody-there') await sleep(cluster.clock, 200);
-      if (outcome.kind === 'refused' || !habits.has('repeats') || tries > repeatsMax) return;
+      if (outcome.kind === 'refused' && outcome.code === 'nobody-there') await cluster.sleep(200);
+      if (outcome.kind === 'refused' || !settings.habits.includes('repeats') || tries > repeatsMax) return;
       count('repeated');
-      await sleep(cluster.clock, 50 + random.below(500));
+      await cluster.sleep(50 + random.below(500));
     }
   }
 
@@ -179,8 +213,8 @@ export class Clients {
    */
   #tooFewCopies(space: SpaceId, id: MemoryId, content: string): string | undefined {
     const { cluster } = this.#options;
-    const having = cluster.machines.filter(({ latest, hasLostDisk }) => {
-      const copy = hasLostDisk ? undefined : latest?.copyOf(space, id);
+    const having = cluster.machines.filter(({ opener, hasLostDisk }) => {
+      const copy = hasLostDisk ? undefined : opener?.copyOf(space, id);
       return copy === undefined || copy.kind === 'unknown' || (copy.kind === 'content' && copy.content === content);
     });
     if (having.length >= 2 || this.#knownAs(space, id).mayBeForgotten === true) return undefined;
@@ -206,7 +240,7 @@ export class Clients {
         ended(end, outcome);
         if (outcome.kind === 'refused' && outcome.code !== 'unavailable') return;
       }
-      await sleep(cluster.clock, 50 + random.below(500));
+      await cluster.sleep(50 + random.below(500));
     }
   }
 
@@ -228,6 +262,19 @@ export class Clients {
     else ended(end, outcome);
   }
 
+  async #search(client: string): Promise<void> {
+    const node = this.#anyNode();
+    const end = this.#begin(client, node, { call: 'search' });
+    const request = { cue: { text: mark }, spaces: this.#spaces, limit: 1_000 };
+    const outcome = await this.#ask(node, (operations) => operations.recall(request));
+    if (outcome.kind !== 'done') return ended(end, outcome);
+    const { memories, partial } = outcome.result;
+    this.#options.count(partial ? 'search partial' : 'search complete');
+    // A recall also returns memories that are only similar.
+    const found = memories.filter(({ memory }) => memory.content.startsWith(mark));
+    end.ok({ partial, found: found.map(({ memory }) => `${memory.space}/${memory.id}`) });
+  }
+
   #knownAs(space: SpaceId, id: MemoryId): Known {
     const key = `${space}/${id}`;
     const known = this.#known.get(key) ?? { space, id };
@@ -236,7 +283,7 @@ export class Clients {
   }
 
   #begin(client: string, node: EngramProcess | undefined, request: Request): Completion {
-    return this.#options.history.begin(client, node?.id, request);
+    return this.#history.begin(client, node?.id, request);
   }
 
   #anyNode(): EngramProcess | undefined {
@@ -250,7 +297,7 @@ export class Clients {
     request: (operations: MemoryOperations) => Result | Promise<Result>,
   ): Promise<Outcome<Result>> {
     if (process === undefined) return { kind: 'refused', code: 'nobody-there' };
-    const silence = sleep(this.#options.cluster.clock, budgetMs + patienceMs).then(() => ({
+    const silence = this.#options.cluster.sleep(budgetMs + patienceMs).then(() => ({
       kind: 'unknown' as const,
       code: 'silence',
     }));

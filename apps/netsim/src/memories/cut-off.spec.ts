@@ -1,36 +1,29 @@
 /** Partial network partitions and empty disks, and what replicas may answer in these cases. */
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { patchFiles } from '@engram/cluster/internal/simulation';
 import { partitionsShortOf } from '@engram/cluster/node';
 import { replicasOf, partitionOf } from '@engram/placement';
-import type { LogFile, LogFileSystem } from '@engram/replication';
-import { expect, test } from 'vitest';
-import { SimulatedCluster } from './cluster.js';
+import { expect, onTestFinished, test } from 'vitest';
+import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 
 const [travel, kitchen] = ['travel', 'kitchen'] as [SpaceId, SpaceId];
 const id = 'm' as MemoryId;
 
 /** The answer, or the code of the error. */
-async function answered<Result>(cluster: SimulatedCluster, work: Promise<Result>): Promise<Result | string> {
-  let answer: { readonly is: Result | string } | undefined;
-  void work.then(
-    (is) => (answer = { is }),
-    ({ code }: { readonly code: string }) => (answer = { is: code }),
-  );
-  await cluster.run(30_000, () => answer !== undefined, 1);
-  return answer?.is ?? 'silence';
-}
+const answered = <Result>(cluster: MemoryCluster, work: Promise<Result>): Promise<Result | string> =>
+  cluster.settle(work).catch(({ code }: { readonly code: string }) => code);
 
-async function formed(seed: number, nodes: number, partitions: number): Promise<SimulatedCluster> {
-  const cluster = new SimulatedCluster({ seed, nodes, partitions });
+async function formed(seed: number, nodes: number, partitions: number): Promise<MemoryCluster> {
+  const cluster = new MemoryCluster({ seed, nodes, partitions });
   expect(await cluster.run(60_000, () => cluster.isReady && cluster.map!.voters.length === nodes)).toBe(true);
   await cluster.run(15_000);
   return cluster;
 }
 
-const leaderOf = (cluster: SimulatedCluster, partition = 0): EngramProcess | undefined =>
+const leaderOf = (cluster: MemoryCluster, partition = 0): EngramProcess | undefined =>
   cluster.running.find(({ node }) => node!.replicated!.leads(partition));
-const isLed = (cluster: SimulatedCluster): boolean =>
+const isLed = (cluster: MemoryCluster): boolean =>
   cluster.map!.table.every((_, partition) => leaderOf(cluster, partition) !== undefined);
 const store = (through: EngramProcess, space: SpaceId, content: string): Promise<string> =>
   through.request(
@@ -121,7 +114,9 @@ test('a node that returns with an empty disk does not report memories as missing
   const victim = cluster.running.find(
     (one) => one !== primary && replicasOf(cluster.map!.table[0]!).includes(one.node!.engine.nodeId),
   )!;
-  cluster.loseDisk(cluster.machines.find((machine) => machine.id === victim.id)!);
+  const machine = cluster.machines.find(({ id: node }) => node === victim.id)!;
+  machine.kill('power');
+  machine.restart('empty');
   // The primary cannot send a snapshot for a while.
   cluster.world.network.block([primary.id], [victim.id]);
   cluster.world.network.block([victim.id], [primary.id]);
@@ -180,20 +175,15 @@ test('a policy that only a deposed primary accepted does not replace the acknowl
 
 test('a primary whose log fails is replaced, and its spaces accept writes again', async () => {
   let isArmed = false;
-  const failing = (file: LogFile): LogFile =>
-    withMethod(file, 'dataSync', async () => {
+  const mend = patchFiles('/wal/', (file) => ({
+    async dataSync() {
       if (!isArmed) return file.dataSync();
       isArmed = false;
       throw Object.assign(new Error('EIO: i/o error, fdatasync'), { code: 'EIO' });
-    });
-  const onFailingDisk = (files: LogFileSystem): LogFileSystem =>
-    withMethod(files, 'openForWriting', async (path) => failing(await files.openForWriting(path)));
-  const cluster = new SimulatedCluster({
-    seed: 1,
-    nodes: 3,
-    partitions: 8,
-    ports: (right) => ({ ...right, files: onFailingDisk(right.files) }),
-  });
+    },
+  }));
+  onTestFinished(mend);
+  const cluster = new MemoryCluster({ seed: 1, nodes: 3, partitions: 8 });
   expect(await cluster.run(60_000, () => cluster.isReady)).toBe(true);
   await cluster.run(5_000);
   const primary = leaderOf(cluster)!;
@@ -212,22 +202,8 @@ test('a primary whose log fails is replaced, and its spaces accept writes again'
   ).toBe(true);
 });
 
-/** The same object with one method replaced. The other methods may belong to its class. */
-function withMethod<Thing extends object, Name extends keyof Thing>(
-  thing: Thing,
-  name: Name,
-  method: Thing[Name],
-): Thing {
-  return new Proxy(thing, {
-    get(target, asked) {
-      const value: unknown = asked === name ? method : Reflect.get(target, asked);
-      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
-    },
-  });
-}
-
 test('a copy that receives nothing does not count, although its node is alive for membership', async () => {
-  const cluster = new SimulatedCluster({ seed: 6, nodes: 3, partitions: 4 });
+  const cluster = new MemoryCluster({ seed: 6, nodes: 3, partitions: 4 });
   expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
   const short = (): readonly number[] =>
     cluster.running

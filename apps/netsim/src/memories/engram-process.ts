@@ -1,83 +1,54 @@
-import { Listeners, simulatedListen } from '@engram/cluster/testing';
-import type { Accept, Listen } from '@engram/cluster/node';
-import { EngramError, nowMs, type MemoryId, type SpaceId } from '@engram/kernel';
-import type { SimEnv } from '@engram/kernel/sim';
-import { readinessOf } from '@engram/api/health';
-import { resolveConfig, type Config } from '@engram/cli/config';
-import type { Engine } from '@engram/engine/node';
-import { startGrpcServer, type GrpcServer } from '@engram/api/grpc';
+import { formationBlocker, settingsOfOptions, type NodeSettings } from '@engram/cluster/internal/membership';
+import { messageBytesMax, resolveClusterNodeOptions } from '@engram/cluster/node';
 import { closeInTime, leaveCluster, openNode, type NodeHost, type OpenedNode } from '@engram/engine/internal/open-node';
-import { openClusterKeys } from '../../src/keys-file.js';
-import { nodeOptions } from '../../src/node-options.js';
-import type { Caller, MemoryOperations } from '@engram/engine/node';
-import type { Server } from '@grpc/grpc-js';
-import type { Answer } from './clients.js';
+import { memoryCalls, type Caller, type MemoryOperations } from '@engram/engine/node';
+import { EngramError, nowMs, parseDuration, parseNodeId, type Log, type MemoryId, type SpaceId } from '@engram/kernel';
+import { within } from '@engram/kernel/node';
+import type { SimEnv } from '@engram/kernel/sim';
+import { simulatedDatabase } from '@engram/memory/testing';
+import { MemoryDefinition, toCallHandler } from '@engram/rpc';
 import type { Machine } from './machine.js';
-import { portsOf } from './ports.js';
 
-const noMetrics = {
-  walFsync: () => undefined,
-  routed: () => undefined,
-  routeRetried: () => undefined,
-  gathered: () => undefined,
-  answeredPartially: () => undefined,
-  succeeded: () => undefined,
-  failed: () => undefined,
-  batchItems: () => undefined,
-  answeredForwarded: () => undefined,
-};
+/** The content of a memory in a store, nothing if there is none, or unknown. */
+type Copy = { readonly kind: 'content'; readonly content: string } | { readonly kind: 'nothing' | 'unknown' };
 
-/** The prefix of the trace line for a node that cannot start. */
-export const startFailed = 'cannot start:';
+/** A node that other nodes can reach. */
+interface Serving {
+  readonly node: OpenedNode;
+  /** Refuses new requests of other nodes, and waits for those in progress. */
+  closeGrpc(graceMs: number): Promise<void>;
+}
 
-/**
- * One process of a node with the production code. Only its clock, disk, database file, sockets and connections are
- * simulated.
- */
+const dataDirectory = '/data';
+const stopMs = 10_000;
+const clusterKey = Buffer.alloc(32, 7).toString('base64');
+
+/** One process of a node with the production code. Only its clock, disk, database file and sockets are simulated. */
 export class EngramProcess {
-  /** Undefined until the node has started. */
+  readonly id: string;
+  /** Undefined until the node has started, and once it is asked to stop. */
   node: OpenedNode | undefined;
-  grpc: GrpcServer | undefined;
-  #store: Engine | undefined;
+  #serving: Serving | undefined;
   readonly #env: SimEnv;
-  readonly #machine: Machine;
-  readonly #config: Config;
-  readonly #ports: (right: NodeHost) => NodeHost;
 
-  get id(): string {
-    return this.#machine.id;
-  }
-
-  /** @param ports Replaces the ports of the node, for planted bugs. */
-  constructor(env: SimEnv, machine: Machine, config: Config, ports: (right: NodeHost) => NodeHost = (right) => right) {
+  constructor(env: SimEnv, machine: Machine) {
+    this.id = machine.id;
     this.#env = env;
-    this.#machine = machine;
-    this.#config = config;
-    this.#ports = ports;
-    const { clock } = env;
-    this.#start().catch((error: Error) => {
+    this.#start(machine).catch((error: Error) => {
       machine.startFailure = error.message;
-      env.trace(startFailed, error.message);
-      clock.soon(() => env.exit('could not start'));
+      machine.giveUp(env, error);
     });
   }
 
   /** Handles SIGTERM: hands over, leaves the cluster, finishes its requests and exits. */
   stop(): void {
     const { clock } = this.#env;
-    const { node, grpc } = this;
+    const { node } = this;
+    const servers = { closeHttp: async () => undefined, closeGrpc: (ms: number) => this.#serving!.closeGrpc(ms) };
     // A process that is still starting exits at once.
-    const stopped =
-      node && grpc
-        ? leaveCluster(
-            node,
-            { closeHttp: async () => undefined, closeGrpc: (ms) => grpc.close(ms) },
-            10_000,
-            clock,
-          ).then(() => closeInTime(node, 10_000, clock))
-        : Promise.resolve(true);
+    const stopped = node && leaveCluster(node, servers, stopMs, clock).then(() => closeInTime(node, stopMs, clock));
     this.node = undefined;
-    void stopped.then((flushed) =>
+    void Promise.resolve(stopped ?? true).then((flushed) =>
       clock.soon(() => this.#env.exit(flushed ? 'has stopped' : 'has stopped, with a store that was not flushed')),
     );
   }
@@ -99,17 +70,18 @@ export class EngramProcess {
     return ask(routed?.for(caller) ?? engine);
   }
 
-  /** The state that `/readyz` reports. */
-  get saysReady(): boolean {
+  /** Whether the node claims to take writes now, on the conditions of `/readyz`. */
+  saysReady(): boolean {
     if (this.node?.replicated === undefined) return false;
     const { engine, membership, replicated } = this.node;
-    return readinessOf(engine.ready(), membership, replicated).ready;
+    const isMember = formationBlocker(membership) === undefined && replicated.map() !== undefined;
+    return engine.ready().ready && isMember && replicated.hasQuorum() && !replicated.isInMinorityMode;
   }
 
   /** What the local store has under an id, regardless of the answer to a client. Works for a killed node as well. */
-  copyOf(space: SpaceId, id: MemoryId): Answer {
+  copyOf(space: SpaceId, id: MemoryId): Copy {
     try {
-      return { kind: 'content', content: this.#store!.get(space, id).content };
+      return { kind: 'content', content: this.#serving!.node.engine.get(space, id).content };
     } catch (error) {
       const { code } = error as EngramError;
       if (code === 'memory_not_found' || code === 'space_not_found') return { kind: 'nothing' };
@@ -119,103 +91,55 @@ export class EngramProcess {
     }
   }
 
-  async #start(): Promise<void> {
-    const env = this.#env;
-    const { swimAddress, grpcAddress, httpAddress } = this.#machine;
-    const listeners = new Listeners(env.streams);
-    const ports = this.#ports(portsOf(env, this.#machine, listeners));
-    const log = { info: this.#note('info'), warn: this.#note('warn'), error: this.#note('error') };
-    const { keyring } = openClusterKeys(this.#config, log);
-    const node = await openNode(ports, nodeOptions(this.#config, { host: ports, metrics: noMetrics, log, keyring }));
-    const { engine, replicated, routed, membership } = node;
-    this.grpc = await startGrpcServer({
-      bind: grpcAddress,
-      engine,
-      log,
-      metrics: noMetrics,
-      ...(routed && { operationsFor: (caller: Caller) => routed.for(caller) }),
-      ...(replicated && { peers: replicated }),
-      ports: {
-        ...ports,
-        requestIdPrefix: `${env.id}-${env.bootNumber}`,
-        makeServer: (_options, acceptPeer) => serverOfPeers(simulatedListen(listeners.at(grpcAddress)), acceptPeer!),
-      },
+  /** Opens the node and serves its peers. A test of the server puts its own configuration and gRPC server here. */
+  async serve(host: NodeHost, machine: Machine, log: Log): Promise<Serving> {
+    const node = await openNode(host, {
+      engine: { dataDirectory, version: 'simulated', partitions: machine.settings.partitions, log },
+      cluster: machine.isAlone ? undefined : settingsOf(host, machine, log),
+      routing: { service: 'grpc' },
+      reports: log,
     });
-    this.node = node;
-    this.#store = engine;
-    this.#machine.startFailure = undefined;
-    this.#machine.latest = this;
-    env.trace('serves', swimAddress);
-    await membership.join({ http: httpAddress, grpc: grpcAddress, version: 'simulated' });
+    const { engine, cluster, routed } = node;
+    if (!cluster || !routed) return { node, closeGrpc: async () => undefined };
+    const calls = memoryCalls({
+      areForwarded: true,
+      operationsFor: (caller) => routed.for(caller),
+      recallTimeoutMs: engine.recallTimeoutMs,
+      messageBytesMax,
+    });
+    const answer = toCallHandler(MemoryDefinition, calls, { messageBytesMax, node: cluster.id, time: host });
+    await cluster.listenAt(machine.grpcAddress, answer);
+    const closeGrpc = async (graceMs: number): Promise<void> => {
+      cluster.beginClose();
+      await within(graceMs, cluster.driver.links.forwardedAnswered(), host.clock);
+    };
+    return { node, closeGrpc };
   }
 
-  #note(level: string): (details: object, message: string) => void {
-    return (details, message) =>
-      this.#env.trace(
-        level,
-        message,
-        JSON.stringify(details, (_key, value: unknown) => (value instanceof Error ? value.message : value)),
-      );
+  async #start(machine: Machine): Promise<void> {
+    const { log, syncMs, ...host } = machine.hostOf(this.#env);
+    const directory = {
+      ...(await host.openDirectory(dataDirectory, parseNodeId(this.id))),
+      storePath: '/data/store',
+      nodeId: parseNodeId(this.id),
+    };
+    const database = simulatedDatabase(machine.tables, {
+      clock: host.clock,
+      commitMs: () => 2 * syncMs(),
+      isFull: () => machine.diskIsFull,
+    });
+    this.#serving = await this.serve({ ...host, simulated: { directory, database } }, machine, log);
+    this.node = this.#serving.node;
+    machine.startFailure = undefined;
+    machine.opener = this;
+    if (this.node.cluster) await machine.follow(this.#env, this.node.cluster);
   }
 }
 
-/** A gRPC server that only other nodes reach. Clients call the node directly. */
-function serverOfPeers(listen: Listen, acceptPeer: Accept): Server {
-  let close = (): void => undefined;
-  const server: Pick<Server, 'addService' | 'bindAsync' | 'tryShutdown' | 'forceShutdown'> = {
-    addService: () => undefined,
-    bindAsync: (address, _credentials, bound) => {
-      void listen(address, acceptPeer).then((listening) => {
-        ({ close } = listening);
-        bound(null, listening.port);
-      });
-    },
-    tryShutdown: (closed) => {
-      close();
-      queueMicrotask(closed);
-    },
-    forceShutdown: () => close(),
-  };
-  return server as Server;
-}
-
-export interface ClusterSettings {
-  readonly partitions: number;
-  /** Number of followers per partition. */
-  readonly factor: number;
-  readonly expect: number;
-  readonly seeds: readonly string[];
-  /** How often replicas are compared. */
-  readonly compareEvery: string;
-}
-
-/** Builds the configuration from the keys that an operator writes, so that it can also be written to a file. */
-export function configOf(
-  machine: Machine,
-  { partitions, factor, expect, seeds, compareEvery }: ClusterSettings,
-): Config {
-  if (machine.isAlone) return resolveConfig({ env: {}, flags: {} }).config;
-  const text = `
-[server]
-grpc_bind = "${machine.grpcAddress}"
-http_bind = "${machine.httpAddress}"
-allow_unauthenticated = true
-[cluster]
-enabled = true
-name = "simulated"
-bootstrap_expect = ${expect}
-[cluster.swim]
-bind = "${machine.swimAddress}"
-keys = ["${Buffer.alloc(32, 7).toString('base64')}"]
-[cluster.discovery.static]
-seeds = ${JSON.stringify(seeds)}
-[cluster.placement]
-partitions = ${partitions}
-[cluster.replication]
-factor = ${factor}
-ack = "quorum"
-[cluster.gossip]
-interval_ms = "${compareEvery}"
-`;
-  return resolveConfig({ content: { name: 'simulated.toml', text }, env: {}, flags: {} }).config;
+function settingsOf(host: NodeHost, { id, swimAddress, grpcAddress, settings }: Machine, log: Log): NodeSettings {
+  const { partitions, seeds, compareEvery } = settings;
+  const addresses = { listen: swimAddress, listenPeers: grpcAddress, join: seeds, expect: seeds.length };
+  const options = { id, dataDirectory, ...addresses, keys: [clusterKey], policies: { partitions }, log };
+  const { replication, ...others } = settingsOfOptions(host, resolveClusterNodeOptions(options));
+  return { ...others, replication: { ...replication, compareEveryMs: parseDuration(compareEvery) } };
 }

@@ -1,88 +1,95 @@
-import { LeaseGranter } from '@engram/placement/core';
-import type { LogFile, LogFileSystem } from '@engram/replication';
+import { allOf, answerBeforeSync, patchFiles } from '@engram/cluster/internal/simulation';
 import { ClusterDriver } from '@engram/cluster/node';
 import { deliverLastMessageLate, keepFirstVoteOnly, patched } from '@engram/cluster/testing';
-import type { NodeHost } from '@engram/engine/internal/open-node';
 import { Router } from '@engram/engine/node';
-import type { Habit } from './habits.js';
+import { LeaseGranter } from '@engram/placement/core';
+import type { ClusterFlaw } from '../clusters/flaws/flaw.js';
 
-/** A plausible mistake in the driver of a node. The trial must detect it. */
-export interface PlantedBug {
-  readonly name: string;
-  /** The first seed to try when looking for a trial that detects the bug. */
+export interface MemoryFlaw extends ClusterFlaw {
+  /** Where the search for a run that shows the bug begins. Any change of timing may outdate it. */
   readonly seed: number;
-  /** A later seed that is known to detect the bug, and is tried before the others. Any change of timing may outdate it. */
-  readonly likelySeed?: number;
-  /** The violation that the trial reports. */
+  /** The violation that such a run reports. */
   readonly shows: RegExp;
-  /** The habits that the bug needs to show. @default those that the seed draws */
-  readonly habits?: readonly Habit[];
-  readonly ports?: (ports: NodeHost) => NodeHost;
-  /** Plants the bug in the whole process. Returns the function that removes it. */
-  readonly plant?: () => () => void;
 }
 
-export const plantedBugs = {
-  'early-answers': {
-    name: 'the log answers before its sync',
-    seed: 4,
+const flaws: readonly Omit<MemoryFlaw, 'scenario'>[] = [
+  {
+    name: 'early-answers',
+    summary: 'The log answers before its sync.',
+    caughtBy: 'recovers',
+    seed: 11,
     shows: /its write was acknowledged|does not start/,
-    ports: (ports) => ({ ...ports, files: hastyFileSystem(ports.files, 'data/wal/') }),
+    plant: answerBeforeSync,
   },
-  'late-messages': {
-    name: 'a message is delivered after its stream was closed',
+  {
+    name: 'late-messages',
+    summary: 'A message is delivered after its stream was closed.',
+    caughtBy: 'driver-contract',
     seed: 1,
     shows: /"stream-received" of stream \d+, which was closed/,
     plant: deliverLastMessageLate,
   },
-  'forgotten-votes': {
-    name: 'a vote is not kept over a restart',
+  {
+    name: 'forgotten-votes',
+    summary: 'A vote is not kept over a restart.',
+    caughtBy: 'driver-contract',
     seed: 1,
     shows: /a vote was forgotten/,
     plant: keepFirstVoteOnly,
   },
-  'sure-copies': {
-    name: 'a copy that may lack the latest writes says that something does not exist',
+  {
+    name: 'sure-copies',
+    summary: 'A copy that may lack the latest writes says that something does not exist.',
+    caughtBy: 'nothing-lost',
     seed: 1,
-    likelySeed: 3,
     shows: /does not exist; its write was acknowledged/,
     habits: ['reads'],
-    plant: () =>
-      patched(
-        Router.prototype,
-        'chooseRoute',
-        (right) =>
-          function (this: Router, ...asked) {
-            const route = right.apply(this, asked);
-            if (route.kind === 'unavailable') return route;
-            const { staleReason: _, ...sure } = route;
-            return sure;
-          },
-      ),
+    plant: hideStaleness,
   },
-  'ready-without-a-lease': {
-    name: 'a node says ready as soon as it has a map',
+  {
+    name: 'ready-without-a-lease',
+    summary: 'A node says ready as soon as it has a map.',
+    caughtBy: 'ready-is-ready',
     seed: 1,
     shows: /said that it is ready, and refused a write/,
     plant: readyWithoutALease,
   },
-  'full-disk-silences': {
-    name: 'a voter whose disk was full for a moment stays silent',
-    seed: 6,
-    likelySeed: 14,
+  {
+    name: 'full-disk-silences',
+    summary: 'A voter whose disk was full for a moment stays silent.',
+    caughtBy: 'recovers',
+    seed: 2,
     shows: /is not whole again|does not vote any more/,
     habits: ['full-disks'],
-    ports: (ports) => ({ ...ports, files: brittleFileSystem(ports.files, 'data/cluster/') }),
+    plant: misreportFullDisk,
   },
-  'lost-pages': {
-    name: 'a provisional write counts as replicated before its primary has it',
+  {
+    name: 'lost-pages',
+    summary: 'A provisional write counts as replicated before its primary has it.',
+    caughtBy: 'needs-no-repair',
     seed: 1,
-    likelySeed: 2,
     shows: /diary.* does not exist|found and repaired/,
     habits: ['diary'],
     plant: forgetProvisionalWrites,
   },
-} as const satisfies Record<string, PlantedBug>;
+];
+
+/** The bugs that can be planted in whole nodes. */
+export const memoryFlaws: readonly MemoryFlaw[] = flaws.map((flaw) => ({ ...flaw, scenario: 'memories-storm' }));
+
+function hideStaleness(): () => void {
+  return patched(
+    Router.prototype,
+    'chooseRoute',
+    (right) =>
+      function (this: Router, ...asked) {
+        const route = right.apply(this, asked);
+        if (route.kind === 'unavailable') return route;
+        const { staleReason: _, ...sure } = route;
+        return sure;
+      },
+  );
+}
 
 function forgetProvisionalWrites(): () => void {
   const right = Object.getOwnPropertyDescriptor(ClusterDriver.prototype, 'primaries')!;
@@ -99,7 +106,7 @@ function forgetProvisionalWrites(): () => void {
  */
 function readyWithoutALease(): () => void {
   const slowMs = 5_000;
-  const ends = [
+  return allOf(
     patched(ClusterDriver.prototype, 'hasQuorum', () => () => true),
     patched(
       LeaseGranter.prototype,
@@ -109,54 +116,15 @@ function readyWithoutALease(): () => void {
           return now < slowMs * 1_000 ? [] : right.call(this, event, now);
         },
     ),
-  ];
-  return () => ends.forEach((end) => end());
-}
-
-/** Reports data as durable at once, and syncs it later. */
-function hastyFileSystem(files: LogFileSystem, under: string): LogFileSystem {
-  let asked = 0;
-  return withOtherFiles(files, under, (file) => ({
-    dataSync: async () => (++asked % 10 === 0 ? void file.dataSync() : undefined),
-  }));
+  );
 }
 
 /** Reports an unspecific error instead of a full disk. */
-function brittleFileSystem(files: LogFileSystem, under: string): LogFileSystem {
-  return withOtherFiles(files, under, (file) => ({
+function misreportFullDisk(): () => void {
+  return patchFiles('data/cluster/', (file) => ({
     write: (bytes, offset) =>
       file.write(bytes, offset).catch((error: Error) => {
         throw Object.assign(error, { code: 'EIO' });
       }),
   }));
-}
-
-function withOtherFiles(
-  files: LogFileSystem,
-  under: string,
-  other: (file: LogFile) => Partial<LogFile>,
-): LogFileSystem {
-  const changed = async (path: string, opened: Promise<LogFile>): Promise<LogFile> => {
-    const file = await opened;
-    if (!path.includes(under)) return file;
-    return {
-      write: (bytes, offset) => file.write(bytes, offset),
-      read: (bytes, offset) => file.read(bytes, offset),
-      truncate: (bytes) => file.truncate(bytes),
-      dataSync: () => file.dataSync(),
-      close: () => file.close(),
-      ...other(file),
-    };
-  };
-  return {
-    makeDirectory: (path) => files.makeDirectory(path),
-    list: (path) => files.list(path),
-    readWhole: (path) => files.readWhole(path),
-    rename: (from, to) => files.rename(from, to),
-    remove: (path) => files.remove(path),
-    syncDirectory: (path) => files.syncDirectory(path),
-    create: (path) => changed(path, files.create(path)),
-    openForWriting: (path) => changed(path, files.openForWriting(path)),
-    openForReading: (path) => files.openForReading(path),
-  };
 }

@@ -8,6 +8,7 @@ export const habits = {
   contests: 'two clients store other contents under one id',
   forgets: 'clients forget memories, and repeat that',
   reads: 'clients read through every node, during faults and afterwards',
+  searches: 'clients recall from all spaces at once',
   'full-disks': 'disks fill up, and have room again',
   'lost-disk': 'one machine comes back with an empty disk',
   joiner: 'a node that ran alone joins the cluster',

@@ -1,42 +1,15 @@
-import { checkHistory, DriverContract, HistoryRecorder, type History } from '@engram/cluster/testing';
-import { Random } from '@engram/kernel';
+import { allOf, Nemesis } from '@engram/cluster/internal/simulation';
+import { checkHistory, DriverContract, type History } from '@engram/cluster/testing';
+import { replicasOf } from '@engram/placement';
+import { seconds, shortened } from '../checkers/checker.js';
+import { isRepair } from '../clusters/fault.js';
+import type { ClusterHistory } from '../clusters/history.js';
+import type { ClusterPlan, MemorySettings } from '../clusters/plan.js';
+import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
 import { Clients } from './clients.js';
-import { SimulatedCluster } from './cluster.js';
-import { allHabits, type Habit } from './habits.js';
+import { MemoryCluster } from './cluster.js';
 import { plantLiar } from './liar.js';
-import type { Machine } from './machine.js';
-import { breakThings, faults, type Fault } from './nemesis.js';
-import type { PlantedBug } from './planted-bugs.js';
-
-export interface TrialOptions {
-  readonly seed: number;
-  /** @default some, drawn from the seed */
-  readonly habits?: readonly Habit[] | undefined;
-  /** The faults that may occur. @default a few kinds, drawn from the seed */
-  readonly breaks?: readonly Fault[] | undefined;
-  /** How long clients work while faults occur. @default 15000 */
-  readonly forMs?: number;
-  /** Number of trace lines that are kept for people. @default 0 */
-  readonly transcript?: number;
-  /** A planted bug that the trial must detect. */
-  readonly bug?: PlantedBug | undefined;
-  /** Ends the trial at the first violation that matches. @default the trial runs to its end */
-  readonly endsAt?: RegExp;
-}
-
-export interface TrialReport {
-  readonly seed: number;
-  /** The guarantees that were broken, each with its time. Empty after a successful trial. */
-  readonly violations: readonly string[];
-  /** Why the run proves nothing, if too little happened in it. */
-  readonly void: string | undefined;
-  readonly facts: Readonly<Record<string, number>>;
-  readonly simulatedMs: number;
-  readonly events: number;
-  /** Hash of all events. Equal for equal seeds, in every process. */
-  readonly hash: string;
-  readonly lines: readonly string[];
-}
+import { faultsFromMs } from './scenarios.js';
 
 const formMs = 30_000;
 /** The time after the last fault within which every replica must be correct. */
@@ -44,198 +17,197 @@ const healMs = 90_000;
 /** After that, every node must accept writes within this time. */
 const serveMs = 15_000;
 
-/**
- * Runs a cluster of complete nodes with clients and faults, all derived from one seed. Then the faults end, and the
- * guarantees are checked.
- */
-export async function runTrial({
-  seed,
-  habits: chosen,
-  breaks,
-  forMs = 15_000,
-  transcript = 0,
-  bug,
-  endsAt,
-}: TrialOptions): Promise<TrialReport> {
-  const violations = new Set<string>();
-  const facts = new Map<string, number>();
-  const dice = Random.fromSeed(`trial ${seed}`);
-  // Each trial uses some of the habits, because all of them together would hide each other.
-  const drawn = allHabits.filter(() => dice.chance(0.5));
-  const habits = chosen ?? bug?.habits ?? drawn;
-  const cluster = new SimulatedCluster({
-    seed,
-    nodes: dice.pick([3, 3, 4, 5]),
-    partitions: 1 + dice.below(8),
-    transcript,
-    joiner: habits.includes('joiner'),
-    ports: bug?.ports,
-  });
-  const { world } = cluster;
-  const violation = (what: string): void =>
-    void (violations.size < 20 && violations.add(`${(world.nowMs / 1_000).toFixed(3)} s: ${what}`));
-  const count = (what: string): void => void facts.set(what, (facts.get(what) ?? 0) + 1);
-  const hasEnded = (): boolean => endsAt !== undefined && [...violations].some((what) => endsAt.test(what));
-  const history = new HistoryRecorder(() => world.nowMs);
-  const clients = new Clients({
-    cluster,
-    history,
-    habits: new Set(habits),
-    random: world.random('clients'),
-    violation,
-    count,
-  });
-  for (const machine of cluster.machines) {
-    machine.syncMs = dice.pick([0.3, 1, 5, 30]);
-    machine.files.copiesOnWrite = dice.chance(0.5);
-  }
+/** The checks that look into the nodes. `checkHistory` adds those of the answers to clients. */
+export const nodeChecks = {
+  'quorum-has-it': 'A write that is acknowledged at quorum is on two disks at that moment.',
+  'ready-is-ready': 'Once all nodes say that they are ready, each takes writes to every space.',
+  recovers: `Within ${healMs / 1_000} s after the last fault the cluster is whole, and every node votes and takes writes.`,
+  'needs-no-repair': 'Replication leaves no difference for the comparison of replicas to repair.',
+  'driver-contract': 'A driver keeps the votes of its core, and delivers nothing from a closed stream.',
+  'no-crash': 'No node throws, or uses the clock of the real machine.',
+} as const;
+export type Violation = (check: keyof typeof nodeChecks, what: string) => void;
 
-  const contract = new DriverContract(violation);
-  const liar = habits.includes('liar') ? dice.pick(cluster.machines).id : undefined;
-  const ends = [
-    contract.watch(),
-    bug?.plant?.(),
-    liar === undefined ? undefined : plantLiar(liar, world.random('liar'), count),
-  ];
-  let work: readonly Promise<void>[] = [];
-  let workUntilMs = Infinity;
-  const beginWork = (): void =>
-    void (work = ['anna', 'bert', 'carla', 'dora'].map((name) => clients.work(name, () => world.nowMs >= workUntilMs)));
-  try {
-    if (habits.includes('early')) beginWork();
-    if (
-      await run(
-        formMs,
-        () => cluster.running.length === cluster.machines.length && cluster.running.every(({ saysReady }) => saysReady),
-        1,
-      )
-    )
-      await finished(clients.holdToReadiness(cluster.running));
-    if (!(await run(formMs, () => cluster.isReady)))
-      violation(`no cluster after ${formMs / 1_000} s: ${described(cluster)}`);
-    else await live();
-  } catch (error) {
-    if (!hasEnded()) violation(`stopped: ${(error as Error).message}`);
-  } finally {
-    for (const end of ends.reverse()) end?.();
-  }
-  const acknowledged = facts.get('acknowledged') ?? 0;
-  const broken = faults.reduce((sum, kind) => sum + (facts.get(kind) ?? 0), 0);
-  return {
-    seed,
-    violations: [...violations],
-    facts: Object.fromEntries(facts),
-    void:
-      acknowledged < 15
-        ? `only ${acknowledged} writes were acknowledged`
-        : broken < 3
-          ? 'hardly anything broke'
-          : undefined,
-    simulatedMs: world.nowMs,
-    events: world.events,
-    hash: world.hash(),
-    lines: world.transcript.lines(),
-  };
+/** Thrown to end a run whose planted bug has shown. */
+const hasShown = new Error('the planted bug has shown');
 
-  /** Lets the time pass like `cluster.run`. Throws once the violation that ends the trial has occurred. */
-  async function run(ms: number, until = (): boolean => false, everyMs?: number): Promise<boolean> {
-    const isOver = await cluster.run(ms, () => hasEnded() || until(), everyMs);
-    if (hasEnded()) throw new Error('the trial has ended');
-    return isOver;
-  }
+/** Runs whole nodes with clients under the faults of a plan. Then the faults end, and the guarantees are checked. */
+export class MemoryRun {
+  readonly #plan: ClusterPlan;
+  readonly #settings: MemorySettings;
+  readonly #endsAt: RegExp | undefined;
+  readonly #cluster: MemoryCluster;
+  readonly #nemesis: Nemesis;
+  readonly #clients: Clients;
+  readonly #violations: { readonly check: string; readonly text: string }[] = [];
+  readonly #facts: Record<string, number> = {};
+  #formed: Pick<ClusterHistory, 'formedAtMs' | 'firstPrimaries'> | undefined;
+  #quietAtMs = Infinity;
+  #equalAtMs: number | undefined;
+  /** The answers to clients, and once the cluster has recovered the contents of its replicas. */
+  #requests: History | undefined;
 
-  async function live(): Promise<void> {
-    if (habits.includes('diary')) await finished(clients.openDiary());
-    const untilMs = world.nowMs + forMs;
-    // A few kinds of fault per trial coincide more often than all kinds would.
-    const kinds: Fault[] = dice.shuffle(faults.filter((kind) => kind !== 'full-disk')).slice(0, 2 + dice.below(3));
-    if (habits.includes('full-disks')) kinds.push('full-disk');
-    if (habits.includes('joiner')) world.at(world.nowMs + 500 + dice.below(forMs / 2), () => join(cluster.joiner!));
-    if (habits.includes('lost-disk'))
-      world.at(
-        world.nowMs + dice.below(forMs),
-        () => (count('lost-disk'), cluster.loseDisk(dice.pick(cluster.machines))),
-      );
-    workUntilMs = untilMs;
-    if (work.length === 0) beginWork();
-    const nemesis = breakThings(
-      cluster,
-      world.random('nemesis'),
-      breaks ?? kinds,
-      dice.pick([500, 1_000, 2_000]),
-      untilMs,
-      count,
+  constructor(plan: ClusterPlan, settings: MemorySettings, { transcript = 0, endsAt }: RunClusterOptions) {
+    const { seed, names, schedule } = (this.#plan = plan);
+    this.#settings = settings;
+    this.#endsAt = endsAt;
+    const joiner = schedule.some(({ kind }) => kind === 'join');
+    const { partitions } = settings;
+    const cluster = (this.#cluster = new MemoryCluster({ seed, nodes: names.length, partitions, transcript, joiner }));
+    this.#nemesis = new Nemesis(
+      cluster.world,
+      () => cluster.machines,
+      () => cluster.join(),
     );
-    await run(forMs + 1);
-    world.network.heal();
+    this.#nemesis.supervise();
+    this.#clients = new Clients({ cluster, settings, violation: this.#violation, count: this.#count });
+    const random = cluster.world.random('disks');
     for (const machine of cluster.machines) {
-      machine.isFull = false;
-      machine.syncMs = Math.min(machine.syncMs, 5);
-      cluster.start(machine);
+      machine.diskSyncMs = random.pick([0.3, 1, 5, 30]);
+      machine.diskCopiesOnWrite = random.chance(0.5);
     }
+  }
+
+  readonly #violation: Violation = (check, what) =>
+    void this.#violations.push({ check, text: `${seconds(this.#cluster.nowMs)}: ${what}` });
+
+  readonly #count = (what: string): void => void (this.#facts[what] = (this.#facts[what] ?? 0) + 1);
+
+  /** @param plant Plants a bug. That comes last, so that the contract sees what a faulty driver tells its core. */
+  async play(plant: () => (() => void) | undefined): Promise<Played> {
+    const random = this.#cluster.world.random('liar');
+    const end = allOf(
+      new DriverContract((what) => this.#violation('driver-contract', what)).watch(),
+      plant(),
+      this.#settings.habits.includes('liar')
+        ? plantLiar(random.pick(this.#plan.names), random, this.#count)
+        : undefined,
+    );
+    try {
+      await this.#live();
+    } catch (error) {
+      if (error !== hasShown) this.#violation('no-crash', (error as Error).message);
+    } finally {
+      end();
+    }
+    return this.#result();
+  }
+
+  async #live(): Promise<void> {
+    const [cluster, clients] = [this.#cluster, this.#clients];
+    const { habits } = this.#settings;
+    const work = (): Promise<unknown> => clients.work(() => cluster.nowMs >= this.#quietAtMs);
+    const early = habits.includes('early') ? work() : undefined;
+    if (await this.#run(formMs, () => cluster.machines.every(({ process }) => process?.saysReady()), 1))
+      await this.#finish(clients.holdToReadiness(cluster.running));
+    if (!(await this.#run(formMs, () => cluster.isReady)))
+      return this.#violation('recovers', `no cluster after ${formMs / 1_000} s: ${cluster.described()}`);
+    if (habits.includes('diary')) await this.#finish(clients.openDiary());
+    this.#formed = { formedAtMs: cluster.nowMs, firstPrimaries: cluster.map!.table.map(({ primary }) => primary) };
+    const laterMs = Math.max(0, Math.ceil(cluster.nowMs) - faultsFromMs);
+    this.#quietAtMs = this.#plan.quietAtMs + laterMs;
+    this.#nemesis.schedule(this.#plan.schedule, laterMs);
+    const working = early ?? work();
+    await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#hasWrongAnswerShown(), 1_000);
+    if (this.#hasWrongAnswerShown()) return;
+    this.#nemesis.repair();
     // The last requests are answered or time out.
-    await finished(Promise.all([...work, nemesis]));
-    await judge();
-  }
-
-  async function finished(work: Promise<unknown>): Promise<void> {
-    let done = false;
-    void work.then(() => (done = true));
-    if (!(await run(60_000, () => done))) violation('a client waits for ever');
-  }
-
-  /** Joins a node that ran alone until now and has stored nothing. A node with data cannot join. */
-  function join(machine: Machine): void {
-    count('joined');
-    cluster.kill(machine, 'process');
-    machine.isAlone = false;
-    cluster.start(machine);
+    await this.#finish(working);
+    await this.#checkRecovery();
   }
 
   /** Every replica must contain the acknowledged writes, and every node must accept writes again. */
-  async function judge(): Promise<void> {
-    // Replicas may catch up, but a wrong answer to a client stays wrong, so the trial can end at it without waiting.
-    const given = new Set(endsAt && violationsOf(history).filter((what) => endsAt.test(what)));
-    let wrong: readonly string[] = [];
-    const isDecided = (): boolean => {
-      wrong = cluster.isReady ? wrongAnswers() : [`the cluster is not whole again: ${described(cluster)}`];
-      const final = wrong.filter((what) => given.has(what));
-      if (final.length === 0) return wrong.length === 0;
-      wrong = final;
-      return true;
+  async #checkRecovery(): Promise<void> {
+    const [cluster, clients] = [this.#cluster, this.#clients];
+    const isRight = (): boolean => {
+      this.#requests = cluster.isReady ? clients.historyWithReplicas() : undefined;
+      return this.#requests !== undefined && wrongAnswers(this.#requests).length === 0;
     };
-    await run(healMs, isDecided, 1_000);
-    for (const what of wrong.slice(0, 6)) violation(what);
-    for (const { id, node } of cluster.running) {
-      const { repaired = 0 } = node?.replicated?.comparisons() ?? {};
-      // No disk of a trial loses single records, so a difference is a defect of replication.
-      if (repaired > 0) violation(`${id} found and repaired ${repaired} records that replication had left different`);
-    }
+    if (await this.#run(healMs, isRight, 1_000)) this.#equalAtMs = cluster.nowMs;
+    else if (!cluster.isReady) this.#violation('recovers', `the cluster is not whole again: ${cluster.described()}`);
     for (const process of cluster.running) {
-      if (process.node?.replicated?.hasLostVote === true)
-        violation(`${process.id} does not vote any more, although its disk never failed`);
-      let served = false;
-      void clients.storeThrough(process).then(() => (served = true));
-      if (!(await run(serveMs, () => served)))
-        violation(`${process.id} takes no writes, ${serveMs / 1_000} s after everything was mended`);
+      const { id, node } = process;
+      const { repaired = 0 } = node?.replicated?.comparisons() ?? {};
+      // No simulated disk loses single records, so a difference is a defect of replication.
+      if (repaired > 0)
+        this.#violation(
+          'needs-no-repair',
+          `${id} found and repaired ${repaired} records that replication had left different`,
+        );
+      if (node?.replicated?.hasLostVote === true)
+        this.#violation('recovers', `${id} does not vote any more, although its disk never failed`);
+      await this.#finish(clients.storeThrough(process), serveMs, `${id} takes no writes after everything was repaired`);
     }
   }
 
-  /** What the clients were answered must fit together, and to every replica. */
-  function wrongAnswers(): readonly string[] {
-    return violationsOf(clients.historyWithReplicas());
+  /** Replicas may catch up, but a wrong answer to a client stays wrong, so a run can end at it. */
+  #hasWrongAnswerShown(): boolean {
+    const endsAt = this.#endsAt;
+    return endsAt !== undefined && wrongAnswers(this.#clients.history()).some((text) => endsAt.test(text));
+  }
+
+  /** Lets time pass. Throws once the violation that ends the run has occurred. */
+  async #run(forMs: number, until: () => boolean, everyMs?: number): Promise<boolean> {
+    const hasEnded = (): boolean => this.#violations.some(({ text }) => this.#endsAt?.test(text));
+    const isOver = await this.#cluster.run(forMs, () => hasEnded() || until(), everyMs);
+    if (hasEnded()) throw hasShown;
+    return isOver;
+  }
+
+  async #finish(work: Promise<unknown>, withinMs = 60_000, otherwise = 'a client waits for ever'): Promise<void> {
+    let isDone = false;
+    void work.then(() => (isDone = true));
+    if (!(await this.#run(withinMs, () => isDone, 10))) this.#violation('recovers', otherwise);
+  }
+
+  #result(): Played {
+    const { world, events, map, nowMs: endMs } = this.#cluster;
+    const faults = this.#nemesis.caused;
+    const broken = faults.filter((fault) => !isRepair(fault));
+    for (const { of, kind } of broken) this.#count(of ?? kind);
+    if (this.#nemesis.hasLostDisk) this.#count('lost-disk');
+    const { acknowledged = 0 } = this.#facts;
+    const requests = this.#requests ?? this.#clients.history();
+    const found = [
+      // No client reports the coverage of its searches.
+      ...checkHistory(requests).checks.filter(({ name }) => name !== 'calibrated-coverage'),
+      ...Object.entries(nodeChecks).map(([name, promise]) => {
+        const violations = this.#violations.flatMap(({ check, text }) => (check === name ? [text] : []));
+        return { name, promise, violations };
+      }),
+    ];
+    const quietAtMs = Math.min(this.#quietAtMs, endMs);
+    return {
+      hash: world.hash(),
+      checks: found.map(({ name, promise, violations }) => ({
+        checker: name,
+        promise,
+        violations: shortened(violations),
+      })),
+      voidBecause: [
+        ...(acknowledged < 15 ? [`only ${acknowledged} writes were acknowledged`] : []),
+        ...(broken.length < 2 ? ['hardly anything broke'] : []),
+      ],
+      facts: this.#facts,
+      lines: world.transcript.lines(),
+      requests,
+      history: this.#formed && {
+        ...this.#formed,
+        plan: { ...this.#plan, quietAtMs },
+        faults,
+        // The first start of each node is no news.
+        events: events.filter(({ kind, atMs }) => kind !== 'ready' || atMs > faultsFromMs),
+        writes: this.#clients.writes,
+        replicas: (map?.table ?? []).map((placement) =>
+          replicasOf(placement).map((node) => ({ node, writes: new Set() })),
+        ),
+        quietAtMs,
+        equalAtMs: this.#equalAtMs,
+        endMs,
+      },
+    };
   }
 }
 
-function violationsOf(history: History): readonly string[] {
-  return checkHistory(history).checks.flatMap(({ violations }) => violations);
-}
-
-function described(cluster: SimulatedCluster): string {
-  const { map } = cluster;
-  const nodes = cluster.machines.map(({ id, startFailure }) => {
-    const process = cluster.node(id).process;
-    return `${id} ${startFailure === undefined ? (process === undefined ? 'is down' : `knows map ${process.node?.replicated?.map()?.version ?? '-'}`) : `does not start (${startFailure})`}`;
-  });
-  return `${nodes.join(', ')}; voters ${map?.voters.map(({ id }) => id).join() ?? '-'}`;
-}
+const wrongAnswers = (history: History): readonly string[] =>
+  checkHistory(history).checks.flatMap(({ violations }) => violations);

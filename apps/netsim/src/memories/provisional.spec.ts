@@ -3,27 +3,23 @@ import type { EngramError, MemoryId, SpaceId } from '@engram/kernel';
 import type { Resolution } from '@engram/engine/node';
 import type { Conflict, Memory } from '@engram/memory';
 import { expect, test } from 'vitest';
-import { answered, SimulatedCluster } from './cluster.js';
+import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 
 const [travel, kitchen] = ['travel', 'kitchen'] as [SpaceId, SpaceId];
 const shared = 'shared' as MemoryId;
 
-const store = (cluster: SimulatedCluster, through: EngramProcess, content: string, id = content as MemoryId) =>
-  answered(
-    cluster,
-    through.request(5_000, (operations) => operations.store({ space: travel, id, content, tags: [] })),
-  );
+const store = (cluster: MemoryCluster, through: EngramProcess, content: string, id = content as MemoryId) =>
+  cluster.settle(through.request(5_000, (operations) => operations.store({ space: travel, id, content, tags: [] })));
 
-async function formed(seed: number, nodes = 3): Promise<SimulatedCluster> {
-  const cluster = new SimulatedCluster({ seed, nodes, partitions: 8 });
+async function formed(seed: number, nodes = 3): Promise<MemoryCluster> {
+  const cluster = new MemoryCluster({ seed, nodes, partitions: 8 });
   expect(await cluster.run(60_000, () => cluster.isReady)).toBe(true);
   for (const [space, partitionPolicy] of [
     [travel, 'available'],
     [kitchen, 'majority'],
   ] as const)
-    await answered(
-      cluster,
+    await cluster.settle(
       cluster.running[0]!.request(5_000, (operations) => operations.setSpacePolicy(space, { partitionPolicy })),
     );
   await cluster.run(2_000);
@@ -35,7 +31,7 @@ const contentsOf = (node: EngramProcess): readonly string[] =>
     .node!.engine.list(travel, { limit: 1_000 })
     .memories.map(({ content }) => content)
     .sort();
-const waiting = (cluster: SimulatedCluster): number =>
+const waiting = (cluster: MemoryCluster): number =>
   cluster.running.reduce((sum, { node }) => sum + node!.engine.status().provisional, 0);
 
 test.each([1, 2, 3, 4, 5, 6])(
@@ -52,8 +48,7 @@ test.each([1, 2, 3, 4, 5, 6])(
         const content = `${node.id}-${round}`;
         await store(cluster, node, content);
         written.push(content);
-        const found = await answered(
-          cluster,
+        const found = await cluster.settle(
           node.request(5_000, (operations) => operations.get(travel, content as MemoryId)),
         );
         expect(found.content).toBe(content);
@@ -61,8 +56,8 @@ test.each([1, 2, 3, 4, 5, 6])(
       await cluster.run(seed * 700);
     }
     // A node that restarts alone still has its provisional writes.
-    cluster.kill(cluster.machines[1]!, 'power');
-    cluster.start(cluster.machines[1]!);
+    cluster.machines[1]!.kill('power');
+    cluster.machines[1]!.restart();
     await cluster.run(5_000);
 
     cluster.world.network.heal();
@@ -85,7 +80,7 @@ test('a write that names a level, and one to a space with the policy `majority`,
   cluster.world.network.partition(cluster.running.map(({ id }) => [id]));
   await cluster.run(10_000);
   const draft = { space: travel, id: 'm' as MemoryId, content: 'Lisbon', tags: [] };
-  const codeOf = (work: Promise<unknown>) => answered(cluster, work).catch(({ code }: EngramError) => code);
+  const codeOf = (work: Promise<unknown>) => cluster.settle(work).catch(({ code }: EngramError) => code);
 
   expect(await codeOf(node.request(5_000, (operations) => operations.store(draft, { ack: 'local' })))).toBe(
     'unavailable',
@@ -110,10 +105,7 @@ test('two memories under one id become a conflict, and what one side has forgott
   cluster.world.network.partition(running.map(({ id }) => [id]));
   await cluster.run(8_000);
   for (const node of running) await store(cluster, node, `Lisbon says ${node.id}`, shared);
-  await answered(
-    cluster,
-    running[2]!.request(5_000, (operations) => operations.forget(travel, 'forgotten' as MemoryId)),
-  );
+  await cluster.settle(running[2]!.request(5_000, (operations) => operations.forget(travel, 'forgotten' as MemoryId)));
   cluster.world.network.heal();
   expect(await cluster.run(60_000, () => waiting(cluster) === 0)).toBe(true);
   await cluster.run(5_000);
@@ -137,10 +129,7 @@ test('forgetting a memory that waits for its primary leaves the one that others 
   await cluster.run(8_000);
   await store(cluster, lonely, 'soup', shared);
   await store(cluster, primary, 'steak', shared);
-  await answered(
-    cluster,
-    lonely.request(5_000, (operations) => operations.forget(travel, shared)),
-  );
+  await cluster.settle(lonely.request(5_000, (operations) => operations.forget(travel, shared)));
   expect(contentsOf(lonely)).toEqual([]);
   cluster.world.network.heal();
   await cluster.run(15_000);
@@ -156,8 +145,7 @@ test('a node that was removed while it was cut off still hands over its writes',
   cluster.world.network.partition([[lonely.id], others.map(({ id }) => id)]);
   await cluster.run(8_000);
   expect((await store(cluster, lonely, 'late')).durability.reached).toBe('provisional');
-  await answered(
-    cluster,
+  await cluster.settle(
     others[0]!.node!.replicated!.execute({ kind: 'decommission', node: lonely.node!.engine.nodeId, force: true }),
   );
   const isRemoved = (): boolean => cluster.map!.roster.every(({ id }) => id !== lonely.node!.engine.nodeId);
@@ -177,10 +165,7 @@ test('a forget that the primary has done says that it may have happened, althoug
   cluster.world.network.block([primary.id], [deaf.id]);
   await store(cluster, other, 'heard', shared);
   await expect(
-    answered(
-      cluster,
-      deaf.request(5_000, (operations) => operations.forget(travel, shared)),
-    ),
+    cluster.settle(deaf.request(5_000, (operations) => operations.forget(travel, shared))),
   ).rejects.toMatchObject({ details: { indeterminate: true } });
 });
 
@@ -190,8 +175,7 @@ test('a conflict is resolved by each strategy through any node, and each decisio
   cluster.world.network.partition(running.map(({ id }) => [id]));
   await cluster.run(8_000);
   for (const [index, node] of running.entries())
-    await answered(
-      cluster,
+    await cluster.settle(
       node.request(5_000, (operations) =>
         operations.store({
           space: travel,
@@ -204,29 +188,20 @@ test('a conflict is resolved by each strategy through any node, and each decisio
     );
   cluster.world.network.heal();
   const conflicts = (which: 'open' | 'all') =>
-    answered(
-      cluster,
-      running[0]!.request(5_000, (operations) => operations.listConflicts({ limit: 10, which })),
-    );
+    cluster.settle(running[0]!.request(5_000, (operations) => operations.listConflicts({ limit: 10, which })));
   expect(await cluster.run(60_000, () => cluster.isReady && waiting(cluster) === 0)).toBe(true);
   const versions = (conflict: Conflict): readonly Memory[] => [conflict.memory!, ...conflict.others];
   const [open] = (await conflicts('open')).conflicts;
   expect(versions(open!)).toHaveLength(3);
 
   const decide = (strategy: Resolution['strategy'], choice?: number): Promise<Conflict> =>
-    answered(
-      cluster,
+    cluster.settle(
       running[1]!.request(5_000, (operations) =>
         operations.decideConflict(travel, shared, { strategy, ...(choice !== undefined && { choice }) }),
       ),
     );
   const contents = async (): Promise<string[]> =>
-    (
-      await answered(
-        cluster,
-        running[2]!.request(5_000, (operations) => operations.list(travel, { limit: 10 })),
-      )
-    ).memories
+    (await cluster.settle(running[2]!.request(5_000, (operations) => operations.list(travel, { limit: 10 })))).memories
       .map(({ content }) => content)
       .sort();
   const kept = open!.memory!.content;

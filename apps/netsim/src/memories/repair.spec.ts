@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { SimulatedTables } from '@engram/memory/testing';
 import { expect, test } from 'vitest';
-import { SimulatedCluster } from './cluster.js';
+import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 import type { Machine } from './machine.js';
 
@@ -22,8 +22,8 @@ const ids = [a, b, c, d, forgotten];
 const intact = ['memory a', 'memory b', 'memory c', 'memory d', 'nothing'];
 
 /** A cluster whose stores have memories that its logs do not restore. */
-async function settledCluster(seed: number, compareEvery = '5s'): Promise<SimulatedCluster> {
-  const cluster = new SimulatedCluster({ seed, nodes: 3, partitions: 1, compareEvery });
+async function settledCluster(seed: number, compareEvery = '5s'): Promise<MemoryCluster> {
+  const cluster = new MemoryCluster({ seed, nodes: 3, partitions: 1, compareEvery });
   expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
   let done = 0;
   for (const id of ids)
@@ -38,15 +38,15 @@ async function settledCluster(seed: number, compareEvery = '5s'): Promise<Simula
 }
 
 /** Changes the store of a machine while its node is down. */
-function damage(cluster: SimulatedCluster, isPrimary: boolean, change: (records: Records) => void): Machine {
+function damage(cluster: MemoryCluster, isPrimary: boolean, change: (records: Records) => void): Machine {
   const damaged = cluster.machines.find(({ id }) => processOn(cluster, id)!.node!.replicated!.leads(0) === isPrimary)!;
-  cluster.kill(damaged, 'process');
+  damaged.kill('process');
   change(damaged.tables.records.get(space)!);
-  cluster.start(damaged);
+  damaged.restart();
   return damaged;
 }
 
-const processOn = (cluster: SimulatedCluster, id: string): EngramProcess | undefined =>
+const processOn = (cluster: MemoryCluster, id: string): EngramProcess | undefined =>
   cluster.running.find((one) => one.id === id);
 
 const contentsOf = (process: EngramProcess | undefined): readonly string[] =>

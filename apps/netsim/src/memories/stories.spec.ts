@@ -4,7 +4,7 @@ import { ClusterDriver } from '@engram/cluster/node';
 import { patched } from '@engram/cluster/testing';
 import { expect, test } from 'vitest';
 import { MemoryState } from '@engram/engine/node';
-import { SimulatedCluster } from './cluster.js';
+import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 
 const space = 'travel' as SpaceId;
@@ -16,10 +16,10 @@ const seeds = [1, 2, 3];
  * primary.
  */
 class Story {
-  readonly #cluster: SimulatedCluster;
+  readonly #cluster: MemoryCluster;
 
   private constructor(seed: number) {
-    this.#cluster = new SimulatedCluster({ seed, nodes: 3, partitions: 1 });
+    this.#cluster = new MemoryCluster({ seed, nodes: 3, partitions: 1 });
   }
 
   static async begin(seed: number): Promise<{ readonly story: Story; readonly deposed: EngramProcess }> {
@@ -63,7 +63,7 @@ class Story {
         await this.primary
           ?.node!.replicated!.execute({ kind: 'promote', partition: 0, to: to.node!.engine.nodeId })
           .catch(() => undefined);
-        await new Promise<void>((resolve) => this.#cluster.world.at(this.#cluster.world.nowMs + 10, resolve));
+        await this.#cluster.sleep(10);
       }
       return 'done';
     };
@@ -77,14 +77,8 @@ class Story {
     });
   }
 
-  async #finished(work: Promise<string>): Promise<string> {
-    let answer: string | undefined;
-    void work.then(
-      (result) => (answer = result),
-      (error: { readonly code: string }) => (answer = error.code),
-    );
-    await this.#cluster.run(30_000, () => answer !== undefined, 1);
-    return answer ?? 'silence';
+  #finished(work: Promise<string>): Promise<string> {
+    return this.#cluster.settle(work).catch(({ code }: { readonly code: string }) => code);
   }
 }
 
@@ -157,8 +151,24 @@ function letTailWin(): () => void {
   }));
 }
 
+test('a node that stops says that a write which it had forwarded may have happened', async () => {
+  const cluster = new MemoryCluster({ seed: 1, nodes: 3, partitions: 1 });
+  expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
+  const primary = cluster.machines.find(({ process }) => process!.node!.replicated!.leads(0))!;
+  const stopping = cluster.running.find((one) => one.id !== primary.id)!;
+  const store = (id: MemoryId) =>
+    stopping.request(3_000, (operations) => operations.store({ space, id, content: 'A', tags: [] }));
+  await cluster.settle(store('opens-the-connection' as MemoryId));
+  primary.diskSyncMs = 10_000;
+  const unanswered = store(id).catch((error: unknown) => error);
+  await cluster.run(50);
+  // The last step of a stop breaks the connection, and the node can call nobody any more.
+  void stopping.node!.close();
+  expect(await cluster.settle(unanswered)).toMatchObject({ details: { indeterminate: true } });
+});
+
 test('a node deletes the data of replicas that have moved to another node', async () => {
-  const cluster = new SimulatedCluster({ seed: 4, nodes: 3, partitions: 8, joiner: true });
+  const cluster = new MemoryCluster({ seed: 4, nodes: 3, partitions: 8, joiner: true });
   expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
   const spaces = ['travel', 'kitchen', 'garden', 'music', 'letters', 'books', 'people', 'work'] as SpaceId[];
   let stored = 0;
@@ -167,10 +177,7 @@ test('a node deletes the data of replicas that have moved to another node', asyn
       operations.store({ space: one, id, content: 'A', tags: [] }, { ack: 'all' }),
     ).then(() => stored++);
   expect(await cluster.run(10_000, () => stored === spaces.length)).toBe(true);
-  const joiner = cluster.joiner!;
-  cluster.kill(joiner, 'process');
-  joiner.isAlone = false;
-  cluster.start(joiner);
+  cluster.join();
   /** The nodes that have a memory of the space, whether they should or not. */
   const having = (space: SpaceId): readonly string[] =>
     cluster.running.filter((one) => one.copyOf(space, id).kind === 'content').map((one) => one.id);

@@ -1,22 +1,28 @@
 import { execFileSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { fromSource } from '../source-program.js';
-import { plantedBugs, type PlantedBug } from './planted-bugs.js';
-import { runTrial } from './trial.js';
+import { clusterPage } from '../clusters/page/page.js';
+import { clusterCommandOf, clusterPlanOf, type ClusterChoices } from '../clusters/plan.js';
+import { runCluster, type ClusterReport } from '../clusters/run-cluster.js';
+import { storyOf } from '../clusters/story.js';
+import { memoryFlaws } from './flaws.js';
+import { memoriesStorm, memoryScenarios } from './scenarios.js';
 
-const sweep = fileURLToPath(new URL('sweep.ts', import.meta.url));
+const storm = (seed: number, choices?: Partial<ClusterChoices>) =>
+  clusterPlanOf(memoriesStorm, { seed: String(seed), ...choices });
+const violationsOf = ({ checks }: ClusterReport) => checks.flatMap(({ violations }) => violations);
+const reports = new Map<number, ClusterReport>();
+const reportOf = async (seed: number): Promise<ClusterReport> =>
+  reports.get(seed) ?? reports.set(seed, (await runCluster(storm(seed))).report).get(seed)!;
 
 describe('a cluster of whole nodes under power cuts, kills, partitions and slow disks keeps what a quorum acknowledged', () => {
   const seen = new Map<string, number>();
 
-  // To run more seeds: npm run sweep -w @engram/server -- --seeds 1..1000
-  // In seed 420, a node that stops forgets that a write which it had forwarded may have arrived.
-  test.each([7, 8, 9, 10, 420])('seed %i', async (seed) => {
-    const report = await runTrial({ seed });
-    for (const [fact, value] of Object.entries(report.facts)) seen.set(fact, (seen.get(fact) ?? 0) + value);
-    expect(report.violations, `npm run sweep -w @engram/server -- --seeds ${seed} --transcript 400`).toEqual([]);
-    expect(report.void).toBeUndefined();
+  test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => {
+    const report = await reportOf(seed);
+    for (const [fact, value] of Object.entries(report.facts!)) seen.set(fact, (seen.get(fact) ?? 0) + value);
+    expect(violationsOf(report), clusterCommandOf(report.plan)).toEqual([]);
+    expect(report.voidBecause).toEqual([]);
   });
 
   test('and enough happened to prove it', () => {
@@ -37,27 +43,34 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
   });
 });
 
+test.each(memoryScenarios.filter((each) => each !== memoriesStorm))(
+  '$name keeps every promise, and is drawn on a timeline',
+  async (scenario) => {
+    const plan = clusterPlanOf(scenario, { seed: '1', nodes: scenario.nodesLeast });
+    // A few clients cost less. `netsim sweep memories` runs all of them.
+    const { report, history } = await runCluster({ ...plan, memories: { ...plan.memories!, clients: 4 } });
+    expect([violationsOf(report), report.verdict]).toEqual([[], 'passed']);
+    expect(Object.keys(report.facts!)).toEqual(expect.arrayContaining(['forgotten', 'recall done']));
+    expect(clusterPage(report, history, storyOf(history!, report.checks), '')).toContain('is primary of partition 4');
+  },
+);
+
 describe('the trial detects that', () => {
   const trialsMax = 20;
+  const titled = memoryFlaws.map((flaw) => [flaw.summary[0]!.toLowerCase() + flaw.summary.slice(1, -1), flaw] as const);
 
-  test.each(Object.values(plantedBugs).map((bug): [string, PlantedBug] => [bug.name, bug]))(
-    '%s',
-    async (_name, bug) => {
-      const said: string[] = [];
-      const seeds = Array.from({ length: trialsMax }, (_, at) => bug.seed + at);
-      for (const seed of new Set([bug.likelySeed ?? bug.seed, ...seeds])) {
-        said.push(...(await runTrial({ seed, bug, endsAt: bug.shows })).violations);
-        if (bug.shows.test(said.join('\n'))) break;
-      }
-      expect(said.join('\n')).toMatch(bug.shows);
-    },
-  );
+  test.each(titled)('%s', async (_title, { name, seed, shows, caughtBy }) => {
+    const said: string[] = [];
+    for (let at = 0; at < trialsMax && !shows.test(said.join('\n')); at++) {
+      const { report } = await runCluster(storm(seed + at, { flaw: name }), { endsAt: shows });
+      said.push(...report.checks.find(({ checker }) => checker === caughtBy)!.violations);
+    }
+    expect(said.join('\n')).toMatch(shows);
+  });
 });
 
 test('one seed produces the same history in every process', async () => {
-  const { hash } = await runTrial({ seed: 3 });
-  const printed = execFileSync(process.execPath, [...fromSource, sweep, '--seeds', '3', '--verbose'], {
-    encoding: 'utf8',
-  });
-  expect(printed).toContain(`3 ${hash}`);
+  const sweep = [resolve(import.meta.dirname, '../main.ts'), 'sweep', 'memories-storm', '--seeds', '7', '--jobs', '1'];
+  const printed = execFileSync(process.execPath, [...process.execArgv, ...sweep, '--verbose'], { encoding: 'utf8' });
+  expect(printed).toContain(`7 ${(await reportOf(7)).hash}`);
 });

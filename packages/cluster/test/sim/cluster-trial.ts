@@ -261,6 +261,7 @@ class ClusterTrial implements CheckedCluster {
     const cluster = this.#cluster;
     if (!(await cluster.until(() => cluster.everyPartitionLeads, healMs)))
       this.violation(`not every partition leads ${healMs} ms after healing: ${cluster.described()}`);
+    if (this.#showsBug) return;
     for (const partition of cluster.agreed.table.keys())
       if (!(await this.#isWritable(partition)))
         this.violation(`partition ${partition} takes no write at quorum after healing: ${cluster.described()}`);

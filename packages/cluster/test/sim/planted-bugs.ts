@@ -69,7 +69,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a replica is promoted without fencing the others',
-    seed: 1,
+    seed: 3,
     shows: /acknowledged at (quorum|all)/,
     plant: skipFence,
   },
@@ -81,14 +81,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'an epoch is used by two primaries',
-    seed: 60,
+    seed: 65,
     shows: /both (acknowledge|lead)|share the p/,
     // With fencing, the replicas would refuse the second primary.
     plant: () => allOf(reuseEpochs(), skipFence()),
   },
   {
     name: 'entries are deleted when a primary steps down',
-    seed: 1,
+    seed: 4,
     shows: /is lost|differ/,
     plant: deleteDivergedEntries,
   },
@@ -102,7 +102,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a primary appends entries again that it already has',
-    seed: 1,
+    seed: 3,
     shows: /is twice in the log|applied .* twice/,
     plant: reappendTwice,
   },
@@ -115,9 +115,15 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the log answers before its sync',
-    seed: 5,
+    seed: 1,
     shows: /is lost|without \S+ of epoch|share the p|not every partition leads|not settled/,
     plant: answerBeforeSync,
+    settings: { nodes: 3 },
+    faults: ['n1', 'n2', 'n3'].flatMap((node): ClusterFault[] => [
+      { atMs: 1_500, kind: 'kill', node, how: 'power' },
+      { atMs: 2_000, kind: 'restart', node },
+    ]),
+    forMs: 5_000,
   },
   {
     name: 'a message is delivered after its stream was closed',

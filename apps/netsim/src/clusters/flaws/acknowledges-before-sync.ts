@@ -1,5 +1,6 @@
+import { patched } from '@engram/cluster/testing';
 import { WriteAheadLogCore, type LogEffect } from '@engram/replication/core';
-import { patched, type ClusterFlaw } from './flaw.js';
+import type { ClusterFlaw } from './flaw.js';
 
 export const acknowledgesBeforeSync: ClusterFlaw = {
   name: 'acknowledges-before-sync',

@@ -1,5 +1,6 @@
+import { patched } from '@engram/cluster/testing';
 import { ReplicationCore, type ReplicationEffect } from '@engram/replication/core';
-import { patched, type ClusterFlaw } from './flaw.js';
+import type { ClusterFlaw } from './flaw.js';
 
 export const callsUnknownFailed: ClusterFlaw = {
   name: 'calls-unknown-failed',

@@ -1,3 +1,5 @@
+import type { Habit } from '../../memories/habits.js';
+
 /** A realistic bug in the code of a node, planted on purpose to prove that a check finds it. */
 export interface ClusterFlaw {
   readonly name: string;
@@ -5,19 +7,8 @@ export interface ClusterFlaw {
   /** The scenario in which the bug shows. `caughtBy` is the check that must find it. */
   readonly scenario: string;
   readonly caughtBy: string;
+  /** The habits of clients that it needs to show in whole nodes. @default those of the scenario */
+  readonly habits?: readonly Habit[];
   /** Changes the code of all nodes in this process. Returns a function that restores it. */
   plant(): () => void;
-}
-
-/** Replaces a method until the returned function is called. */
-export function patched<T extends object, K extends keyof T>(
-  prototype: T,
-  name: K,
-  wrong: (right: T[K]) => T[K],
-): () => void {
-  const right = prototype[name];
-  prototype[name] = wrong(right);
-  return () => {
-    prototype[name] = right;
-  };
 }

@@ -1,3 +1,4 @@
+import { memoryFlaws } from '../../memories/flaws.js';
 import { named } from '../../named.js';
 import { acknowledgesBeforeSync } from './acknowledges-before-sync.js';
 import { callsUnknownFailed } from './calls-unknown-failed.js';
@@ -14,4 +15,4 @@ export const clusterFlaws: readonly ClusterFlaw[] = [
 ];
 
 /** Throws `invalid_argument` with the nearest name if the name is unknown. */
-export const clusterFlawNamed = (name: string): ClusterFlaw => named('flaw', name, clusterFlaws);
+export const clusterFlawNamed = (name: string): ClusterFlaw => named('flaw', name, [...clusterFlaws, ...memoryFlaws]);

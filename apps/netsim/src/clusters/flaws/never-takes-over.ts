@@ -1,5 +1,6 @@
+import { patched } from '@engram/cluster/testing';
 import { LeaseGranter } from '@engram/placement';
-import { patched, type ClusterFlaw } from './flaw.js';
+import type { ClusterFlaw } from './flaw.js';
 
 export const neverTakesOver: ClusterFlaw = {
   name: 'never-takes-over',

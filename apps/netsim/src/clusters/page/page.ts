@@ -1,6 +1,5 @@
 import { verdictLine } from '../../cli/show-report.js';
 import { escaped } from '../../report/escaped.js';
-import { clusterChecks } from '../checks/index.js';
 import type { ClusterHistory } from '../history.js';
 import type { ClusterReport } from '../run-cluster.js';
 import { clusterScenarioNamed } from '../scenarios/index.js';
@@ -68,8 +67,7 @@ function facts({ acknowledged, failed, unknown, outagesMs, failovers }: ClusterS
 }
 
 /** A check with its violations, which have the same numbers as the lines on the timeline. */
-function checkHtml({ checker, violations }: ClusterReport['checks'][number], all: readonly string[]): string {
-  const promise = clusterChecks.find(({ name }) => name === checker)?.promise ?? '';
+function checkHtml({ checker, promise, violations }: ClusterReport['checks'][number], all: readonly string[]): string {
   const found = violations.map((violation) => `<li value="${all.indexOf(violation) + 1}">${escaped(violation)}</li>`);
   return `<li class="${found.length === 0 ? 'kept' : 'broken'}"><b>${escaped(checker)}</b> ${escaped(promise)}${found.length === 0 ? '' : `<ol>${found.join('')}</ol>`}</li>`;
 }

@@ -1,7 +1,6 @@
 import { momentOf } from '../../checkers/checker.js';
 import { escaped } from '../../report/escaped.js';
 import { impairments } from '../conditions.js';
-import { partitions } from '../clients.js';
 import type { ClusterHistory } from '../history.js';
 import { primaryChanges } from '../leadership.js';
 import { outages } from '../outages.js';
@@ -36,7 +35,7 @@ export function timelineHtml(history: ClusterHistory, violations: readonly strin
       ),
     ),
     '<h3>Primary of each partition <small>red: no write succeeded</small></h3>',
-    ...Array.from({ length: partitions }, (_, partition) =>
+    ...history.firstPrimaries.map((_, partition) =>
       row(
         String(partition),
         'partition',
@@ -82,7 +81,7 @@ function leads(node: string, history: ClusterHistory, colour: (node: string) => 
         toMs,
         look: `lead ${colour(node)}`,
         text,
-        tip: `${node} leads ${led} of ${partitions} partitions`,
+        tip: `${node} leads ${led} of ${firstPrimaries.length} partitions`,
       });
     fromMs = toMs;
   };

@@ -1,3 +1,4 @@
+import { memoryScenarios } from '../../memories/scenarios.js';
 import { named } from '../../named.js';
 import type { ClusterScenario } from '../scenario.js';
 import { failover } from './failover.js';
@@ -13,7 +14,7 @@ import { slowDisk } from './slow-disk.js';
 import { split } from './split.js';
 import { storm } from './storm.js';
 
-/** All scenarios that run whole clusters. */
+/** All scenarios whose nodes replicate a ledger. */
 export const clusterScenarios: readonly ClusterScenario[] = [
   failover,
   handOver,
@@ -30,4 +31,5 @@ export const clusterScenarios: readonly ClusterScenario[] = [
 ];
 
 /** Throws `invalid_argument` with the nearest name if the name is unknown. */
-export const clusterScenarioNamed = (name: string): ClusterScenario => named('scenario', name, clusterScenarios);
+export const clusterScenarioNamed = (name: string): ClusterScenario =>
+  named('scenario', name, [...clusterScenarios, ...memoryScenarios]);

@@ -1,0 +1,105 @@
+import { randomFaults, type ClusterFault, type FaultKind } from '@engram/cluster/internal/simulation';
+import type { ClusterScenario } from '../clusters/scenario.js';
+import { calmMs as membershipCalmMs, type Scenario } from '../scenario.js';
+import { asymmetric } from '../scenarios/asymmetric.js';
+import { cascading } from '../scenarios/cascading.js';
+import { cleanSplit } from '../scenarios/clean-split.js';
+import { congestion } from '../scenarios/congestion.js';
+import { flapping } from '../scenarios/flapping.js';
+import { allHabits } from './habits.js';
+
+/** A lease expires within two seconds, so a fifth of the time that membership needs is enough. */
+const pace = 5;
+/** The time of the first fault. If the cluster forms later, all faults move by the difference. */
+export const faultsFromMs = membershipCalmMs / pace;
+
+/** The faults of a scenario of membership, for whole nodes. */
+function withMemories(scenario: Scenario, summary: string): ClusterScenario {
+  return {
+    name: `memories-${scenario.name}`,
+    summary,
+    afterwardsMs: 5_000,
+    nodesLeast: scenario.nodesLeast,
+    memories: () => ({
+      nodes: 5,
+      partitions: 5,
+      clients: 24,
+      pauseMsMax: 800,
+      habits: ['repeats', 'forgets', 'reads', 'searches', 'diary'],
+    }),
+    schedule(names, random) {
+      const actions = scenario.schedule(names, random) as readonly ClusterFault[];
+      const firstLoss = actions.find((action) => action.kind === 'restart' && action.storage === 'lost');
+      const named = (nodes: readonly string[], other: readonly string[]) =>
+        nodes.includes('*') ? names.filter((name) => !other.includes(name)) : nodes;
+      return actions.map((action) => ({
+        ...action,
+        atMs: Math.round(action.atMs / pace),
+        ...(action.kind === 'block' && { from: named(action.from, action.to), to: named(action.to, action.from) }),
+        // Two lost disks may take an acknowledged write with them.
+        ...(action.kind === 'restart' && action !== firstLoss && { storage: 'kept' }),
+      })) as ClusterFault[];
+    },
+  };
+}
+
+const stormMs = 15_000;
+const stormKinds = [
+  'power-cut',
+  'kill',
+  'stop',
+  'blackout',
+  'partition',
+  'one-way',
+  'ring',
+  'pause',
+  'slow-disk',
+] as const;
+
+/** Each run has a few habits and kinds of faults, because all of them together would hide each other. */
+export const memoriesStorm: ClusterScenario = {
+  name: 'memories-storm',
+  summary:
+    'The seed chooses the size of the cluster, what its clients do, and a few kinds of faults for fifteen seconds.',
+  afterwardsMs: 0,
+  memories: (random) => ({
+    nodes: random.pick([3, 3, 4, 5]),
+    partitions: 1 + random.below(8),
+    clients: 4,
+    pauseMsMax: 60,
+    habits: allHabits.filter(() => random.chance(0.5)),
+  }),
+  schedule(names, random, { habits = [], faults } = {}) {
+    const kinds: FaultKind[] = random.shuffle(stormKinds).slice(0, 2 + random.below(3));
+    if (habits.includes('full-disks')) kinds.push('full-disk');
+    const everyMs = random.pick([500, 1_000, 2_000]);
+    const untilMs = faultsFromMs + stormMs;
+    const join = {
+      atMs: faultsFromMs + random.below(stormMs / 2),
+      kind: 'join',
+      node: `n${names.length + 1}`,
+    } as const;
+    return [
+      ...randomFaults(random, {
+        nodes: names,
+        kinds: faults ?? kinds,
+        fromMs: faultsFromMs,
+        untilMs,
+        everyMs,
+        lastsMsMax: 4 * everyMs,
+        losesDisk: habits.includes('lost-disk'),
+      }),
+      ...(habits.includes('joiner') ? [join] : []),
+    ];
+  },
+};
+
+/** All scenarios that run whole nodes. */
+export const memoryScenarios: readonly ClusterScenario[] = [
+  withMemories(cleanSplit, 'The cluster splits in two and heals; twice, with different halves.'),
+  withMemories(asymmetric, 'Links fail in one direction: between two nodes, then to one node, then from one.'),
+  withMemories(flapping, 'One node is killed and restarted eight times, and then cut off eight times.'),
+  withMemories(cascading, 'Nodes die one after the other until two are left, and return; one may lose its disk.'),
+  withMemories(congestion, 'The network becomes slow, narrow and lossy in three steps, and one node dies meanwhile.'),
+  memoriesStorm,
+];
