@@ -64,8 +64,8 @@ export class NodeEvents {
     for (const wake of [...this.#waiting]) wake();
   }
 
-  /** Resolves at the next `changed`, or when the signal aborts. */
-  nextChange(signal?: AbortSignal): Promise<void> {
+  /** Resolves at the next `changed`, when the signal aborts, or with `atLatest`. */
+  nextChange(signal?: AbortSignal, atLatest?: Promise<void>): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         this.#waiting.delete(wake);
@@ -74,6 +74,7 @@ export class NodeEvents {
       };
       this.#waiting.add(wake);
       signal?.addEventListener('abort', wake, { once: true });
+      void atLatest?.then(wake);
     });
   }
 }

@@ -294,7 +294,8 @@ export class ReplicatingNode {
   /** Resolves after an event, or a moment later, because followers catch up without one. */
   async #nextChange(signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted();
-    await Promise.race([this.#events.nextChange(signal), sleep(this.#host.clock, 100)]);
+    const moment = sleep(this.#host.clock, 100);
+    await Promise.race([this.#events.nextChange(signal, moment), moment]);
     this.#checkOpen();
   }
 

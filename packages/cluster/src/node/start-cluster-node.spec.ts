@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -217,6 +218,15 @@ test('keys are rotated while the nodes run, and a node with only the new key joi
   await third.node.ready();
   await third.node.append('/home', pageView('/home', 'w', 5));
   await expect.poll(() => [first, second, third].map(({ views }) => views.of('/home'))).toEqual([5, 5, 5]);
+});
+
+test('a wait for readiness keeps one listener on its signal, however long it takes', async () => {
+  const { node } = await start('a', { expect: 3 });
+  const signal = AbortSignal.timeout(500);
+  let listeners = 0;
+  signal.addEventListener('abort', () => (listeners = getEventListeners(signal, 'abort').length));
+  await expect(node.ready({ signal })).rejects.toThrow();
+  expect(listeners).toBe(2); // that of the wait, and that of this test
 });
 
 test.each([
