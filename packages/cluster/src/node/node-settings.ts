@@ -69,7 +69,10 @@ export function settingsOfOptions(
       advertise: options.advertise,
       preset: options.preset,
       seeds: join,
-      discovery: discovery.length > 0 && join.length > 0 ? [staticSource({ seeds: join }), ...discovery] : discovery,
+      discovery:
+        discovery.length > 0 && join.length > 0
+          ? [...discovery, staticSource({ name: 'join', seeds: join })]
+          : discovery,
       remembersPeers: discovery.length > 0,
       keyring: keyring ?? (key === undefined ? undefined : new ClusterKeyring(key, ...otherKeys)),
       publishesKeyIds: keyring !== undefined,

@@ -229,6 +229,13 @@ test('a wait for readiness keeps one listener on its signal, however long it tak
   expect(listeners).toBe(2); // that of the wait, and that of this test
 });
 
+test('a static source of discovery can be combined with join', async () => {
+  const { node: first } = await start('a');
+  const { node } = await start('b', { join: [first.address], discovery: [staticSource({ seeds: ['127.0.0.1:1'] })] });
+  await node.ready();
+  expect(node.members().map(({ id }) => id)).toEqual(['a', 'b']);
+});
+
 test.each([
   [{ discovery: ['10.0.0.1:7946'] }, /discovery.*sources of @engram\/discovery/],
   [{ keyring: ['a key'] }, /keyring.*ClusterKeyring/],
