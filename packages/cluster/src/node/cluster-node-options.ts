@@ -157,7 +157,9 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
   if (!ackLevels.includes(ack)) throw new OptionsError('policies.ack', `must be one of ${ackLevels.join(', ')}`);
   if (['info', 'warn', 'error'].some((name) => typeof log[name as keyof ClusterNodeLog] !== 'function'))
     throw new OptionsError('log', 'must have the methods info, warn and error');
-  const isListed = join.includes(listen) || (advertise !== undefined && join.includes(advertise));
+  const port = listen.slice(listen.lastIndexOf(':'));
+  const ownAddresses = advertise === undefined ? [listen] : [listen, advertise, advertise + port];
+  const isListed = ownAddresses.some((address) => join.includes(address));
   const expect = options.expect ?? (join.length + discovery.length === 0 ? 1 : isListed ? join.length : undefined);
   for (const [name, value] of Object.entries({
     ...(expect !== undefined && { expect }),

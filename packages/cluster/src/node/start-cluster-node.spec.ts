@@ -236,6 +236,15 @@ test('a static source of discovery can be combined with join', async () => {
   expect(node.members().map(({ id }) => id)).toEqual(['a', 'b']);
 });
 
+test('a node that advertises only a host finds itself in join, and forms the cluster', async () => {
+  const { node: before } = await start('unused');
+  await before.close();
+  const listen = before.address.replace('127.0.0.1', 'localhost');
+  const { node } = await start('a', { listen, advertise: '127.0.0.1', join: [before.address] });
+  await node.ready();
+  expect(node.replica('/home').primary).toBe('a');
+});
+
 test.each([
   [{ discovery: ['10.0.0.1:7946'] }, /discovery.*sources of @engram\/discovery/],
   [{ keyring: ['a key'] }, /keyring.*ClusterKeyring/],
