@@ -1,4 +1,4 @@
-import { describeValue, OptionsError } from '@engram/kernel';
+import { OptionsError } from '@engram/kernel';
 
 const keyBytes = 32;
 
@@ -42,10 +42,10 @@ function checked(keys: readonly string[]): readonly string[] {
   return keys;
 }
 
-/** @throws OptionsError */
+/** @throws OptionsError, which never quotes the value, because that may be a key */
 export function checkKeys(keys: readonly string[]): void {
   const problem = !Array.isArray(keys)
-    ? `must be an array of keys, not ${describeValue(keys)}`
+    ? 'must be an array of keys'
     : keys.some((key) => typeof key !== 'string' || Buffer.from(key, 'base64').length !== keyBytes)
       ? `must be ${keyBytes} random bytes in base64 each, such as the output of: openssl rand -base64 ${keyBytes}`
       : undefined;

@@ -146,7 +146,7 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     );
   checkKeys(keys);
   if (keyring !== undefined && !(keyring instanceof ClusterKeyring))
-    throw new OptionsError('keyring', `must be a ClusterKeyring of @engram/cluster, not ${describeValue(keyring)}`);
+    throw new OptionsError('keyring', 'must be a ClusterKeyring of @engram/cluster');
   if (keyring !== undefined && keys.length > 0) throw new OptionsError('keyring', 'cannot be combined with keys');
   const { tls } = options;
   if (tls !== undefined) {

@@ -245,6 +245,12 @@ test('a node that advertises only a host finds itself in join, and forms the clu
   expect(node.replica('/home').primary).toBe('a');
 });
 
+test.each(['keys', 'keyring'])('a bare key as the option %s is refused without being quoted', async (option) => {
+  const key = Buffer.alloc(32, 7).toString('base64');
+  const error = await start('a', { [option]: key }).catch((thrown: Error) => thrown);
+  expect(error).toMatchObject({ code: 'invalid_options', message: expect.not.stringContaining(key.slice(0, 8)) });
+});
+
 test.each([
   [{ discovery: ['10.0.0.1:7946'] }, /discovery.*sources of @engram\/discovery/],
   [{ keyring: ['a key'] }, /keyring.*ClusterKeyring/],
