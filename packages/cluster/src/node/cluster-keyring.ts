@@ -1,6 +1,8 @@
 import { OptionsError } from '@engram/kernel';
 
 const keyBytes = 32;
+/** What SWIM holds at once. It installs the new keys before it removes the previous ones. */
+const keysMax = 16;
 
 /**
  * The keys of a cluster, replaceable while its nodes run. To rotate from `old` to `next`, finish each step on all nodes before
@@ -20,7 +22,9 @@ export class ClusterKeyring {
 
   /** Uses exactly these keys from now on. @throws OptionsError, and the previous keys stay in use */
   replace(...keys: readonly [string, ...string[]]): void {
-    this.#keys = checked(keys);
+    if (new Set([...this.#keys, ...checked(keys)]).size > keysMax)
+      throw new OptionsError('keys', `must be at most ${keysMax}, together with those in use`);
+    this.#keys = keys;
     for (const changed of this.#users) changed();
   }
 

@@ -251,6 +251,37 @@ test.each(['keys', 'keyring'])('a bare key as the option %s is refused without b
   expect(error).toMatchObject({ code: 'invalid_options', message: expect.not.stringContaining(key.slice(0, 8)) });
 });
 
+test('a keyring that refuses too many keys can still be rotated', async () => {
+  const [old, ...others] = Array.from({ length: 20 }, (_, index) => Buffer.alloc(32, index).toString('base64'));
+  const keyring = new ClusterKeyring(old);
+  const { node: first } = await start('a', { keyring });
+  expect(() => keyring.replace(...others)).toThrow(/at most 16/);
+  keyring.replace(others.at(-1));
+  const { node } = await start('b', { join: [first.address], keys: [others.at(-1)] });
+  await node.ready();
+});
+
+test('keys that are replaced while a node starts are used for membership and replication', async () => {
+  const [old, next] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64'));
+  const first = await start('a', { keys: [next] });
+  const keyring = new ClusterKeyring(old);
+  const source = staticSource({ seeds: [first.node.address] });
+  // The options of a source are read after replication has opened, and before the port of membership is bound.
+  const { refreshMs } = source;
+  let isReplaced = false;
+  const rotating = Object.defineProperty(source, 'refreshMs', {
+    get() {
+      if (!isReplaced) keyring.replace(next);
+      isReplaced = true;
+      return refreshMs;
+    },
+  });
+  const { node } = await start('b', { keyring, discovery: [rotating] });
+  await node.ready();
+  await node.append('/home', pageView('/home', 'w', 3));
+  await expect.poll(() => first.views.of('/home')).toBe(3);
+});
+
 test.each([
   [{ discovery: ['10.0.0.1:7946'] }, /discovery.*sources of @engram\/discovery/],
   [{ keyring: ['a key'] }, /keyring.*ClusterKeyring/],

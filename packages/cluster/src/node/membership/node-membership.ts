@@ -145,9 +145,15 @@ export class NodeMembership {
       },
     });
     const { keyring } = settings;
-    this.#stopFollowingKeys = keyring?.onReplaced(() => {
+    const useKeys = (): void => {
+      if (!keyring) return;
       keys!.replace(...keyring.secrets());
       peerKeys?.replace(keyring.secrets());
+    };
+    // They may have been replaced during the start.
+    useKeys();
+    this.#stopFollowingKeys = keyring?.onReplaced(() => {
+      useKeys();
       const [encrypts, ...accepts] = keys!.ids;
       log.info({ encrypts, accepts }, 'the new keys of the cluster are in use');
       void this.publish();
