@@ -60,12 +60,6 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
   };
 
   const connections = connectionLimit(config.limits.connections);
-  if (connections < config.limits.connections)
-    log.warn(
-      { connections, configured: config.limits.connections },
-      'the open file limit of this process is too low for limits.connections; raise it with ulimit -n',
-    );
-
   const http = createHttpServer({
     ...shared,
     access,
@@ -102,6 +96,11 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
       membership.nodes().some(({ address }) => address !== undefined && parseAddress(address)?.host === ip),
   });
   stack.defer(() => grpc.close(0));
+  if (connections < config.limits.connections)
+    log.warn(
+      { connections, configured: config.limits.connections },
+      'the open file limit of this process is too low for limits.connections; raise it with ulimit -n',
+    );
   return { http, httpAddress, grpc };
 }
 

@@ -107,6 +107,26 @@ test('a start that fails because of SWIM leaves nothing behind', async () => {
   await start('second', inCluster);
 });
 
+test.each(['http', 'grpc'] as const)(
+  'a start on a taken %s port warns of nothing else, and frees its data',
+  async (api) => {
+    const port = (await start('first'))[`${api}Address`].split(':')[1];
+    const loaded = resolveConfig({
+      env: {
+        ENGRAM_NODE_DATA_DIR: join(directory, 'second'),
+        ENGRAM_NODE_ID: 'second',
+        ENGRAM_LIMITS_CONNECTIONS: '1000000',
+      },
+      flags: { httpPort: '0', grpcPort: '0', [`${api}Port`]: port },
+    });
+    const warnings: string[] = [];
+    const log = pino({ level: 'warn' }, { write: (line) => warnings.push(line) });
+    await expect(startServer(loaded, log)).rejects.toMatchObject({ code: 'address_in_use' });
+    expect(warnings).toEqual([]);
+    await start('second');
+  },
+);
+
 test('a start with the id of a running process is refused, and leaves nothing behind', async () => {
   const first = await start('first', inCluster);
   const before = udpSockets();
