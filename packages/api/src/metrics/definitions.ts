@@ -1,5 +1,4 @@
 import { operationNames, requestRoutes } from '@engram/engine/node';
-import type { ErrorCode } from '@engram/kernel';
 
 export const batchOutcomes = ['stored', 'already_stored', 'refused'] as const;
 export type BatchOutcome = (typeof batchOutcomes)[number];
@@ -11,8 +10,6 @@ export const spanOutcomes = ['sent', 'dropped', 'failed'] as const;
 export const probeOutcomes = ['acked', 'acked_by_relay', 'acked_by_stream', 'failed'] as const;
 export const directions = ['in', 'out'] as const;
 export const transports = ['udp', 'tcp'] as const;
-
-/** Type-only link: the values of the label `error_type` are exactly the error codes. */
 
 export interface MetricDefinition {
   readonly type: 'counter' | 'gauge' | 'histogram';
