@@ -71,6 +71,7 @@ export class NodeMembership {
   readonly #observers: MembershipObserver[] = [];
   readonly #stopFollowingKeys: (() => void) | undefined;
   #services: NodeServices | undefined;
+  #closed: Promise<unknown> | undefined;
 
   /**
    * Binds the sockets. Nothing is sent yet.
@@ -223,7 +224,7 @@ export class NodeMembership {
   async close(): Promise<void> {
     this.#stopFollowingKeys?.();
     this.cluster.close();
-    await Promise.all([this.swim.close(), this.discovery?.stop(), this.#peers?.flush()]);
+    await (this.#closed ??= Promise.all([this.swim.close(), this.discovery?.stop(), this.#peers?.flush()]));
   }
 
   async #register(): Promise<void> {
