@@ -3,7 +3,7 @@ import { EngramError } from '@engram/kernel';
 import { clusterCommandOf, clusterPlanOf, type ClusterChoices, type ClusterPlan } from './clusters/plan.js';
 import type { ClusterReport, runCluster } from './clusters/run-cluster.js';
 import type { ClusterScenario } from './clusters/scenario.js';
-import { clusterScenarios } from './clusters/scenarios/index.js';
+import { clusterScenarios } from './clusters/scenarios.js';
 import { memoriesStorm, memoryScenarios } from './memories/scenarios.js';
 import { named } from './named.js';
 import { commandOf, planOf, type Plan, type PlanChoices } from './plan.js';

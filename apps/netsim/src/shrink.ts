@@ -3,7 +3,7 @@ import type { FaultAction } from '@engram/kernel/sim';
 import { isClusterPlan, reportOf, type AnyPlan, type AnyReport } from './any-run.js';
 import type { ClusterFault } from './clusters/fault.js';
 import { withSchedule as withClusterSchedule } from './clusters/plan.js';
-import { clusterScenarioNamed } from './clusters/scenarios/index.js';
+import { clusterScenarioNamed } from './clusters/scenarios.js';
 import { timesOf, type Plan } from './plan.js';
 
 type Action = FaultAction | ClusterFault;

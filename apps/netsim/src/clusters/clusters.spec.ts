@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { clusterChecks } from './checks/index.js';
 import type { ClusterFault } from './fault.js';
-import { clusterFlaws } from './flaws/index.js';
+import { clusterFlaws } from './flaws.js';
 import { clusterPage } from './page/page.js';
 import { memoryScenarios } from '../memories/scenarios.js';
 import { scenarios } from '../scenarios/index.js';
 import { clusterPlanOf } from './plan.js';
 import { runCluster } from './run-cluster.js';
 import type { ClusterScenario } from './scenario.js';
-import { clusterScenarioNamed, clusterScenarios } from './scenarios/index.js';
+import { clusterScenarioNamed, clusterScenarios } from './scenarios.js';
 import { shownStory } from './show-cluster.js';
 import { storyOf } from './story.js';
 

@@ -4,9 +4,9 @@ import { commandName } from '../command-name.js';
 import type { Habit } from '../memories/habits.js';
 import { memoriesStorm } from '../memories/scenarios.js';
 import { endOf, nodesOf, type ClusterFault } from './fault.js';
-import { clusterFlawNamed } from './flaws/index.js';
+import { clusterFlawNamed } from './flaws.js';
 import { calmMs, type ClusterScenario } from './scenario.js';
-import { clusterScenarioNamed } from './scenarios/index.js';
+import { clusterScenarioNamed } from './scenarios.js';
 
 /** Everything that determines the run of a cluster, as plain data. */
 export interface ClusterPlan {

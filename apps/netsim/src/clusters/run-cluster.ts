@@ -6,7 +6,7 @@ import { MemoryRun } from '../memories/play.js';
 import type { CheckResult, Verdict } from '../run-plan.js';
 import { clusterChecks } from './checks/index.js';
 import { Clients, keys, partitions } from './clients.js';
-import { clusterFlawNamed } from './flaws/index.js';
+import { clusterFlawNamed } from './flaws.js';
 import type { ClusterHistory, Replica } from './history.js';
 import type { ClusterPlan } from './plan.js';
 

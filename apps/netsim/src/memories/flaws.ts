@@ -3,7 +3,7 @@ import { ClusterDriver } from '@engram/cluster/node';
 import { deliverLastMessageLate, keepFirstVoteOnly, patched } from '@engram/cluster/testing';
 import { Router } from '@engram/engine/node';
 import { LeaseGranter } from '@engram/placement/core';
-import type { ClusterFlaw } from '../clusters/flaws/flaw.js';
+import type { ClusterFlaw } from '../clusters/flaws.js';
 
 export interface MemoryFlaw extends ClusterFlaw {
   /** Where the search for a run that shows the bug begins. Any change of timing may outdate it. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ClusterHistory, Write } from '../history.js';
 import { clusterPlanOf } from '../plan.js';
-import { clusterScenarioNamed } from '../scenarios/index.js';
+import { clusterScenarioNamed } from '../scenarios.js';
 import { clusterChecks } from './index.js';
 
 const write = (number: number, more: Partial<Write> = {}): Write => ({

@@ -2,7 +2,7 @@ import { verdictLine } from '../../cli/show-report.js';
 import { escaped } from '../../report/escaped.js';
 import type { ClusterHistory } from '../history.js';
 import type { ClusterReport } from '../run-cluster.js';
-import { clusterScenarioNamed } from '../scenarios/index.js';
+import { clusterScenarioNamed } from '../scenarios.js';
 import { summaryOf, type ClusterSummary } from '../show-cluster.js';
 import type { StoryLine } from '../story.js';
 import { inSeconds } from './bars.js';
