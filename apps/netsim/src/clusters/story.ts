@@ -37,7 +37,7 @@ export function storyOf(history: ClusterHistory, checks: readonly CheckResult[])
   ].sort((a, b) => a.atMs - b.atMs);
 }
 
-const inSeconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
+export const inSeconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
 const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
 
 /** Puts things together that have the same key and follow each other within `togetherMs`. */
