@@ -2,7 +2,6 @@
 import { parseArgs } from 'node:util';
 import { readConversations } from './locomo/dataset.js';
 import { complaintAboutBuild } from './build-check.js';
-import { measureConfig } from './config.js';
 import { createCorpus, type Corpus } from './corpus.js';
 import type { Figure } from './figure.js';
 import { measureAgents } from './figures/agents.js';
@@ -12,8 +11,6 @@ import { measureBytes } from './figures/bytes.js';
 import { measureClusterWrites } from './figures/cluster-writes.js';
 import { measureDiscovery } from './figures/discovery.js';
 import { measureFailover } from './figures/failover.js';
-import { measureForward } from './figures/forward.js';
-import { measureLinks } from './figures/links.js';
 import { measureMillion } from './figures/million.js';
 import { measureMixed } from './figures/mixed.js';
 import { measureNodes } from './figures/nodes.js';
@@ -22,9 +19,7 @@ import { measureComparison } from './figures/comparison.js';
 import { measurePatterns } from './figures/patterns.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
 import { measureRecall } from './figures/recall.js';
-import { measureReplication } from './figures/replication.js';
 import { measureRest } from './figures/rest.js';
-import { measureRouting } from './figures/routing.js';
 import { measureScatter } from './figures/scatter.js';
 import { measureStart } from './figures/start.js';
 import { measureStore } from './figures/store.js';
@@ -44,14 +39,9 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   agents: measureAgents,
   bytes: measureBytes,
   million: () => inLargeWorld(measureMillion),
-  config: measureConfig,
-  links: measureLinks,
   discovery: measureDiscovery,
-  replication: measureReplication,
   stream: measureStream,
   balance: measureBalance,
-  routing: measureRouting,
-  forward: measureForward,
   failover: measureFailover,
   'cluster-writes': measureClusterWrites,
   nodes: measureNodes,
