@@ -75,6 +75,8 @@ describe('netsim run', () => {
     [['run', 'failover', '--seed', '1', '--nodes', '2'], /failover runs with 3 to 6 nodes, not 2/],
     [['run', 'failover', '--seed', '1', '--preset', 'wan'], /--preset does not apply to failover/],
     [['run', 'split', '--seed', '1', '--flaw', 'ignore-lease'], /no flaw ignore-lease; did you mean ignores-lease\?/],
+    [['run', 'failover', '--habits', 'reads'], /--habits does not apply to failover/],
+    [['sweep', 'memories-storm', '--faults', 'flood'], /It is all, or some of power-cut, /],
     [['run', 'failover', '--sed', '1'], /unknown option '--sed'[^]*Did you mean --seed\?/],
     [['sweep', '--scenario', 'all', '--seeds', '9..1'], /ends before it begins/],
     [['replay', '/nonexistent/run.json'], /cannot be read: ENOENT/],

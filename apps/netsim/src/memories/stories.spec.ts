@@ -127,8 +127,8 @@ test.each<[string, () => () => void, (seed: number) => Promise<string[]>, (copie
 ])('it is noticed when %s', async (_, plant, story, isWrong) => {
   const mend = plant();
   try {
-    const outcomes = [];
-    for (const seed of seeds) outcomes.push(await story(seed));
+    const outcomes: string[][] = [];
+    for (const seed of seeds) if (!outcomes.some(isWrong)) outcomes.push(await story(seed));
     expect(outcomes.some(isWrong)).toBe(true);
   } finally {
     mend();

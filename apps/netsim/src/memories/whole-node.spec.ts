@@ -70,7 +70,7 @@ describe('the trial detects that', () => {
 });
 
 test('one seed produces the same history in every process', async () => {
-  const sweep = [resolve(import.meta.dirname, '../main.ts'), 'sweep', 'memories-storm', '--seeds', '7', '--jobs', '1'];
+  const sweep = [resolve(import.meta.dirname, '../main.ts'), 'sweep', 'memories-storm', '--seeds', '12', '--jobs', '1'];
   const printed = execFileSync(process.execPath, [...process.execArgv, ...sweep, '--verbose'], { encoding: 'utf8' });
-  expect(printed).toContain(`7 ${(await reportOf(7)).hash}`);
+  expect(printed).toContain(`12 ${(await reportOf(12)).hash}`);
 });

@@ -81,7 +81,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'an epoch is used by two primaries',
-    seed: 65,
+    seed: 70,
     shows: /both (acknowledge|lead)|share the p/,
     // With fencing, the replicas would refuse the second primary.
     plant: () => allOf(reuseEpochs(), skipFence()),
@@ -115,7 +115,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the log answers before its sync',
-    seed: 1,
+    seed: 2,
     shows: /is lost|without \S+ of epoch|share the p|not every partition leads|not settled/,
     plant: answerBeforeSync,
     settings: { nodes: 3 },
