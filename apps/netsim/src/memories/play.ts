@@ -119,9 +119,11 @@ export class MemoryRun {
   /** Every replica must contain the acknowledged writes, and every node must accept writes again. */
   async #checkRecovery(): Promise<void> {
     const [cluster, clients] = [this.#cluster, this.#clients];
+    // No waiting corrects what a client was told.
+    const told = new Set(wrongAnswers(clients.history()));
     const isRight = (): boolean => {
       this.#requests = cluster.isReady ? clients.historyWithReplicas() : undefined;
-      return this.#requests !== undefined && wrongAnswers(this.#requests).length === 0;
+      return this.#requests !== undefined && wrongAnswers(this.#requests).every((text) => told.has(text));
     };
     if (await this.#run(healMs, isRight, 1_000)) this.#equalAtMs = cluster.nowMs;
     else if (!cluster.isReady) this.#violation('recovers', `the cluster is not whole again: ${cluster.described()}`);
