@@ -7,6 +7,7 @@ import {
   SingleNodeMembership,
   type MembershipLifecycle,
   type NodeSettings,
+  type OpeningNode,
 } from '@engram/cluster/internal/membership';
 import {
   clusterConflict,
@@ -67,12 +68,11 @@ export interface OpenedNode {
 export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<OpenedNode> {
   const { cluster: settings, reports } = options;
   return CloseStack.opening(async (stack) => {
-    let opening: Awaited<ReturnType<typeof ReplicatingNode.openDriver>> | undefined;
+    let opening: OpeningNode | undefined;
     let membership: MembershipLifecycle | undefined;
-    let cluster: ReplicatingNode | undefined;
     stack.use(settings?.membership.tls);
     // The port for other nodes closes after the engine, which completes its writes first.
-    stack.defer(() => cluster?.close());
+    const afterEngine = stack.use(new CloseStack());
     const engine = stack.use(
       await openEngine({
         ...engineOn(host, options.engine),
@@ -92,11 +92,19 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       if (elsewhere !== undefined) reports.warn({}, `${elsewhere}; until then it takes no writes`);
       engine.blockWritesWhile(() => elsewhere);
       membership = new SingleNodeMembership(engine.nodeId, host.wallClockMs());
-      return { engine, membership, cluster, replicated: undefined, requests: undefined, routed: undefined, close };
+      return {
+        engine,
+        membership,
+        cluster: undefined,
+        replicated: undefined,
+        requests: undefined,
+        routed: undefined,
+        close,
+      };
     }
 
     const { driver } = opening;
-    cluster = await opening.bind(engine.dataDirectory, engine.status().log.nextLsn > 1);
+    const cluster = afterEngine.use(await opening.bind(engine.dataDirectory, engine.status().log.nextLsn > 1));
     const reported = (membership = new ReportedMembership(cluster.peers, {
       removed: () => removedFrom(driver.map()),
       wallClockMs: host.wallClockMs,

@@ -20,3 +20,4 @@ export { NodeMembership, type MembershipParts } from './node-membership.js';
 export { ReportedMembership } from './reported-membership.js';
 export { replicationReports } from './replication-log.js';
 export { settingsOfOptions, type MembershipSettings, type NodeSettings } from '../node-settings.js';
+export type { OpeningNode } from '../replicating-node.js';
