@@ -123,6 +123,8 @@ export interface RecalledMemory {
   readonly confidence: number;
   /** With `explain`. */
   readonly parts?: ScoreParts;
+  /** Present if it shares nothing with the cue, and was found only as a neighbour in time of a match. */
+  readonly context?: true;
 }
 
 /** The answer to a recall. */

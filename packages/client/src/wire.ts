@@ -18,6 +18,7 @@ export interface WireAnswer {
     readonly stated_confidence: number;
     readonly score: number;
     readonly parts?: ScoreParts;
+    readonly context?: boolean;
   })[];
   readonly confidence: number;
   readonly partial: boolean;
@@ -53,11 +54,12 @@ export function memoryOf({ memory_space, when, stored_at, ...memory }: WireMemor
 
 export function answerOf({ memories, confidence, partial, missing, rerank_skipped }: WireAnswer): RecallAnswer {
   return {
-    memories: memories.map(({ score, confidence: reliance, stated_confidence, parts, ...memory }) => ({
+    memories: memories.map(({ score, confidence: reliance, stated_confidence, parts, context, ...memory }) => ({
       memory: memoryOf({ ...memory, confidence: stated_confidence }),
       score,
       confidence: reliance,
       ...(parts !== undefined && { parts }),
+      ...(context === true && { context }),
     })),
     confidence,
     partial,

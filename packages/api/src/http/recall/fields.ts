@@ -20,13 +20,14 @@ const roundedMs = (ms: number): number => Math.round(ms * 1_000) / 1_000;
 export function recallFields(answer: RecallAnswer, include: 'embedding' | undefined): Wire<'RecallAnswer'> {
   const { memories, confidence, partial, missing, penalty, tookMs, patterns, asked, rerankSkipped } = answer;
   return {
-    memories: memories.map(({ memory, score, confidence, parts }) => {
+    memories: memories.map(({ memory, score, confidence, parts, context }) => {
       // Spreading the fields into another object would add a twentieth to the time of a recall.
       const fields = memoryFields(memory, include) as Wire<'RecallAnswer'>['memories'][number];
       fields.confidence = confidence;
       fields.stated_confidence = memory.confidence;
       fields.score = score;
       if (parts !== undefined) fields.parts = { ...parts, ...retiredScoreParts };
+      if (context) fields.context = true;
       return fields;
     }),
     confidence,

@@ -89,6 +89,12 @@ export const RecallAnswer = Type.Object(
         confidence: Unit('How far to rely on this hit.'),
         stated_confidence: Unit('How sure the writer was.'),
         score: Unit('How well the memory answers the cue.'),
+        context: Type.Optional(
+          Type.Boolean({
+            description:
+              'True if it shares nothing with the cue, and was found only as a neighbour in time of a match. Otherwise absent.',
+          }),
+        ),
         parts: Type.Optional(
           Type.Record(Type.String(), Type.Number(), {
             description:

@@ -34,6 +34,8 @@ export interface RecalledMemory {
   readonly score: number;
   readonly confidence: number;
   readonly parts?: ScoreParts;
+  /** Present if it shares nothing with the cue, and was found only as a neighbour in time of a match. */
+  readonly context?: true;
 }
 
 /** A part of the data that a recall did not search. */

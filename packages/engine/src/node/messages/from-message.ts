@@ -185,11 +185,12 @@ export function recallAnswerOf({
   asked,
 }: RecallResponse): RecallAnswer {
   return {
-    memories: memories.map(({ memory, score, confidence, parts }) => ({
+    memories: memories.map(({ memory, score, confidence, parts, context }) => ({
       memory: memoryOf(memory),
       score,
       confidence,
       ...(parts && { parts: partsOf(parts) }),
+      ...(context === true && { context }),
     })),
     confidence,
     partial,

@@ -94,7 +94,7 @@ test('the client receives the recall of the primary unchanged, including the mis
       const answer: RecallAnswer = {
         memories: [
           { memory: without, score: 0.3, confidence, parts },
-          { memory: without, score: 0.1, confidence },
+          { memory: without, score: 0.1, confidence, context: true },
         ],
         confidence,
         partial: true,

@@ -150,11 +150,12 @@ export function recallMessage(
   include?: 'embedding',
 ): RecallResponse {
   return {
-    memories: memories.map(({ memory, score, confidence, parts }) => ({
+    memories: memories.map(({ memory, score, confidence, parts, context }) => ({
       memory: memoryMessage(memory, include),
       score,
       confidence,
       parts: parts && { ...parts, associations: 0 },
+      context,
     })),
     confidence,
     partial,

@@ -187,7 +187,11 @@ export interface RecalledMemory {
   /** How far to rely on it, 0 to 1: what the writer claimed, reduced by how loosely it fits. */
   confidence: number;
   /** What the score is made of. Filled only when the request asked to explain. */
-  parts: ScoreParts | undefined;
+  parts:
+    | ScoreParts
+    | undefined;
+  /** True if it shares nothing with the cue, and was found only as a neighbour in time of a match. Otherwise absent. */
+  context?: boolean | undefined;
 }
 
 /** MissingPartition is a part of the data that a recall could not see. */
@@ -1011,7 +1015,7 @@ export const ScoreParts: MessageFns<ScoreParts> = {
 };
 
 function createBaseRecalledMemory(): RecalledMemory {
-  return { memory: undefined, score: 0, confidence: 0, parts: undefined };
+  return { memory: undefined, score: 0, confidence: 0, parts: undefined, context: undefined };
 }
 
 export const RecalledMemory: MessageFns<RecalledMemory> = {
@@ -1027,6 +1031,9 @@ export const RecalledMemory: MessageFns<RecalledMemory> = {
     }
     if (message.parts !== undefined) {
       ScoreParts.encode(message.parts, writer.uint32(34).fork()).join();
+    }
+    if (message.context !== undefined) {
+      writer.uint32(40).bool(message.context);
     }
     return writer;
   },
@@ -1076,6 +1083,14 @@ export const RecalledMemory: MessageFns<RecalledMemory> = {
             message.parts = ScoreParts.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.context = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1101,6 +1116,7 @@ export const RecalledMemory: MessageFns<RecalledMemory> = {
     message.parts = (object.parts !== undefined && object.parts !== null)
       ? ScoreParts.fromPartial(object.parts)
       : undefined;
+    message.context = object.context ?? undefined;
     return message;
   },
 };
