@@ -152,6 +152,15 @@ function plainOf(text: string): string {
     .replace(specialLetters, (letter) => plainLetters.get(letter)!);
 }
 
+/** How many characters at the start of a text a recall can find: all of them, unless it exceeds `analysisLimits`. */
+export function searchableCharacters(text: string): number {
+  const fits = (end: number): boolean => analyse(text.slice(0, end)).terms.length < analysisLimits.termsMax;
+  if (text.length < analysisLimits.termsMax || fits(text.length)) return text.length;
+  let low = 0;
+  for (let step = 2 ** 20; step >= 1; step /= 2) if (fits(low + step)) low += step;
+  return low;
+}
+
 /** Whether a text has a word that is not a stop word. */
 export function hasTerms(text: string): boolean {
   let any = false;

@@ -31,5 +31,5 @@ export { reranked, rerankLimits, textsToRerank, type RankedMemory } from './rera
 export { SpaceIndex } from './space-index.js';
 export { UnreadTexts, type TextReader } from './unread-texts.js';
 export { PatternIndex, type Pattern, type PatternMemory } from './patterns/pattern-index.js';
-export { analyse, type Analysis } from './analysis.js';
+export { analyse, searchableCharacters, type Analysis } from './analysis.js';
 export { resolveRecallTuning, type RecallTuning, type ResolvedRecallTuning } from './options.js';

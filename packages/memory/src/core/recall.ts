@@ -12,7 +12,7 @@ import {
   type RecallResult,
   type ScoreParts,
 } from './cue.js';
-import { cueWords } from './cue-words.js';
+import { cueWords, type CueWord } from './cue-words.js';
 import { datesOf, matchDates } from './date-match.js';
 import { withAssociations } from './deprecated.js';
 import { Evidence } from './evidence.js';
@@ -21,10 +21,11 @@ import type { Bar, LateMatches } from './late-matches.js';
 import type { MemoryTable } from './memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
 import { ordinalIn } from './postings.js';
-import { noPrior, priorOf, type Prior } from './prior.js';
+import { noPrior } from './prior.js';
 import { TopK, type RanksBefore } from './ranking.js';
 import { recencyOf } from './recency.js';
 import { matchVector, VectorMatches } from './vector-match.js';
+import { weightsOf, type Weights } from './weights.js';
 
 /**
  * Recall: match the cue, activate the neighbours of the best matches, combine the evidence into one score, return the
@@ -92,7 +93,7 @@ export function recall(
     matchDates(table, tuning, dates, evidence, read);
     const { seeds, unreadMost } = strongest(table, weights, tuning.seedsMax, late);
     spread(table, tuning, seeds, { ...weights, words: shares }, evidence, read);
-    return bestOf(table, weights, options, late, unreadMost);
+    return bestOf(table, words, weights, options, late, unreadMost);
   } finally {
     evidence.clear();
   }
@@ -100,27 +101,6 @@ export function recall(
 
 /** All recalls share it, because each recall runs to its end before the next begins. */
 const evidence = new Evidence();
-
-interface Weights {
-  readonly lexical: number;
-  readonly vector: number;
-  readonly time: number;
-  readonly prior: Prior;
-  readonly halfScore: number;
-  readonly reachedShare: number;
-}
-
-function weightsOf(table: MemoryTable, tuning: ResolvedRecallTuning, cue: Cue): Weights {
-  const vector = cue.embedding === undefined ? 0 : cue.text === undefined ? 1 : tuning.vectorShare;
-  return {
-    lexical: 1 - vector,
-    vector,
-    time: tuning.timeWeight,
-    prior: priorOf(table, tuning, cue.text),
-    halfScore: tuning.halfScore,
-    reachedShare: tuning.reachedShare,
-  };
-}
 
 /** The match of the memory itself, without its neighbours. */
 function ownOf(weights: Weights, row: number): number {
@@ -175,6 +155,7 @@ function evidenceFor(score: number, { halfScore }: Weights): number {
 /** Scores every candidate that can still be among the best, and returns the best of those with enough confidence. */
 function bestOf(
   table: MemoryTable,
+  words: readonly CueWord[],
   weights: Weights,
   { limit, minConfidence = 0, explain = false }: RecallOptions,
   late: LateMatches,
@@ -205,10 +186,20 @@ function bestOf(
         id: table.id(ordinals[row]!),
         score: score[row]!,
         confidence: confidence(row),
-        ...(explain && { parts: withAssociations(partsOf(weights, row)) }),
+        ...(ownOf(weights, row) === 0 && { context: true }),
+        ...(explain && { parts: withAssociations(partsOf(weights, row)), terms: termsOf(table, words, row) }),
       }),
     ),
   );
+}
+
+function termsOf(table: MemoryTable, words: readonly CueWord[], row: number): string[] {
+  return words
+    .flatMap(({ term, related }, at) => {
+      if ((evidence.words[row]! >> at) & 1) return [term!];
+      return (evidence.relatedWords[row]! >> at) & 1 ? related.map((other) => other.term) : [];
+    })
+    .map((term) => table.vocabulary.key(term));
 }
 
 /**

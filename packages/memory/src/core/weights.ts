@@ -1,0 +1,26 @@
+import type { Cue } from './cue.js';
+import type { MemoryTable } from './memory-table.js';
+import type { ResolvedRecallTuning } from './options.js';
+import { priorOf, type Prior } from './prior.js';
+
+/** How much each kind of evidence counts in one recall. */
+export interface Weights {
+  readonly lexical: number;
+  readonly vector: number;
+  readonly time: number;
+  readonly prior: Prior;
+  readonly halfScore: number;
+  readonly reachedShare: number;
+}
+
+export function weightsOf(table: MemoryTable, tuning: ResolvedRecallTuning, cue: Cue): Weights {
+  const vector = cue.embedding === undefined ? 0 : cue.text === undefined ? 1 : tuning.vectorShare;
+  return {
+    lexical: 1 - vector,
+    vector,
+    time: tuning.timeWeight,
+    prior: priorOf(table, tuning, cue.text),
+    halfScore: tuning.halfScore,
+    reachedShare: tuning.reachedShare,
+  };
+}
