@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { parse as parseJsonWithComments } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -24,7 +25,7 @@ import { json } from '../setup/json-text.js';
 import { edited } from '../setup/part.js';
 import type { Path } from '../setup/syntax.js';
 import { nodeCommand } from '../setup/start-command.js';
-import { run, type FakeCliOptions } from '../../test/fake-cli.js';
+import { run, type FakeCli, type FakeCliOptions } from '../../test/fake-cli.js';
 import { userDirectory } from './mcp.js';
 
 /** A stand-in for the built program, so that these tests need no build. `check-installed.mjs` has the real one. */
@@ -503,6 +504,58 @@ describe('with models', () => {
   test('they hold for all clients at once', async () => {
     await setup(['cursor', '--yes', '--embedder', 'e5', '--data-dir', home]);
     expect(await readNote(home, 'models')).toEqual({ embedder: 'e5' });
+  });
+
+  /** A terminal in which the user types this and then ends the input. */
+  const typing = (text: string) => ({
+    isTTY: true,
+    stdin: Object.assign(new PassThrough().end(text), { isTTY: true }),
+  });
+
+  test('a terminal is offered one with its costs, and a yes is the same as the option', async () => {
+    const { code, err } = await setup(['cursor'], typing('y\ny\n'));
+    expect([code, err]).toEqual([0, expect.stringMatching(/23 MB.*GB of RAM.*Use the model\? \[y\/N\] Make these/s)]);
+    expect(read('was-called')).toMatch(/^fetch-models .* --embedder minilm$/);
+    expect(serverArgs()).toMatch(/ --embedder minilm$/);
+  });
+
+  test('the default answer to the offer fetches nothing', async () => {
+    await setup(['cursor'], typing('\ny\n'));
+    expect(serverArgs()).not.toContain('--embedder');
+    expect(files()).not.toHaveProperty('was-called');
+  });
+
+  test.each(['', 'y\n', 'y\nn\n'])('nothing is fetched or written if the input ends after %j', async (typed) => {
+    const { code, out } = await setup(['cursor'], typing(typed));
+    expect([code, out, files()]).toEqual([0, expect.stringMatching(/nothing changed\n$/), {}]);
+  });
+
+  test.each(['Use the model?', 'Make these changes?'])('Ctrl-C at "%s" ends setup', async (question) => {
+    const stdin = Object.assign(new PassThrough(), { isTTY: true });
+    if (question !== 'Use the model?') stdin.write('y\n');
+    let cli: FakeCli | undefined;
+    const ran = setup(['cursor'], { isTTY: true, stdin, onStart: (started) => (cli = started) });
+    await expect.poll(() => cli!.printed.err, { timeout: 10_000 }).toContain(question);
+    cli!.interrupt();
+    expect([(await ran).code, files()]).toEqual([130, {}]);
+  });
+
+  test('none is offered if an option or an earlier choice decides, or if the input is a pipe', async () => {
+    const asks = async (options: readonly string[], terminal: FakeCliOptions = typing('')) =>
+      (await setup(['cursor', '--data-dir', home, ...options], terminal)).err.includes('Use the model?');
+    const deciding = [
+      '--embedder none',
+      '--reranker mxbai',
+      '--url http://127.0.0.1:1',
+      '--print',
+      '--remove',
+      '--yes',
+    ];
+    for (const options of deciding) expect(await asks(options.split(' ')), options).toBe(false);
+    expect(await asks([], { isTTY: true, stdin: '\n' })).toBe(false);
+    expect(await asks([])).toBe(true);
+    await writeNote(home, 'models', { embedder: 'e5' });
+    expect(await asks([])).toBe(false);
   });
 
   test('they are refused for a node at a URL', async () => {

@@ -7,8 +7,9 @@ import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '@en
 import { merged, readNote, writeNote } from '../agents/noted-models.js';
 import { isOfAgents } from '../agents/own-certificate.js';
 import { clientNames, type ClientName } from '../setup/client-names.js';
+import type { Questions } from '../setup/questions.js';
 import type { StartCommand } from '../setup/start-command.js';
-import { ask, print, type Cli } from './cli.js';
+import { print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { choicesFor, withModelOptions } from './fetch-models.js';
 import { nodeUrl, userDirectory } from './mcp.js';
@@ -54,12 +55,15 @@ export function setupCommand(program: Command, cli: Cli): void {
     .option('-y, --yes', 'do not ask')
     .addHelpText(
       'after',
-      '\nShows every change before it is made, and keeps the rest of each file as it is. A copy of a changed file is beside it.\nModels are fetched and tried first; the model `none` ends the use of one.',
+      '\nShows every change before it is made, and keeps the rest of each file as it is. A copy of a changed file is beside it.\nIn a terminal, offers a model if none is named or in use.\nModels are fetched and tried first; the model `none` ends the use of one.',
     )
-    .action((client: ClientName, options: SetupOptions) => setup(cli, client, options));
+    .action(async (client: ClientName, options: SetupOptions) => {
+      const questions = new (await import('../setup/questions.js')).Questions(cli);
+      await setup(cli, questions, client, options).finally(() => questions.close());
+    });
 }
 
-async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise<void> {
+async function setup(cli: Cli, questions: Questions, name: ClientName, options: SetupOptions): Promise<void> {
   const [{ clients }, { makeChange, planChange }, { ownCopy }, commands] = await Promise.all([
     import('../setup/clients.js'),
     import('../setup/configuration-file.js'),
@@ -76,7 +80,12 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
     throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first.');
   const target = remove ? [] : targetOf(cli, options);
   const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
-  const named = anywhere(options);
+  const hasOwnNode = !remove && !target.includes('--url');
+  const noted = hasOwnNode ? await readNote(dataDirectory, 'models') : {};
+  const named =
+    hasOwnNode && leavesModelOpen(options, noted)
+      ? await (await import('../setup/model-offer.js')).offerModel(cli, questions)
+      : anywhere(options);
   const models = remove ? [] : modelsOf(named);
   if (models.length > 0 && target.includes('--url'))
     throw new UsageError(
@@ -84,7 +93,6 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
       'Leave out --embedder and --reranker, and set memory.embedder and memory.reranker on that node.',
     );
   const needed = models.filter(([, model]) => model !== noModel).flat();
-  const noted = remove || target.includes('--url') ? {} : await readNote(dataDirectory, 'models');
   const inUse = merged(named, noted);
   const copy = install && !remove ? ownCopy(userDirectory(cli.env), resolve(programFile, '../..')) : undefined;
   const missingCopy = copy?.isInstalled === false ? copy : undefined;
@@ -106,7 +114,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
   for (const { part } of open)
     if (isReadOnly(part.file))
       print(cli.stdout, `warning: ${part.file} is read-only. Setup changes it all the same, and leaves it read-only.`);
-  if (!remove && !target.includes('--url') && options.dataDir === undefined) await mentionNode(cli);
+  if (hasOwnNode && options.dataDir === undefined) await mentionNode(cli);
   const earlier = open.map(({ part, change }) => optionsIn(part, change.before)).find((found) => found !== undefined);
   const dropped = earlier ? droppedOptions(await withImpliedDirectory(cli, name, earlier), target, options) : [];
   for (const note of remove ? [] : [...dropped, ...missingFiles(options), ...modelNotes(named, noted)])
@@ -123,7 +131,7 @@ async function setup(cli: Cli, name: ClientName, options: SetupOptions): Promise
         'nothing was written, because nobody can be asked here',
         'Add --yes, or --print to only look.',
       );
-    if (!/^y(es)?$/i.test(await ask(cli, 'Make these changes? [y/N] '))) return print(cli.stdout, 'nothing changed');
+    if (!(await questions.confirm('Make these changes?'))) return print(cli.stdout, 'nothing changed');
   }
   await missingCopy?.install();
   // As the client will, and not in this directory. So a mistake shows here, and no client waits for a download.
@@ -187,6 +195,12 @@ async function withImpliedDirectory(
   const directory = userDirectory({ ...env, XDG_DATA_HOME: undefined });
   const isImplied = name === 'codex' && !options.includes('--data-dir') && (await isOfAgents(directory));
   return isImplied ? [...options, '--data-dir', directory] : options;
+}
+
+/** Whether no option and no earlier choice decides about a model. */
+function leavesModelOpen(options: SetupOptions, noted: ModelNames): boolean {
+  const namesModel = modelRoles.some((role) => options[role] !== undefined);
+  return !namesModel && noted.embedder === undefined && options.yes !== true && options.print !== true;
 }
 
 /** The options of `engram mcp` that name models, each with its value. */
