@@ -1,8 +1,8 @@
-import { Pool } from 'undici';
+import { Pool, type Dispatcher } from 'undici';
 import type { Conversation } from './dataset.js';
 import { cutOff, vectorOf, type Asked, type Search, type Vectors } from './measure.js';
 
-/** Number of turns per request. */
+/** Number of memories per request. */
 const batchSize = 200;
 
 export interface OverHttp {
@@ -19,14 +19,11 @@ export function overHttp(url: string, vectors?: Vectors): OverHttp {
     store: (conversation) => store(pool, conversation, vectors),
     search:
       (asked) =>
-      async (conversation, { text }) => {
-        const answer = await post(pool, '/api/v1/recall', {
-          cue: { ...(asked !== 'vector' && { text }), ...(asked !== 'text' && embeddingOf(vectors, text)) },
-          spaces: [spaceOf(conversation)],
-          limit: cutOff,
-        });
-        return (answer as RecallAnswer).memories.map((memory) => memory.id);
-      },
+      (conversation, { text }) =>
+        recallIds(pool, spaceOf(conversation), {
+          ...(asked !== 'vector' && { text }),
+          ...(asked !== 'text' && embeddingOf(vectors, text)),
+        }),
     close: () => pool.close(),
   };
 }
@@ -39,27 +36,37 @@ interface StoreAnswer {
   readonly error?: { readonly code: string; readonly message: string };
 }
 
-async function store(pool: Pool, conversation: Conversation, vectors: Vectors | undefined): Promise<void> {
-  for (let from = 0; from < conversation.turns.length; from += batchSize) {
-    const turns = conversation.turns.slice(from, from + batchSize);
-    const answer = await post(
-      pool,
-      '/api/v1/memory/batch',
-      turns.map(({ id, content, tags, whenMs }) => ({
-        id,
-        content,
-        tags,
-        when: new Date(whenMs).toISOString(),
-        memory_space: spaceOf(conversation),
-        ...embeddingOf(vectors, content),
-      })),
-    );
-    const results = answer as readonly StoreAnswer[];
-    const refused = results.find((result) => result.error !== undefined);
-    if (refused !== undefined) throw new Error(`the server refused a turn: ${JSON.stringify(refused.error)}`);
-    if (results.length !== turns.length)
-      throw new Error(`the server answered ${results.length} results for ${turns.length} turns`);
+/** The ids of the first hits for a cue, best first. */
+export async function recallIds(server: Dispatcher, space: string, cue: object): Promise<string[]> {
+  const answer = await post(server, '/api/v1/recall', { cue, spaces: [space], limit: cutOff });
+  return (answer as RecallAnswer).memories.map((memory) => memory.id);
+}
+
+/** Stores memories in this order. @throws Error if the server refuses one */
+export async function storeAll(server: Dispatcher, memories: readonly { readonly id: string }[]): Promise<void> {
+  for (let from = 0; from < memories.length; from += batchSize) {
+    const batch = memories.slice(from, from + batchSize);
+    const results = (await post(server, '/api/v1/memory/batch', batch)) as readonly StoreAnswer[];
+    if (results.length !== batch.length)
+      throw new Error(`the server answered ${results.length} results for ${batch.length} memories`);
+    const refused = results.findIndex((result) => result.error !== undefined);
+    if (refused !== -1)
+      throw new Error(`the server refused "${batch[refused]!.id}": ${JSON.stringify(results[refused]!.error)}`);
   }
+}
+
+function store(pool: Pool, conversation: Conversation, vectors: Vectors | undefined): Promise<void> {
+  return storeAll(
+    pool,
+    conversation.turns.map(({ id, content, tags, whenMs }) => ({
+      id,
+      content,
+      tags,
+      when: new Date(whenMs).toISOString(),
+      memory_space: spaceOf(conversation),
+      ...embeddingOf(vectors, content),
+    })),
+  );
 }
 
 function embeddingOf(vectors: Vectors | undefined, text: string): { readonly embedding?: readonly number[] } {
@@ -71,8 +78,8 @@ function spaceOf(conversation: Conversation): string {
   return `locomo-${conversation.name}`;
 }
 
-async function post(pool: Pool, path: string, body: unknown): Promise<unknown> {
-  const response = await pool.request({
+async function post(server: Dispatcher, path: string, body: unknown): Promise<unknown> {
+  const response = await server.request({
     method: 'POST',
     path,
     headers: { 'content-type': 'application/json' },
