@@ -4,7 +4,8 @@
  *
  *   npm run locomo -- [--dir DIRECTORY] [--vectors FILE] [--url http://127.0.0.1:7432] [--json]
  *   npm run locomo -- --compare [--dir DIRECTORY]... [--with EMBEDDER[,RERANKER[,HITS]]]... [--cache DIRECTORY]
- *                                       prints one table of all folders and of ./records instead, also with the local models
+ *                                       prints one table of all folders and of ./records instead, also with the local models;
+ *                                       `--with none` uses no model
  *   npm run locomo -- --not-stored ...  with the same options: prints how well a confidence tells that an answer is not stored
  *   npm run locomo -- --patterns 12     prints the largest patterns of each conversation instead
  *   npm run locomo -- --expand          prints what the topics of a recall add instead
@@ -70,7 +71,11 @@ if (values.compare || values['not-stored']) {
   ];
   const sets = folders.map((folder) => ({ name: basename(folder), conversations: readConversations(folder) ?? [] }));
   const all = sets.flatMap((set) => set.conversations);
-  const models = await withModels(values.with, all, values.cache);
+  const models = await withModels(
+    values.with.filter((choice) => choice !== 'none'),
+    all,
+    values.cache,
+  );
   try {
     const searches = models.systems.map(({ name, recall }) => ({ name, search: searchBy(recall) }));
     if (values.compare) console.log(await comparisonOf(sets, [...byWords(), ...searches]));
