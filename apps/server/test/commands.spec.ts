@@ -211,8 +211,7 @@ describe('recall', () => {
   test('finds a memory by a question and explains the score', async () => {
     const { code, out } = await engram(['recall', 'where did Ada move?', '--space', 'people', '--explain']);
     expect(code).toBe(0);
-    expect(out).toMatch(/score +│ confidence +│ when +│ space +│ id +│ because +│ content/);
-    expect(out).toMatch(/│ people +│ ada-1 +│ \w+ 0\.\d{3}/);
+    expect(out).toMatch(/space: people\s+id: ada-1\s+because: \w+ 0\.\d{3}/);
     expect(out).toMatch(/confidence 0\.\d\d, took \d+\.\d ms\n$/);
   });
 

@@ -1,12 +1,12 @@
 /** Browse, search, add and forget memories. */
-import { textStart } from '@engram/kernel';
-import type { Memory, RecalledMemory, Space } from '@engram/client';
+import type { Memory, RecalledMemory, Space, StoredMemory } from '@engram/client';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { counted, Moment, Problem } from './common.js';
+import { Content } from './content.js';
 import { memory as node } from './node.js';
 import { EarlierVersions, Origin } from './origin.js';
 import { errorOf, useLoaded } from './state.js';
-import { Marked, Why } from './why.js';
+import { Why } from './why.js';
 
 const firstHits = 20;
 const hitsMax = 1_000;
@@ -86,7 +86,7 @@ export function Memories() {
           <Add
             space={space === '*' ? 'default' : space}
             spaces={spaces.answer?.spaces ?? []}
-            onAdded={({ space: to }) => (setAdding(false), changed(`Stored in ${to}.`))}
+            onAdded={(stored) => (setAdding(false), changed(newsOf(stored)))}
             onCancel={() => setAdding(false)}
           />
         )}
@@ -136,6 +136,11 @@ function isField(target: EventTarget | null): boolean {
   return target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement;
 }
 
+function newsOf({ space, searchableCharacters }: StoredMemory): string {
+  if (searchableCharacters === undefined) return `Stored in ${space}.`;
+  return `Stored in ${space}. Only its first ${counted(searchableCharacters, 'character')} can be searched: add the rest as separate memories.`;
+}
+
 function summaryOf(count: number, cue: string, limit: number): string {
   const memories =
     count === limit ? `The first ${counted(count, 'memory', 'memories')}` : counted(count, 'memory', 'memories');
@@ -171,11 +176,8 @@ function Spaces({
   );
 }
 
-/** A longer text is folded. */
-const foldedCharacters = 480;
-
 function Hit({
-  hit: { memory, score, parts },
+  hit: { memory, score, parts, matched, context },
   cue,
   onTag,
   onForgotten,
@@ -185,19 +187,10 @@ function Hit({
   readonly onTag: (tag: string) => void;
   readonly onForgotten: () => void;
 }) {
-  const [isOpen, setOpen] = useState(false);
-  const isLong = memory.content.length > foldedCharacters;
-  const text = isLong && !isOpen ? `${textStart(memory.content, foldedCharacters)}…` : memory.content;
   return (
-    <li>
-      <p class="content">
-        {cue === '' ? text : <Marked text={text} cue={cue} />}
-        {isLong && (
-          <button type="button" class="link" onClick={() => setOpen(!isOpen)}>
-            {isOpen ? 'Show less' : 'Show all'}
-          </button>
-        )}
-      </p>
+    <li class={context && 'context'}>
+      {context && <p class="note">Context: shares nothing with your search, but is from the same time as a match</p>}
+      <Content text={memory.content} words={matched?.words ?? []} />
       {cue !== '' && parts && <Why score={score} parts={parts} />}
       <div class="about">
         <span>{memory.space}</span>
@@ -205,7 +198,7 @@ function Hit({
         <Origin memory={memory} />
         {memory.tags.map((tag) => (
           <button key={tag} type="button" class="chip" aria-label={`Only the tag ${tag}`} onClick={() => onTag(tag)}>
-            {tag}
+            {matched?.tags.includes(tag) ? <mark>{tag}</mark> : tag}
           </button>
         ))}
         <Forget memory={memory} onForgotten={onForgotten} />
@@ -263,7 +256,7 @@ function Add({
 }: {
   readonly space: string;
   readonly spaces: readonly Space[];
-  readonly onAdded: (memory: Memory) => void;
+  readonly onAdded: (memory: StoredMemory) => void;
   readonly onCancel: () => void;
 }) {
   const [isBusy, setBusy] = useState(false);

@@ -36,30 +36,3 @@ export function Why({ score, parts }: { readonly score: number; readonly parts: 
     </p>
   );
 }
-
-/** They are in most texts, so they are no reason. */
-const common = new Set(
-  'the and for are was were with that this have has had you your our they what which who when where how does did from about not can'.split(
-    ' ',
-  ),
-);
-
-/** The text with the words of the cue marked. The server also finds related words, which are not marked. */
-export function Marked({ text, cue }: { readonly text: string; readonly cue: string }) {
-  const wanted = new Set(wordsOf(cue).map(stemOf));
-  // Every second piece is a word.
-  const pieces = text.split(/([\p{L}\p{N}]+)/u);
-  return (
-    <>
-      {pieces.map((piece, at) => (at % 2 === 1 && wanted.has(stemOf(piece)) ? <mark key={at}>{piece}</mark> : piece))}
-    </>
-  );
-}
-
-function wordsOf(text: string): readonly string[] {
-  return (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).filter((word) => word.length > 2 && !common.has(word));
-}
-
-function stemOf(word: string): string {
-  return word.toLowerCase().replace(/(?<=.{3})(?:ing|ed|es|s)$/, '');
-}

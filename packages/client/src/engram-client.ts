@@ -17,11 +17,22 @@ import type {
   RecallFrom,
   Space,
   SpaceList,
+  StoredMemory,
   WithinTime,
 } from './memories.js';
 import { Requests, type Fetch } from './requests.js';
 import { storeAll } from './store-all.js';
-import { answerOf, cueFields, draftFields, filterFields, memoryOf, type WireAnswer, type WireMemory } from './wire.js';
+import {
+  answerOf,
+  cueFields,
+  draftFields,
+  filterFields,
+  memoryOf,
+  storedOf,
+  type WireAnswer,
+  type WireMemory,
+  type WireStored,
+} from './wire.js';
 
 /** Options of an `EngramClient`. */
 export interface EngramClientOptions {
@@ -80,7 +91,7 @@ export class EngramClient {
   }
 
   /** Stores a text, and resolves when it is durable. */
-  async remember(content: string, details: MemoryDetails & AtLevel & WithinTime = {}): Promise<Memory> {
+  async remember(content: string, details: MemoryDetails & AtLevel & WithinTime = {}): Promise<StoredMemory> {
     const { ack, timeoutMs, signal, ...draft } = details;
     const { space, ...fields } = this.#complete({ ...draft, content });
     const { body } = await this.#requests.send({
@@ -91,7 +102,7 @@ export class EngramClient {
       timeoutMs,
       signal,
     });
-    return memoryOf(body as WireMemory);
+    return storedOf(body as WireStored);
   }
 
   /**

@@ -15,6 +15,8 @@ export type {
   InSpace,
   JsonValue,
   ListFrom,
+  Matched,
+  MatchedWord,
   Memory,
   MemoryDetails,
   MemoryFilter,
@@ -26,5 +28,6 @@ export type {
   ScoreParts,
   Space,
   SpaceList,
+  StoredMemory,
   WithinTime,
 } from './memories.js';

@@ -19,6 +19,12 @@ export interface Memory {
   readonly metadata?: Readonly<Record<string, JsonValue>>;
 }
 
+/** A memory that has just been stored. */
+export interface StoredMemory extends Memory {
+  /** Present if the content is too long to be indexed whole: how many characters at its start a recall can find. */
+  readonly searchableCharacters?: number;
+}
+
 /** How long a call may take, and what ends it earlier. */
 export interface WithinTime {
   /** Milliseconds for all attempts together. @default that of the client */
@@ -94,7 +100,7 @@ export interface RecallFrom extends WithinTime {
   readonly limit?: number;
   /** Leaves out memories with less confidence, from 0 to 1. @default 0 */
   readonly minConfidence?: number;
-  /** Whether the answer contains the parts of each score. @default false */
+  /** Whether the answer contains the parts of each score, and the words that matched. @default false */
   readonly explain?: boolean;
 }
 
@@ -114,6 +120,22 @@ export interface ScoreParts {
   readonly reranker?: number;
 }
 
+/** A part of a text that matched a cue. */
+export interface MatchedWord {
+  /** As it is written. In scripts without spaces, a run of matching characters. */
+  readonly text: string;
+  /** Its index in the content. */
+  readonly start: number;
+}
+
+/** What a memory has in common with a cue, including related words and other spellings. */
+export interface Matched {
+  /** The first 64, in reading order. They do not overlap. */
+  readonly words: readonly MatchedWord[];
+  /** The tags that contain a matching word. */
+  readonly tags: readonly string[];
+}
+
 /** A memory that answers a cue. */
 export interface RecalledMemory {
   readonly memory: Memory;
@@ -125,6 +147,8 @@ export interface RecalledMemory {
   readonly parts?: ScoreParts;
   /** Present if it shares nothing with the cue, and was found only as a neighbour in time of a match. */
   readonly context?: true;
+  /** With `explain`, unless a node of an earlier release found the memory. */
+  readonly matched?: Matched;
 }
 
 /** The answer to a recall. */
@@ -198,6 +222,8 @@ export interface Progress {
   readonly refused: number;
   /** The first hundred refusals: the position among all memories, counted from 0, and why. */
   readonly refusals: readonly { readonly index: number; readonly error: Error }[];
+  /** The first hundred stored memories of which a recall can find only the start. Absent if there are none. */
+  readonly partlySearchable?: readonly { readonly index: number; readonly searchableCharacters: number }[];
 }
 
 /** An event of the cluster, such as `member_alive`. */

@@ -11,10 +11,15 @@ export interface StoreAllOptions {
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
+interface WireResult {
+  readonly error?: WireError;
+  readonly searchable_characters?: number;
+}
+
 const draftsOfRequestMax = 256;
 /** In characters. The texts of many long memories would be more than a server reads at once. */
 const charactersOfRequestMax = 1_000_000;
-const refusalsMax = 100;
+const listedMax = 100;
 /** With the pauses between them, enough for a failover. */
 const triesMax = 8;
 const pauseMs = 200;
@@ -30,11 +35,17 @@ export async function storeAll(
   const flush = async (): Promise<void> => {
     if (group.length === 0) return;
     const first = progress.stored + progress.refused;
-    const refusals = [...(await storeGroup(group, send))].map(([at, error]) => ({ index: first + at, error }));
+    const { refused, searchable } = await storeGroup(group, send);
+    const refusals = [...refused].map(([at, error]) => ({ index: first + at, error }));
+    const partlySearchable = [
+      ...(progress.partlySearchable ?? []),
+      ...[...searchable].map(([at, searchableCharacters]) => ({ index: first + at, searchableCharacters })),
+    ].slice(0, listedMax);
     progress = {
       stored: progress.stored + group.length - refusals.length,
       refused: progress.refused + refusals.length,
-      refusals: [...progress.refusals, ...refusals].slice(0, refusalsMax),
+      refusals: [...progress.refusals, ...refusals].slice(0, listedMax),
+      ...(partlySearchable.length > 0 && { partlySearchable }),
     };
     group = [];
     characters = 0;
@@ -52,25 +63,27 @@ export async function storeAll(
 
 /**
  * Stores some drafts. Those whose primary could not take them are sent again a few times. Returns the errors of the others,
- * by the position of the draft.
+ * and the searchable characters of texts that are too long, by the position of the draft.
  */
 async function storeGroup(
   drafts: readonly object[],
   send: StoreAllOptions['send'],
-): Promise<ReadonlyMap<number, EngramError>> {
+): Promise<{ readonly refused: ReadonlyMap<number, EngramError>; readonly searchable: ReadonlyMap<number, number> }> {
+  const searchable = new Map<number, number>();
   const refused = new Map<number, EngramError>();
   let left = drafts.map((draft, at) => ({ draft, at }));
   for (let tries = 1; ; tries++) {
-    const results = (await send(left.map(({ draft }) => draft))) as readonly { readonly error?: WireError }[];
+    const results = (await send(left.map(({ draft }) => draft))) as readonly WireResult[];
     left = left.filter(({ at }, i) => {
-      const wire = results[i]?.error;
+      const { error: wire, searchable_characters: characters } = results[i] ?? {};
+      if (characters !== undefined) searchable.set(at, characters);
       refused.delete(at);
       if (wire === undefined) return false;
       const error = errorIn(wire);
       refused.set(at, error);
       return error.retryable;
     });
-    if (left.length === 0 || tries === triesMax) return refused;
+    if (left.length === 0 || tries === triesMax) return { refused, searchable };
     await pause(pauseMs * tries);
   }
 }

@@ -1,6 +1,16 @@
 /** Converts between the JSON of the server and the types of this package. */
 import { EngramError } from './engram-error.js';
-import type { Cue, Draft, JsonValue, Memory, MemoryFilter, RecallAnswer, ScoreParts } from './memories.js';
+import type {
+  Cue,
+  Draft,
+  JsonValue,
+  Matched,
+  Memory,
+  MemoryFilter,
+  RecallAnswer,
+  ScoreParts,
+  StoredMemory,
+} from './memories.js';
 
 export interface WireMemory {
   readonly id: string;
@@ -13,12 +23,17 @@ export interface WireMemory {
   readonly metadata?: Readonly<Record<string, JsonValue>>;
 }
 
+export interface WireStored extends WireMemory {
+  readonly searchable_characters?: number;
+}
+
 export interface WireAnswer {
   readonly memories: readonly (WireMemory & {
     readonly stated_confidence: number;
     readonly score: number;
     readonly parts?: ScoreParts;
     readonly context?: boolean;
+    readonly matched?: Matched;
   })[];
   readonly confidence: number;
   readonly partial: boolean;
@@ -52,15 +67,22 @@ export function memoryOf({ memory_space, when, stored_at, ...memory }: WireMemor
   };
 }
 
+export function storedOf({ searchable_characters: searchableCharacters, ...memory }: WireStored): StoredMemory {
+  return { ...memoryOf(memory), ...(searchableCharacters !== undefined && { searchableCharacters }) };
+}
+
 export function answerOf({ memories, confidence, partial, missing, rerank_skipped }: WireAnswer): RecallAnswer {
   return {
-    memories: memories.map(({ score, confidence: reliance, stated_confidence, parts, context, ...memory }) => ({
-      memory: memoryOf({ ...memory, confidence: stated_confidence }),
-      score,
-      confidence: reliance,
-      ...(parts !== undefined && { parts }),
-      ...(context === true && { context }),
-    })),
+    memories: memories.map(
+      ({ score, confidence: reliance, stated_confidence, parts, context, matched, ...memory }) => ({
+        memory: memoryOf({ ...memory, confidence: stated_confidence }),
+        score,
+        confidence: reliance,
+        ...(parts !== undefined && { parts }),
+        ...(context === true && { context }),
+        ...(matched !== undefined && { matched }),
+      }),
+    ),
     confidence,
     partial,
     missing,

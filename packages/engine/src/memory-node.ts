@@ -75,7 +75,7 @@ export interface RecallFrom extends WithinTime {
   readonly limit?: number;
   /** Leaves out memories with less confidence, from 0 to 1. @default 0 */
   readonly minConfidence?: number;
-  /** Whether the answer contains the parts of each score. @default false */
+  /** Whether the answer contains the parts of each score, and the words that matched. @default false */
   readonly explain?: boolean;
   /** Whether to add the topics that several hits belong to, with some of their other memories. @default false */
   readonly patterns?: boolean;

@@ -67,6 +67,8 @@ export {
   AckLevel,
   Cue,
   Durability,
+  Matched,
+  MatchedWord,
   MemoryDraft,
   MissingPartition,
   PartitionPolicy,

@@ -124,6 +124,23 @@ inBrowser(
 );
 
 inBrowser(
+  'a long memory is shown around its match, and the page says when only its start is searchable',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const page = await visit(open);
+    await page.getByRole('button', { name: 'Add', exact: true }).click();
+    await page.getByLabel('What happened?').fill(`${'harbour '.repeat(200)}zeppelins ${'harbour '.repeat(9_000)}`);
+    await page.getByRole('button', { name: 'Store' }).click();
+    await page.getByText(/Only its first [\d,]+ characters can be searched/).waitFor();
+    await page.getByRole('searchbox').fill('zeppelin');
+    const content = page.locator('.content', { has: page.locator('mark') });
+    expect(await content.textContent()).toMatch(/^…harbour .* zeppelins .*…Show all$/);
+    expect(await page.locator('mark').allTextContents()).toEqual(['zeppelins']);
+    await page.close();
+  },
+);
+
+inBrowser(
   'a correction shows its author, and on request what it has replaced',
   { meta: { skipReason: missingBrowser } },
   async () => {

@@ -3,7 +3,7 @@ import type { ApiClient, ListPage } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
-import { oneLine, renderTable, widthLeft } from './tables.js';
+import { oneLine } from './tables.js';
 
 interface ListOptions extends RemoteOptions, FilterOptions {
   readonly space?: string;
@@ -33,28 +33,20 @@ function readOnlyTag(tag: string, before: string | undefined): string {
 export async function list(cli: Cli, client: ApiClient, options: ListOptions): Promise<number> {
   const page = await client.list({ ...options, metadata: metadataFields(options) });
   if (options.json === true) print(cli.stdout, jsonText(page));
-  else printPage(cli, page);
+  else await printPage(cli, page);
   if (page.partial === undefined) return exitCodes.ok;
   if (options.json !== true) print(cli.stderr, `partial: the latest memories may be missing: ${page.partial}`);
   return exitCodes.partial;
 }
 
-function printPage(cli: Cli, { memories, next }: ListPage): void {
+async function printPage(cli: Cli, { memories, next }: ListPage): Promise<void> {
   if (memories.length === 0)
     return print(cli.stdout, next === undefined ? 'no memories' : `none so far; more: --cursor ${next}`);
-  const rows = memories.map(({ id, when, tags, content, superseded }) => {
-    const cells = [id, when.slice(0, 16).replace('T', ' '), oneLine(tags.join(', '), 30)];
-    return [
-      ...cells,
-      oneLine(
-        superseded === true ? `(superseded) ${content}` : content,
-        widthLeft(
-          cli,
-          cells.reduce((width, cell) => width + cell.length + 3, 6),
-        ),
-      ),
-    ];
-  });
-  print(cli.stdout, renderTable(['id', 'when', 'tags', 'content'], rows));
+  const rows = memories.map(({ id, when, tags, content, superseded }) => ({
+    text: superseded === true ? `(superseded) ${content}` : content,
+    cells: [oneLine(tags.join(', '), 30), when.slice(0, 16).replace('T', ' '), id],
+  }));
+  const { fittedTable } = await import('./fitted-table.js');
+  print(cli.stdout, fittedTable(cli, ['content', 'tags', 'when', 'id'], rows));
   if (next !== undefined) print(cli.stdout, `more: --cursor ${next}`);
 }

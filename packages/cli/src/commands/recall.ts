@@ -6,7 +6,6 @@ import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { describeMissing, firstOf, type MissingPart } from './missing.js';
 import { collect, readCount, readFraction, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
-import { oneLine, renderTable, widthLeft } from './tables.js';
 
 interface RecallOptions extends RemoteOptions, FilterOptions {
   readonly space?: readonly string[];
@@ -36,15 +35,19 @@ export function recallCommand(program: Command, cli: Cli, exit: (code: number) =
 
 /** @returns the exit code */
 export async function recall(cli: Cli, client: ApiClient, cue: string, options: RecallOptions): Promise<number> {
+  const explain = options.explain === true;
   const answer = await client.recall(requestOf(cue, options), {
-    explain: options.explain === true,
+    // The words that matched come with the explanation.
+    explain: explain || options.json !== true,
     patterns: options.patterns === true,
   });
   if (options.json === true) {
     print(cli.stdout, jsonText(answer));
   } else {
-    print(cli.stdout, renderAnswer(cli, answer));
-    if (answer.asked !== undefined) print(cli.stdout, renderAsked(answer.asked));
+    // Loaded here, because its Unicode tables would slow down the start of every other command.
+    const { renderAnswer, renderAsked, renderPatterns } = await import('./recall-output.js');
+    print(cli.stdout, renderAnswer(cli, answer, explain));
+    if (explain && answer.asked !== undefined) print(cli.stdout, renderAsked(cli, answer.asked));
     if (options.patterns === true) print(cli.stdout, renderPatterns(cli, answer));
     if (answer.rerank_skipped !== undefined) print(cli.stderr, `not ranked again: ${answer.rerank_skipped}`);
     if (answer.partial) print(cli.stderr, await describePartial(client, answer));
@@ -100,64 +103,4 @@ function requestOf(text: string, options: RecallOptions): Wire<'RecallBody'> {
     ...(limit === undefined ? {} : { limit }),
     ...(minConfidence === undefined ? {} : { min_confidence: minConfidence }),
   };
-}
-
-function renderAnswer(cli: Cli, { memories, confidence, took_ms }: Wire<'RecallAnswer'>): string {
-  if (memories.length === 0) return 'nothing comes to mind';
-  const explained = memories.some(({ parts }) => parts !== undefined);
-  const head = ['score', 'confidence', 'when', 'space', 'id', ...(explained ? ['because'] : []), 'content'];
-  const rows = memories.map((hit) => {
-    const cells = [
-      hit.score.toFixed(3),
-      hit.confidence.toFixed(2),
-      day(hit.when),
-      hit.memory_space,
-      hit.id,
-      ...(explained ? [because(hit)] : []),
-    ];
-    return [
-      ...cells,
-      oneLine(
-        hit.content,
-        widthLeft(
-          cli,
-          cells.reduce((width, cell) => width + cell.length + 3, 12),
-        ),
-      ),
-    ];
-  });
-  return `${renderTable(head, rows)}\nconfidence ${confidence.toFixed(2)}, took ${took_ms.toFixed(1)} ms`;
-}
-
-function renderAsked(asked: NonNullable<Wire<'RecallAnswer'>['asked']>): string {
-  const rows = asked.map(({ node, partitions, after_ms, took_ms }) => [
-    node,
-    `${partitions}`,
-    `${after_ms.toFixed(1)} ms`,
-    took_ms === undefined ? 'no answer needed or none in time' : `${took_ms.toFixed(1)} ms`,
-  ]);
-  return renderTable(['node', 'partitions', 'asked after', 'took'], rows);
-}
-
-function renderPatterns(cli: Cli, { patterns }: Wire<'RecallAnswer'>): string {
-  if (patterns === undefined) return 'the topics were not found in time; ask again in a moment';
-  if (patterns.length === 0) return 'no topic in common';
-  return patterns
-    .map(({ label, memories }) =>
-      [`topic: ${label}`, ...memories.map(({ content }) => `  ${oneLine(content, widthLeft(cli, 2))}`)].join('\n'),
-    )
-    .join('\n');
-}
-
-/** The parts of the score that are not zero, the largest first. */
-function because({ parts = {} }: Wire<'RecallAnswer'>['memories'][number]): string {
-  const telling = Object.entries(parts).filter(([, share]) => share !== 0);
-  return telling
-    .sort(([, a], [, b]) => b - a)
-    .map(([name, share]) => `${name} ${share.toFixed(3)}`)
-    .join(', ');
-}
-
-function day(when: string): string {
-  return when.slice(0, 16).replace('T', ' ');
 }

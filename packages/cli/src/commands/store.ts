@@ -53,6 +53,11 @@ export async function store(cli: Cli, client: ApiClient, content: string, option
     cli.stdout,
     `stored ${id} in ${memory_space} (${durability.reached}, ${durability.copies} ${durability.copies === 1 ? 'copy' : 'copies'})`,
   );
+  if (stored.searchable_characters !== undefined)
+    print(
+      cli.stderr,
+      `note: only the first ${stored.searchable_characters} of ${stored.content.length} characters are searchable; store the rest as separate memories`,
+    );
 }
 
 function draftOf(content: string, options: StoreOptions): Wire<'MemoryDraft'> {

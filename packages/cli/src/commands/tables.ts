@@ -12,7 +12,7 @@ export function renderTable(head: readonly string[], rows: readonly (readonly st
 const anyTurn = new RegExp(`[${turns}]`, 'g');
 
 /** Replaces characters that change the writing direction with their code points. */
-function withoutTurns(text: string): string {
+export function withoutTurns(text: string): string {
   return text.replace(anyTurn, (character) => `\\u{${character.charCodeAt(0).toString(16)}}`);
 }
 
@@ -24,11 +24,6 @@ export function oneLine(text: string, width: number): string {
   const characters = [...flat];
   if (characters.length <= width) return flat;
   return `${textStart(flat, characters.slice(0, Math.max(1, width - 1)).join('').length)}…`;
-}
-
-/** The width that is left for a wide column when the others need `taken`. */
-export function widthLeft(cli: Cli, taken: number): number {
-  return Math.max(20, (cli.stdout.columns ?? 200) - taken);
 }
 
 export function healthWord(cli: Cli, word: string): string {

@@ -17,4 +17,5 @@ export * from './requests/index.js';
 
 // Conversions between the types of the engine and the messages of `@engram/rpc`.
 export { draftOf, writeOptionsOf } from './messages/from-message.js';
+export { searchablePart } from './engine/searchable-part.js';
 export { resultMessage } from './messages/to-message.js';

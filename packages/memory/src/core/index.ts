@@ -27,6 +27,7 @@ export {
   type RecallResult,
   type ScoreParts,
 } from './cue.js';
+export { matchedWords, type Matched, type MatchedWord } from './matched-words.js';
 export { reranked, rerankLimits, textsToRerank, type RankedMemory } from './rerank.js';
 export { SpaceIndex } from './space-index.js';
 export { UnreadTexts, type TextReader } from './unread-texts.js';

@@ -1,4 +1,4 @@
-import type { Durability, MemoryDraft, StoreResult } from '@engram/engine/node';
+import { searchablePart, type Durability, type MemoryDraft, type StoreResult } from '@engram/engine/node';
 import { parseMemoryId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryFilter } from '@engram/memory';
 import { parseMetadataFilter } from '../../metadata-filter.js';
@@ -42,6 +42,8 @@ export function storedFields(
 ): Wire<'StoredMemory'> {
   const fields = memoryFields(memory, include) as Wire<'StoredMemory'>;
   fields.durability = durabilityFields(durability);
+  const searchable = searchablePart(memory);
+  if (searchable !== undefined) fields.searchable_characters = searchable;
   return fields;
 }
 

@@ -98,8 +98,15 @@ export const ListedMemory = Type.Object(
   { $id: 'ListedMemory', description: 'A memory in a list.' },
 );
 
+export const SearchableCharacters = Type.Optional(
+  Type.Integer({
+    description:
+      'Present if the content is too long to be indexed whole: how many UTF-16 code units at its start a recall can find. All of it is stored.',
+  }),
+);
+
 export const StoredMemory = Type.Object(
-  { ...memoryProperties, durability: ref(Durability) },
+  { ...memoryProperties, durability: ref(Durability), searchable_characters: SearchableCharacters },
   { $id: 'StoredMemory', description: 'A memory as it was stored, and how safely.' },
 );
 

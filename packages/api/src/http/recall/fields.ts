@@ -20,7 +20,7 @@ const roundedMs = (ms: number): number => Math.round(ms * 1_000) / 1_000;
 export function recallFields(answer: RecallAnswer, include: 'embedding' | undefined): Wire<'RecallAnswer'> {
   const { memories, confidence, partial, missing, penalty, tookMs, patterns, asked, rerankSkipped } = answer;
   return {
-    memories: memories.map(({ memory, score, confidence, parts, context }) => {
+    memories: memories.map(({ memory, score, confidence, parts, context, matched }) => {
       // Spreading the fields into another object would add a twentieth to the time of a recall.
       const fields = memoryFields(memory, include) as Wire<'RecallAnswer'>['memories'][number];
       fields.confidence = confidence;
@@ -28,6 +28,7 @@ export function recallFields(answer: RecallAnswer, include: 'embedding' | undefi
       fields.score = score;
       if (parts !== undefined) fields.parts = { ...parts, ...retiredScoreParts };
       if (context) fields.context = true;
+      if (matched !== undefined) fields.matched = { words: [...matched.words], tags: [...matched.tags] };
       return fields;
     }),
     confidence,

@@ -75,10 +75,31 @@ export const RecallBody = Type.Object(
     min_confidence: Type.Optional(MinConfidence),
     timeout_ms: Type.Optional(TimeoutMs),
     consistency: Type.Optional(oneOf(['primary', 'any'], 'Which copies may answer. A single node has one copy.')),
-    explain: Type.Optional(Type.Boolean({ description: 'Show the parts of each score, and which nodes were asked.' })),
+    explain: Type.Optional(
+      Type.Boolean({
+        description: 'Show the parts of each score, the words that matched, and which nodes were asked.',
+      }),
+    ),
     expand: Expand,
   },
   { $id: 'RecallRequest', description: 'What to recall, from where and how much of it.', ...closed },
+);
+
+const Matched = Type.Object(
+  {
+    words: Type.Array(
+      Type.Object({
+        text: Type.String({ description: 'As it is written. In scripts without spaces, a run of characters.' }),
+        start: Type.Integer({ description: 'Where it begins in `content`, in UTF-16 code units.' }),
+      }),
+      { description: 'The first 64, in reading order. They do not overlap.' },
+    ),
+    tags: Type.Array(Type.String(), { description: 'The tags that contain a matching word.' }),
+  },
+  {
+    description:
+      'What the memory has in common with the cue, including related words and other spellings. Only with `explain`, and not from nodes of earlier releases.',
+  },
 );
 
 export const RecallAnswer = Type.Object(
@@ -95,6 +116,7 @@ export const RecallAnswer = Type.Object(
               'True if it shares nothing with the cue, and was found only as a neighbour in time of a match. Otherwise absent.',
           }),
         ),
+        matched: Type.Optional(Matched),
         parts: Type.Optional(
           Type.Record(Type.String(), Type.Number(), {
             description:
@@ -162,7 +184,11 @@ export const RecallQuery = Type.Object(
   {
     ...SpaceQuery,
     ...IncludeQuery,
-    explain: Type.Optional(Type.Boolean({ description: 'Show the parts of each score, and which nodes were asked.' })),
+    explain: Type.Optional(
+      Type.Boolean({
+        description: 'Show the parts of each score, the words that matched, and which nodes were asked.',
+      }),
+    ),
     expand: Expand,
     distributed: Type.Optional(
       Type.Boolean({ description: 'Has no effect: a recall always asks the nodes that have the spaces.' }),

@@ -1,7 +1,7 @@
 /** Takes the place of the node in a dry run: it applies the node's checks to each line, and stores nothing. */
 import { createHash } from 'node:crypto';
 import { EngramError, parseMemoryId, parseSpaceId } from '@engram/kernel';
-import { checkMemory, type Memory } from '@engram/memory/core';
+import { checkMemory, searchableCharacters, type Memory } from '@engram/memory/core';
 import { readJson } from '@engram/api/http/json-body';
 import { parseTimestamp } from '@engram/api/http/rfc3339';
 import { MemoryDraft } from '@engram/api/http/memories/schemas';
@@ -43,7 +43,13 @@ export class DryRun {
     for (const text of lines) {
       const line = results.length + 1;
       try {
-        results.push({ line, outcome: await this.#plan(await this.#check(text)) });
+        const memory = await this.#check(text);
+        const searchable = searchableCharacters(memory.content);
+        results.push({
+          line,
+          outcome: await this.#plan(memory),
+          ...(searchable < memory.content.length && { searchable_characters: searchable }),
+        });
       } catch (error) {
         if (!(error instanceof EngramError)) throw error;
         const { code, message, retryable } = error;

@@ -36,7 +36,11 @@ export async function storeInput(
   });
   const lifetimes = node && new Lifetimes(node);
 
-  async function count(line: Line, { outcome, error }: BatchLine): Promise<void> {
+  async function count(line: Line, { outcome, error, searchable_characters }: BatchLine): Promise<void> {
+    if (searchable_characters !== undefined)
+      report.remark(
+        remark('only the start of a very long memory is searchable; split it to find the rest', line.place),
+      );
     if (outcome === 'stored') {
       if (++report.stored <= shownMax && dryRun && !json) print(cli.stdout, oneLine(line.json, 300));
     } else if (outcome === 'already_stored') report.alreadyStored += 1;

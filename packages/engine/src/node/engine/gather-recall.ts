@@ -1,10 +1,13 @@
 import type { NodeId, SpaceId } from '@engram/kernel';
-import type { Cue, Memory, MemoryStore, ScoreParts } from '@engram/memory';
+import type { Cue, Memory, MemoryStore, ScoreParts, StoreHit } from '@engram/memory';
+import { matchedWords, type Matched } from '@engram/memory/core';
 import { nextTurn } from '@engram/kernel/node';
 import type { RecalledPattern } from './recalled-patterns.js';
 
 /** Number of characters after which a recall yields to other work. */
 const longText = 262_144;
+/** The same if it also looks for the words that matched, which costs far more than reading. */
+const longExplainedText = 16_384;
 
 /** What to recall, and from which spaces. */
 export interface RecallRequest {
@@ -36,6 +39,8 @@ export interface RecalledMemory {
   readonly parts?: ScoreParts;
   /** Present if it shares nothing with the cue, and was found only as a neighbour in time of a match. */
   readonly context?: true;
+  /** With `explain`, unless a node of an earlier release found the memory. */
+  readonly matched?: Matched;
 }
 
 /** A part of the data that a recall did not search. */
@@ -115,9 +120,9 @@ export async function gatherRecall(
   const memories: RecalledMemory[] = [];
   let length = 0;
   for (const hit of hits) {
-    memories.push(hit);
+    memories.push(hit.terms === undefined ? hit : withMatched(hit));
     length += hit.memory.content.length;
-    if (length < longText) continue;
+    if (length < (explain === true ? longExplainedText : longText)) continue;
     length = 0;
     await nextTurn();
   }
@@ -146,6 +151,11 @@ export async function gatherRecall(
     tookMs: nowMs() - started,
     ...(vectorFits && { vectorFits }),
   };
+}
+
+/** Terms mean something only to the analyser that made them, and other nodes may run another release. */
+function withMatched({ terms = [], ...hit }: StoreHit): RecalledMemory {
+  return { ...hit, matched: matchedWords(hit.memory, terms) };
 }
 
 /** How many memories the spaces hold. An empty space counts as one, so that the share never divides by zero. */

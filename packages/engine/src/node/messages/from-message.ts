@@ -185,12 +185,13 @@ export function recallAnswerOf({
   asked,
 }: RecallResponse): RecallAnswer {
   return {
-    memories: memories.map(({ memory, score, confidence, parts, context }) => ({
+    memories: memories.map(({ memory, score, confidence, parts, context, matched }) => ({
       memory: memoryOf(memory),
       score,
       confidence,
       ...(parts && { parts: partsOf(parts) }),
       ...(context === true && { context }),
+      ...(matched && { matched }),
     })),
     confidence,
     partial,

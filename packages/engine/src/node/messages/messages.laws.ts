@@ -93,7 +93,13 @@ test('the client receives the recall of the primary unchanged, including the mis
       const { embedding: _left, ...without } = memory;
       const answer: RecallAnswer = {
         memories: [
-          { memory: without, score: 0.3, confidence, parts },
+          {
+            memory: without,
+            score: 0.3,
+            confidence,
+            parts,
+            matched: { words: [{ text: '猫', start: 0 }], tags: ['pets'] },
+          },
           { memory: without, score: 0.1, confidence, context: true },
         ],
         confidence,

@@ -19,6 +19,7 @@ import {
   type StoreResult as ResultMessage,
 } from '@engram/rpc';
 import type { BatchResult, Durability, RecallAnswer, RecallRequest, StoreResult } from '../engine/index.js';
+import { searchablePart } from '../engine/searchable-part.js';
 import type { ReadOptions } from '../routing/operations.js';
 import { ackMessage, reachedMessage } from './ack-levels.js';
 
@@ -116,6 +117,7 @@ export function storeMessage({ outcome, memory, durability }: StoreResult): Stor
     outcome: outcomeMessage(outcome),
     memory: memoryMessage(memory, undefined),
     durability: durabilityMessage(durability),
+    searchableCharacters: searchablePart(memory),
   };
 }
 
@@ -129,6 +131,7 @@ export function resultMessage(result: BatchResult): ResultMessage {
     outcome: outcomeMessage(outcome),
     storedAt: timestampFromMs(memory.storedAtMs),
     durability: durabilityMessage(durability),
+    searchableCharacters: searchablePart(memory),
   };
   return { result: { $case: 'stored', value: stored } };
 }
@@ -150,12 +153,13 @@ export function recallMessage(
   include?: 'embedding',
 ): RecallResponse {
   return {
-    memories: memories.map(({ memory, score, confidence, parts, context }) => ({
+    memories: memories.map(({ memory, score, confidence, parts, context, matched }) => ({
       memory: memoryMessage(memory, include),
       score,
       confidence,
       parts: parts && { ...parts, associations: 0 },
       context,
+      matched: matched && { words: [...matched.words], tags: [...matched.tags] },
     })),
     confidence,
     partial,

@@ -70,7 +70,11 @@ export interface StoreResponse {
     | StoredMemory
     | undefined;
   /** What the write was promised and what it reached. */
-  durability: Durability | undefined;
+  durability:
+    | Durability
+    | undefined;
+  /** Present if the content is too long to be indexed whole: how many UTF-16 code units at its start a recall can find. */
+  searchableCharacters?: number | undefined;
 }
 
 /** StoreStreamRequest is one batch of a stream. */
@@ -127,7 +131,11 @@ export interface StoredItem {
   /** Space of the memory. */
   memorySpace: string;
   /** When the server stored it, to the millisecond. */
-  storedAt: Timestamp | undefined;
+  storedAt:
+    | Timestamp
+    | undefined;
+  /** Present if the content is too long to be indexed whole: how many UTF-16 code units at its start a recall can find. */
+  searchableCharacters?: number | undefined;
 }
 
 /** RecallRequest asks for the memories that fit a cue best. */
@@ -153,7 +161,7 @@ export interface RecallRequest {
   timeoutMs?:
     | number
     | undefined;
-  /** Fill in the parts of every score. */
+  /** Fill in the parts of every score, and the words that matched. */
   explain: boolean;
   /** Include the vectors of the hits. */
   includeEmbeddings: boolean;
@@ -594,7 +602,7 @@ export const StoreRequest: MessageFns<StoreRequest> = {
 };
 
 function createBaseStoreResponse(): StoreResponse {
-  return { outcome: 0, memory: undefined, durability: undefined };
+  return { outcome: 0, memory: undefined, durability: undefined, searchableCharacters: undefined };
 }
 
 export const StoreResponse: MessageFns<StoreResponse> = {
@@ -607,6 +615,9 @@ export const StoreResponse: MessageFns<StoreResponse> = {
     }
     if (message.durability !== undefined) {
       Durability.encode(message.durability, writer.uint32(26).fork()).join();
+    }
+    if (message.searchableCharacters !== undefined) {
+      writer.uint32(32).uint32(message.searchableCharacters);
     }
     return writer;
   },
@@ -648,6 +659,14 @@ export const StoreResponse: MessageFns<StoreResponse> = {
             message.durability = Durability.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.searchableCharacters = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -672,6 +691,7 @@ export const StoreResponse: MessageFns<StoreResponse> = {
     message.durability = (object.durability !== undefined && object.durability !== null)
       ? Durability.fromPartial(object.durability)
       : undefined;
+    message.searchableCharacters = object.searchableCharacters ?? undefined;
     return message;
   },
 };
@@ -934,7 +954,14 @@ export const StoreResult: MessageFns<StoreResult> = {
 };
 
 function createBaseStoredItem(): StoredItem {
-  return { id: "", outcome: 0, durability: undefined, memorySpace: "", storedAt: undefined };
+  return {
+    id: "",
+    outcome: 0,
+    durability: undefined,
+    memorySpace: "",
+    storedAt: undefined,
+    searchableCharacters: undefined,
+  };
 }
 
 export const StoredItem: MessageFns<StoredItem> = {
@@ -953,6 +980,9 @@ export const StoredItem: MessageFns<StoredItem> = {
     }
     if (message.storedAt !== undefined) {
       Timestamp.encode(message.storedAt, writer.uint32(42).fork()).join();
+    }
+    if (message.searchableCharacters !== undefined) {
+      writer.uint32(48).uint32(message.searchableCharacters);
     }
     return writer;
   },
@@ -1010,6 +1040,14 @@ export const StoredItem: MessageFns<StoredItem> = {
             message.storedAt = Timestamp.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.searchableCharacters = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1036,6 +1074,7 @@ export const StoredItem: MessageFns<StoredItem> = {
     message.storedAt = (object.storedAt !== undefined && object.storedAt !== null)
       ? Timestamp.fromPartial(object.storedAt)
       : undefined;
+    message.searchableCharacters = object.searchableCharacters ?? undefined;
     return message;
   },
 };

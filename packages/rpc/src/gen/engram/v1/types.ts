@@ -191,7 +191,27 @@ export interface RecalledMemory {
     | ScoreParts
     | undefined;
   /** True if it shares nothing with the cue, and was found only as a neighbour in time of a match. Otherwise absent. */
-  context?: boolean | undefined;
+  context?:
+    | boolean
+    | undefined;
+  /** Which words matched. Filled only when the request asked to explain, and not by nodes of earlier releases. */
+  matched?: Matched | undefined;
+}
+
+/** Matched is what a memory has in common with a cue, including related words and other spellings. */
+export interface Matched {
+  /** The first 64 words of the content that matched, in reading order. They do not overlap. */
+  words: MatchedWord[];
+  /** The tags that contain a matching word. */
+  tags: string[];
+}
+
+/** MatchedWord is a part of the content that matched. */
+export interface MatchedWord {
+  /** As it is written. In scripts without spaces, a run of matching characters. */
+  text: string;
+  /** Where it begins in the content, in UTF-16 code units. */
+  start: number;
 }
 
 /** MissingPartition is a part of the data that a recall could not see. */
@@ -1015,7 +1035,7 @@ export const ScoreParts: MessageFns<ScoreParts> = {
 };
 
 function createBaseRecalledMemory(): RecalledMemory {
-  return { memory: undefined, score: 0, confidence: 0, parts: undefined, context: undefined };
+  return { memory: undefined, score: 0, confidence: 0, parts: undefined, context: undefined, matched: undefined };
 }
 
 export const RecalledMemory: MessageFns<RecalledMemory> = {
@@ -1034,6 +1054,9 @@ export const RecalledMemory: MessageFns<RecalledMemory> = {
     }
     if (message.context !== undefined) {
       writer.uint32(40).bool(message.context);
+    }
+    if (message.matched !== undefined) {
+      Matched.encode(message.matched, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1091,6 +1114,14 @@ export const RecalledMemory: MessageFns<RecalledMemory> = {
             message.context = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.matched = Matched.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1117,6 +1148,143 @@ export const RecalledMemory: MessageFns<RecalledMemory> = {
       ? ScoreParts.fromPartial(object.parts)
       : undefined;
     message.context = object.context ?? undefined;
+    message.matched = (object.matched !== undefined && object.matched !== null)
+      ? Matched.fromPartial(object.matched)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseMatched(): Matched {
+  return { words: [], tags: [] };
+}
+
+export const Matched: MessageFns<Matched> = {
+  encode(message: Matched, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.words ?? []) {
+      MatchedWord.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.tags ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Matched {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMatched();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.words.push(MatchedWord.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tags.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Matched>): Matched {
+    return Matched.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Matched>): Matched {
+    const message = createBaseMatched();
+    message.words = object.words?.map((e) => MatchedWord.fromPartial(e)) || [];
+    message.tags = object.tags?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseMatchedWord(): MatchedWord {
+  return { text: "", start: 0 };
+}
+
+export const MatchedWord: MessageFns<MatchedWord> = {
+  encode(message: MatchedWord, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if ((message.text ?? "") !== "") {
+      writer.uint32(10).string(message.text);
+    }
+    if ((message.start ?? 0) !== 0) {
+      writer.uint32(16).uint32(message.start);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MatchedWord {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMatchedWord();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.start = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<MatchedWord>): MatchedWord {
+    return MatchedWord.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MatchedWord>): MatchedWord {
+    const message = createBaseMatchedWord();
+    message.text = object.text ?? "";
+    message.start = object.start ?? 0;
     return message;
   },
 };

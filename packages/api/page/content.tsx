@@ -1,0 +1,49 @@
+/** The text of a memory, with the words that matched. */
+import type { MatchedWord } from '@engram/client';
+import { textStart } from '@engram/kernel';
+import type { ComponentChild } from 'preact';
+import { useState } from 'preact/hooks';
+
+/** A longer text is folded. */
+const foldedCharacters = 480;
+/** What is shown in front of a match that is further in. */
+const leadCharacters = 120;
+
+export function Content({ text, words }: { readonly text: string; readonly words: readonly MatchedWord[] }) {
+  const [isOpen, setOpen] = useState(false);
+  const isLong = text.length > foldedCharacters;
+  const from = isLong && !isOpen ? foldedStart(text, words[0]) : 0;
+  const to = isOpen ? text.length : textStart(text, from + foldedCharacters).length;
+  return (
+    <p class="content">
+      {from > 0 && '…'}
+      {marked(text, from, to, words)}
+      {to < text.length && '…'}
+      {isLong && (
+        <button type="button" class="link" onClick={() => setOpen(!isOpen)}>
+          {isOpen ? 'Show less' : 'Show all'}
+        </button>
+      )}
+    </p>
+  );
+}
+
+function foldedStart(text: string, first: MatchedWord | undefined): number {
+  if (first === undefined || first.start <= leadCharacters || first.start + first.text.length <= foldedCharacters)
+    return 0;
+  const from = textStart(text, first.start - leadCharacters).length;
+  // At the start of a word, if there is one.
+  return from + text.slice(from, first.start).search(/\s/) + 1;
+}
+
+function marked(text: string, from: number, to: number, words: readonly MatchedWord[]): ComponentChild[] {
+  const pieces: ComponentChild[] = [];
+  let at = from;
+  for (const { start, text: word } of words) {
+    if (start >= to) break;
+    const end = Math.min(to, start + word.length);
+    pieces.push(text.slice(at, start), <mark key={start}>{text.slice(start, end)}</mark>);
+    at = end;
+  }
+  return [...pieces, text.slice(at, to)];
+}
