@@ -11,7 +11,8 @@ import type { RunningServer } from '@engram/cli/commands';
 import { exposedKeys, type Config, type LoadedConfig } from '@engram/cli/config';
 import { machineHost, refuseToLeave } from '@engram/cluster/node';
 import { closeInTime, leaveCluster, openNode, type OpenedNode } from '@engram/engine/internal/open-node';
-import { formatAddress } from '@engram/kernel';
+import { SpacePartitions } from '@engram/engine/node';
+import { formatAddress, type SpaceId } from '@engram/kernel';
 import { CloseStack } from '@engram/kernel/node';
 import type { Logger } from 'pino';
 import { openClusterKeys } from './keys-file.js';
@@ -69,7 +70,9 @@ export function startServer(
     tracing?.start(nodeId, version);
     const backup = stack.use(openBackups(config, node, log));
     const keys = stack.use(await openKeys(config, node, metrics));
-    const models = stack.use(await openModels(config.memory, engine, replicated === undefined, log));
+    const partitions = new SpacePartitions(config.cluster.placement.partitions);
+    const leads = (space: SpaceId): boolean => replicated?.leads(partitions.of(space)) ?? true;
+    const models = stack.use(await openModels(config.memory, engine, leads, log));
 
     // APIs.
     const stopRequest = new AbortController();
@@ -101,6 +104,7 @@ export function startServer(
       disk: () => statfs(dataDirectory),
       backups: () => backup.counters(),
       spans: () => tracing?.counts,
+      models: models.status,
     });
     log.info(
       { node: nodeId, http: httpAddress, grpc: grpc.address, data: dataDirectory, version },

@@ -128,6 +128,10 @@ export const metricDefinitions = {
     help: 'Ids that several memories were stored under, on sides that did not see each other. GET /api/v1/cluster/conflicts lists them.',
   },
   engram_memories: { type: 'gauge', help: 'Memories held, all spaces together, forgotten ones not counted.' },
+  engram_memories_without_vector: {
+    type: 'gauge',
+    help: 'Memories held that are found by their words only. It falls while `memory.embedder` computes their vectors; 0 without that key.',
+  },
   engram_spaces: { type: 'gauge', help: 'Spaces held.' },
   engram_store_bytes: {
     type: 'gauge',

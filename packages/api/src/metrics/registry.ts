@@ -12,6 +12,7 @@ import {
 } from '@engram/engine/node';
 import type { DiscoveryMetrics } from '@engram/discovery';
 import type { MemberState, SwimMetrics } from '@engram/swim';
+import type { ModelStatus } from '../models/models.js';
 import type { SpanCounts } from '../tracing/otlp-spans.js';
 import type { BackupCounters } from '@engram/backup/node';
 import { balanceOf, type PlacementView } from '@engram/cluster/node';
@@ -60,6 +61,7 @@ export interface MetricSources {
   readonly backups: () => BackupCounters;
   /** Undefined where nothing is traced. */
   readonly spans: () => SpanCounts | undefined;
+  readonly models: () => readonly ModelStatus[];
 }
 
 /**
@@ -224,6 +226,8 @@ export class ServerMetrics {
     const counts = spans?.();
     for (const outcome of spanOutcomes)
       setCounter(this.#counters.engram_trace_spans_total, counts?.[outcome] ?? 0, { outcome });
+    const embedder = this.#sources.models?.().find(({ role }) => role === 'embedder');
+    gauges.engram_memories_without_vector.set(embedder?.memories_without_vector ?? 0);
     if (pendingStores) gauges.engram_store_pending_operations.set(pendingStores());
     if (!status) return;
     const { health, memories, spaces, conflicts, provisional, consolidation, damaged, log, store, ...applied } =

@@ -3,14 +3,14 @@ import { basename, join } from 'node:path';
 import type * as ModelPackage from '@engram/embedder';
 import type { EmbedderOptions } from '@engram/embedder';
 import type { Engine, OperationsFor } from '@engram/engine/node';
-import { EngramError, type Log } from '@engram/kernel';
+import { EngramError, type Log, type SpaceId } from '@engram/kernel';
 import { removePath, within } from '@engram/kernel/node';
 import type { LateVectors } from '@engram/memory';
 import { withVectors } from './embedded-operations.js';
 import { LateModel, type Closable, type ModelState } from './late-model.js';
 import type { ModelRole } from './model-names.js';
 import { withReranker } from './reranked-operations.js';
-import { keepFilling } from './vector-filler.js';
+import { keepFilling, type Filling } from './keep-filling.js';
 
 export interface ModelStatus {
   readonly role: ModelRole;
@@ -50,19 +50,19 @@ const without: Readonly<Record<ModelRole, string>> = {
  * A known model is fetched at the first start. If that fails, the node goes on without it, and tries again every minute. The start waits
  * for the embedder, because a memory gets its vector when it is stored. Nothing is lost without the reranker.
  *
- * @param runsAlone Whether memories without a vector get one later. Replicas would then answer differently.
+ * @param leads Whether this node is the primary of a space. Its memories get their missing vectors first.
  * @throws EngramError `invalid_config` if the package is missing, `unavailable` if the files of a named folder are
  */
 export async function openModels(
   settings: Settings,
   node: Node,
-  runsAlone: boolean,
+  leads: (space: SpaceId) => boolean,
   log: Pick<Log, 'info' | 'warn'>,
 ): Promise<Models> {
   const all: { readonly role: ModelRole; readonly name: string; readonly model: LateModel<Closable> }[] = [];
-  let stopFilling: (() => Promise<void>) | undefined;
+  let filling: Filling | undefined;
   const close = async (): Promise<void> => {
-    await Promise.all([stopFilling?.(), ...all.map(({ model }) => model.close())]);
+    await Promise.all([filling?.stop(), ...all.map(({ model }) => model.close())]);
   };
 
   async function begin<Model extends Closable>(
@@ -87,8 +87,8 @@ export async function openModels(
   try {
     const embedder = await begin('embedder', settings.embedder_wait_ms, (of) => [of.isKnownModel, of.openEmbedder]);
     const file = join(node.dataDirectory, 'late-vectors');
-    if (embedder && runsAlone)
-      stopFilling = await keepFilling(embedder, { vectors: node.lateVectors, model: settings.embedder!, file }, log);
+    if (embedder)
+      filling = await keepFilling(embedder, { vectors: node.lateVectors, model: settings.embedder!, file, leads }, log);
     // Nobody would remove the vectors of forgotten memories from it.
     else await removePath(file, { force: true });
     const reranker = await begin('reranker', 0, (of) => [of.isKnownReranker, of.openReranker]);
@@ -111,6 +111,7 @@ export async function openModels(
         })),
       warnings: () => [
         ...(embedder?.state === 'ready' ? otherVectors(node.lateVectors, embedder.get().dimension) : []),
+        ...(filling?.warnings() ?? []),
         ...all
           .filter(({ model }) => model.state !== 'ready')
           .map(({ role, name, model }) => {

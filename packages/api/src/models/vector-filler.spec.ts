@@ -1,18 +1,23 @@
 /** With a real engine and file, and a model that is replaced by a rule. */
+import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { serialize } from 'node:v8';
 import { openEngine, type Engine } from '@engram/engine/node';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { VectorFiller, type VectorFillerOptions } from './vector-filler.js';
 
 const space = parseSpaceId('notes');
-const boat = Float32Array.of(1, 0);
+const boat = Float32Array.of(0.96, 0.28);
+const land = Float32Array.of(-0.6, 0.8);
 let directory: string;
 let engine: Engine;
+let running: VectorFiller | undefined;
 let embedded: string[];
-let meanwhile: () => Promise<unknown>;
+let meanwhile: (text: string) => Promise<unknown>;
 
 const file = (): string => join(directory, 'late-vectors');
 const open = async (): Promise<void> => {
@@ -28,14 +33,16 @@ beforeEach(async () => {
   await store('cat', 'Ash is a cat');
 });
 afterEach(async () => {
+  await running?.close();
+  running = undefined;
   await engine.close();
   rmSync(directory, { recursive: true });
 });
 
 let days = 0;
-const store = (id: string, content: string, embedding?: Float32Array) =>
+const store = (id: string, content: string, embedding?: Float32Array, into = space) =>
   engine.store({
-    space,
+    space: into,
     id: parseMemoryId(id),
     content,
     tags: [],
@@ -45,26 +52,33 @@ const store = (id: string, content: string, embedding?: Float32Array) =>
 const best = async (embedding = boat) =>
   (await engine.recall({ spaces: [space], cue: { embedding }, limit: 1 })).memories[0]?.memory.id;
 
-async function filler(options: Partial<VectorFillerOptions> = {}): Promise<VectorFiller> {
-  const embed = async (texts: readonly string[]) => {
-    embedded.push(...texts);
-    await meanwhile();
-    return texts.map((text) => (text.includes('ferry') ? boat : Float32Array.of(0, 1)));
-  };
-  const embedder = { dimension: 2, embed };
-  const made = new VectorFiller({ vectors: engine.lateVectors, model: 'rule', embedder, file: file(), ...options });
-  await made.restore();
-  return made;
+const forget = (id: string) => engine.forget(space, parseMemoryId(id));
+const inFile = (vector: Float32Array): boolean => readFileSync(file()).includes(Buffer.from(vector.buffer));
+
+async function embed(texts: readonly string[]): Promise<readonly Float32Array[]> {
+  embedded.push(...texts);
+  await meanwhile(texts[0]!);
+  return texts.map((text) =>
+    text.includes('The ferry leaves') ? boat : text.includes('cat') ? land : Float32Array.of(0, 1),
+  );
 }
 
-async function restart(options: Partial<VectorFillerOptions> = {}): Promise<VectorFiller> {
-  await engine.close();
-  await open();
+async function filler(options: Partial<VectorFillerOptions> = {}): Promise<VectorFiller> {
+  const usual = { vectors: engine.lateVectors, model: 'rule', file: file(), leads: () => true };
+  running = await VectorFiller.open({ ...usual, embedder: { dimension: 2, embed }, ...options });
   embedded = [];
+  return running;
+}
+
+async function restart(options: Partial<VectorFillerOptions> = {}, whileDown = () => {}): Promise<VectorFiller> {
+  await running?.close();
+  await engine.close();
+  whileDown();
+  await open();
   return filler(options);
 }
 
-test('memories from before the model are found by their meaning, stay as they were, and need no model after a restart', async () => {
+test('memories from before the model are found by their meaning, stay as they were, and are not computed again after a restart', async () => {
   expect(await best()).toBeUndefined();
   await (await filler()).fill();
   expect([await best(), engine.lateVectors.missing()]).toEqual(['ferry', 0]);
@@ -76,58 +90,113 @@ test('memories from before the model are found by their meaning, stay as they we
   expect(embedded).toEqual([]);
 });
 
-test('the vectors of another model, and those in a damaged file, are computed again', async () => {
+test('the vectors of another model are computed again, whether its name, its length or only its vectors differ', async () => {
   await (await filler()).fill();
   await (await restart({ model: 'other' })).fill();
   expect(embedded).toHaveLength(2);
 
-  const bytes = readFileSync(file());
-  bytes[bytes.length - 8]! ^= 1;
-  writeFileSync(file(), bytes);
-  await (await restart({ model: 'other' })).fill();
-  expect(embedded).toHaveLength(2);
+  for (const vector of [Float32Array.of(1, 0), Float32Array.of(1, 0, 0)]) {
+    await restart({ model: 'other', embedder: { dimension: vector.length, embed: async () => [vector] } });
+    expect([engine.lateVectors.missing(), inFile(boat)]).toEqual([2, false]);
+    await running!.fill();
+  }
 });
 
-test('the vector of a forgotten memory leaves the file, also if it is forgotten while the model works', async () => {
-  await store('secret', 'My PIN is 4711');
-  meanwhile = () => engine.forget(space, parseMemoryId('secret'));
-  const running = await filler();
-  await running.fill();
-  const ofTwo = statSync(file()).size;
-  await engine.forget(space, parseMemoryId('cat'));
-  running.stop();
-  await running.fill();
-  const ofOne = statSync(file()).size;
-  await engine.forget(space, parseMemoryId('ferry'));
+test.each<[string, (bytes: Buffer) => Buffer]>([
+  ['a flipped bit', (bytes) => bytes.fill(bytes.at(-8)! ^ 1, bytes.length - 8, bytes.length - 7)],
+  ['a torn end', (bytes) => bytes.subarray(0, -3)],
+])('%s in the file costs one vector', async (_, damaged) => {
+  await (await filler()).fill();
+  const { size } = statSync(file());
+  await (await restart({}, () => writeFileSync(file(), damaged(readFileSync(file()))))).fill();
+  expect([embedded, statSync(file()).size]).toEqual([['The ferry leaves at nine'], size]);
+});
+
+test('the vectors in a file of the release 38f1757c are kept', async () => {
+  const sha256 = (data: string | Buffer) => createHash('sha256').update(data).digest();
+  const body = serialize(new Map([[sha256('rule\n2\nThe ferry leaves at nine').toString('base64'), boat]]));
+  writeFileSync(file(), Buffer.concat([sha256(body), body]));
+  await filler();
   await (await restart()).fill();
-  expect(ofTwo - ofOne).toBeGreaterThan(0);
-  expect(ofOne - statSync(file()).size).toBeCloseTo(ofTwo - ofOne, -1);
+  expect([await best(), embedded]).toEqual(['ferry', ['Ash is a cat']]);
+});
+
+test('the vector of a forgotten memory leaves the file, and its slot is used again', async () => {
+  await (await filler()).fill();
+  const { size } = statSync(file());
+  expect([inFile(land), inFile(boat)]).toEqual([true, true]);
+  await forget('cat');
+  await running!.fill();
+  expect([inFile(land), inFile(boat)]).toEqual([false, true]);
+  await store('tea', 'Ada likes tea');
+  await running!.fill();
+  expect(statSync(file()).size).toBe(size);
+  await restart();
+  expect(engine.lateVectors.missing()).toBe(0);
+});
+
+test('no vector stays of a memory that is forgotten while the model works, or just before a crash', async () => {
+  await filler();
+  meanwhile = async (text) => text.includes('cat') && forget('cat');
+  await running!.fill();
+  expect([inFile(land), inFile(boat)]).toEqual([false, true]);
+  const beforeErasing = readFileSync(file());
+  await forget('ferry');
+  await (await restart({}, () => writeFileSync(file(), beforeErasing))).fill();
+  expect(inFile(boat)).toBe(false);
 });
 
 test('a vector of a client fixes the dimension of a space as ever, and the late ones give way', async () => {
-  const running = await filler();
-  await running.fill();
+  await (await filler()).fill();
   await store('own', 'A text with a vector of the client', Float32Array.of(1, 2, 3));
-  await running.fill();
+  await running!.fill();
   expect(await best(Float32Array.of(1, 2, 3))).toBe('own');
-  expect([embedded.length, engine.lateVectors.missing()]).toEqual([2, 2]);
+  expect([embedded.length, engine.lateVectors.missing(), inFile(boat), inFile(land)]).toEqual([2, 2, false, false]);
   // The space `default` has no vectors, and takes any.
   expect([2, 3].map((length) => engine.lateVectors.spacesRefusing(length))).toEqual([1, 0]);
 });
 
-test('beyond the limit, the latest memories get a vector and the others are counted', async () => {
-  for (let at = 0; at < 10; at++) await store(`more-${at}`, `Note ${at}`);
-  const running = await filler({ memoriesMax: 9 });
-  await running.fill();
-  await running.fill();
-  expect(embedded).toEqual([9, 8, 7, 6, 5, 4, 3, 2, 1].map((at) => `Note ${at}`));
-  expect(engine.lateVectors.missing()).toBe(3);
+test('a space with vectors of another model of the same length is left out, and one with vectors of this model is not', async () => {
+  await store('own', 'Another cat', boat);
+  const same = parseSpaceId('same');
+  await store('old', 'Ada likes tea', undefined, same);
+  await store('new', 'A third cat', land, same);
+  await (await filler()).fill();
+  await running!.fill();
+  expect(embedded).toEqual(['Another cat', 'A third cat', 'Ada likes tea']);
+  expect([running!.foreignSpaces, engine.lateVectors.missing()]).toEqual([1, 2]);
 });
 
-test('what was computed before the model failed is kept', async () => {
-  for (let at = 0; at < 10; at++) await store(`more-${at}`, `Note ${at}`);
-  meanwhile = async () => embedded.length > 8 && Promise.reject(new Error('the model is gone'));
-  await expect((await filler()).fill()).rejects.toThrow('gone');
+test('all memories get a vector: the latest first, and those of the primary first, also after a failover', async () => {
+  const [large, small] = [parseSpaceId('large'), parseSpaceId('small')];
+  await Promise.all(Array.from({ length: 300 }, (_, at) => store(`note-${at}`, `Note ${at}`, undefined, large)));
+  await store('tea', 'Ada likes tea', undefined, small);
+  let led = large;
+  await filler({ leads: (each) => each === led });
+  meanwhile = async () => (led = small);
+  await running!.fill();
+  expect([embedded[0], embedded[256], embedded.length]).toEqual(['Note 299', 'Ada likes tea', 303]);
   await restart();
-  expect(engine.lateVectors.missing()).toBe(4);
+  expect(engine.lateVectors.missing()).toBe(0);
+});
+
+test('a text that the model fails on holds up no other, and is tried again', async () => {
+  await filler();
+  meanwhile = async (text) => text.includes('cat') && Promise.reject(new Error('the model failed'));
+  await expect(running!.fill()).rejects.toThrow('the model failed');
+  expect([await best(), engine.lateVectors.missing()]).toEqual(['ferry', 1]);
+  meanwhile = async () => undefined;
+  await running!.fill();
+  expect(engine.lateVectors.missing()).toBe(0);
+});
+
+test('the model rests at least as long as it has worked, and a stop ends the filling', async () => {
+  await store('tea', 'Ada likes tea');
+  const rests: number[] = [];
+  await filler({ rest: async (ms) => (rests.push(ms), running!.stop()) });
+  meanwhile = () => pause(25);
+  await running!.fill();
+  expect(rests).toHaveLength(1);
+  expect(rests[0]).toBeGreaterThan(20);
+  expect(engine.lateVectors.missing()).toBe(1);
 });

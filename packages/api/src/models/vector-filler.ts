@@ -1,15 +1,14 @@
 /**
  * Gives vectors to the memories that were stored without the model, so that they are found by their meaning too (docs/design/recall.md).
- * A file keeps them between starts. It can be deleted: they are then computed again.
+ * Each replica computes its own. A file keeps them between starts. It can be deleted: they are then computed again.
  */
 import { createHash } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
-import { deserialize, serialize } from 'node:v8';
 import type { Embedder } from '@engram/embedder';
-import { every, type EngramError, type Log } from '@engram/kernel';
-import { backgroundClock, nextTurn, removePath, replaceFile } from '@engram/kernel/node';
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import { nextTurn, sleep, systemClock } from '@engram/kernel/node';
 import type { LateVectors, Memory } from '@engram/memory';
-import type { LateModel } from './late-model.js';
+import { readFormerFile } from './former-vector-file.js';
+import { keyBytes, VectorFile } from './vector-file.js';
 
 export interface VectorFillerOptions {
   readonly vectors: LateVectors;
@@ -17,152 +16,209 @@ export interface VectorFillerOptions {
   readonly model: string;
   readonly embedder: Pick<Embedder, 'dimension' | 'embed'>;
   readonly file: string;
-  /** How many memories get a vector in this way. @default 20000, which takes a file of 30 MB and twice that of RAM */
-  readonly memoriesMax?: number;
+  /** Whether this node is the primary of a space. Primaries answer recalls, so their spaces go first. */
+  readonly leads: (space: SpaceId) => boolean;
+  /** @default waits that long, or until the signal aborts */
+  readonly rest?: (ms: number, signal: AbortSignal) => Promise<void>;
 }
 
-/** More than the embedder takes for an urgent call, so that clients go first. */
-const textsAtOnce = 8;
-/** What is lost at most if the process is killed. */
-const savedEvery = 512;
-const readsPerTurn = 256;
-const checksumBytes = 32;
-const fillEveryMs = 10_000;
-
-/** Fills once the model is ready, until the returned function is called. Resolves when the vectors of the file are back. */
-export async function keepFilling(
-  embedder: LateModel<Embedder>,
-  options: Omit<VectorFillerOptions, 'embedder'>,
-  log: Pick<Log, 'warn'>,
-): Promise<() => Promise<void>> {
-  let filler: VectorFiller | undefined;
-  let running: Promise<void> | undefined;
-  let told: string | undefined;
-  const restore = async (): Promise<void> => {
-    if (filler !== undefined || embedder.state !== 'ready') return;
-    filler = new VectorFiller({ ...options, embedder: embedder.get() });
-    await filler.restore();
-  };
-  const tell = ({ code, message }: EngramError): void => {
-    if (code !== 'shutting_down' && message !== told)
-      log.warn({ reason: message }, 'missing vectors were not filled in');
-    told = message;
-  };
-  const fill = (): void => {
-    running ??= restore()
-      .then(() => filler?.fill())
-      .catch(tell)
-      .finally(() => (running = undefined));
-  };
-
-  await restore().catch(tell);
-  fill();
-  const stopTimer = every(backgroundClock, fillEveryMs, fill);
-  return async () => {
-    stopTimer();
-    filler?.stop();
-    await running;
-    await filler?.fill().catch(tell);
-  };
-}
+/** After this many memories the next ones are chosen anew, so that a failover changes the order. */
+const memoriesPerRound = 256;
+const readsAtOnce = 64;
+/** Timers cannot measure shorter rests. */
+const restMsMin = 10;
+/** The first slot of the file has the vector of this text. It tells when a folder holds another model under the same name. */
+const probe = 'The ferry to the island leaves at nine.';
+/** The same model rounds differently on another CPU or runtime. */
+const sameModelCosine = 0.99;
+/** A client may have used the same model, but on a text with a title, or with other precision. */
+const comparableCosine = 0.8;
 
 export class VectorFiller {
   readonly #options: VectorFillerOptions;
-  /** The memories that have got a vector here, with the key of their text. */
-  readonly #given = new Set<Pick<Memory, 'space' | 'id'> & { readonly key: string }>();
-  /** By the key of a text. */
-  #known = new Map<string, Float32Array>();
-  #unsaved = 0;
-  #isStopped = false;
+  readonly #file: VectorFile;
+  /** The slot in the file of each memory that has got its vector here. */
+  readonly #slots = new Map<SpaceId, Map<MemoryId, number>>();
+  /** Spaces whose stored vectors were compared with those of the model: those that agree, and those that do not. */
+  readonly #agreeing = new Set<SpaceId>();
+  readonly #foreign = new Set<SpaceId>();
+  readonly #stopping = new AbortController();
+  readonly #unwatch: (() => void) | undefined;
+  #owedMs = 0;
 
-  constructor(options: VectorFillerOptions) {
+  /** Resolves when the memories have the vectors that the file holds for them. */
+  static async open(options: VectorFillerOptions): Promise<VectorFiller> {
+    const filler = new VectorFiller(options, await VectorFile.open(options.file, options.embedder.dimension));
+    try {
+      await filler.#restore();
+      return filler;
+    } catch (error) {
+      await filler.close();
+      throw error;
+    }
+  }
+
+  private constructor(options: VectorFillerOptions, file: VectorFile) {
     this.#options = options;
+    this.#file = file;
+    this.#unwatch = options.vectors.watch?.((space, id) => this.#gone(space, id));
   }
 
-  /** Gives the vectors that the file has. This needs no model, and takes a moment. */
-  async restore(): Promise<void> {
-    const bytes = await readFile(this.#options.file).catch(() => undefined);
-    if (bytes === undefined) return;
-    const body = bytes.subarray(checksumBytes);
-    try {
-      if (!sha256(body).equals(bytes.subarray(0, checksumBytes))) throw new Error('damaged');
-      this.#known = deserialize(body) as Map<string, Float32Array>;
-    } catch {
-      // Also a file that a newer Node.js has written.
-      return removePath(this.#options.file, { force: true });
-    }
-    let reads = 0;
-    for (const memory of this.#wanting()) {
-      const key = this.#keyOf(memory);
-      if (this.#known.has(key)) this.#give(memory, key);
-      if (++reads % readsPerTurn === 0) await nextTurn();
-    }
+  /** Number of spaces that are left out, because they have vectors of another model with the same length. */
+  get foreignSpaces(): number {
+    return this.#foreign.size;
   }
 
-  /** Computes the vectors that are missing, and removes those of forgotten memories from the file. One call at a time. */
+  /**
+   * Computes the vectors that are missing, and erases those of forgotten memories from the file. One call at a time. A text that
+   * fails does not hold up the others: the first failure is thrown at the end.
+   */
   async fill(): Promise<void> {
-    try {
-      let batch: Memory[] = [];
-      for (const memory of this.#wanting()) {
-        if (batch.push(memory) < textsAtOnce) continue;
-        await this.#compute(batch);
-        batch = [];
-        if (this.#unsaved >= savedEvery) await this.#save();
-        if (this.#isStopped) return;
-      }
-      if (batch.length > 0) await this.#compute(batch);
-    } finally {
-      await this.#save();
-    }
+    const failures: unknown[] = [];
+    const note = (error: unknown): void => void (failures[0] ??= error);
+    await this.#file.erase().catch(note);
+    while ((await this.#round(this.#options.leads, note)) || (await this.#round(() => true, note)));
+    if (failures.length > 0) throw failures[0];
   }
 
-  /** A call of `fill` ends after its present texts. A further one only updates the file. */
+  /** A call of `fill` ends after its present text. */
   stop(): void {
-    this.#isStopped = true;
+    this.#stopping.abort();
   }
 
-  #wanting(): Iterable<Memory> {
-    const { vectors, embedder, memoriesMax = 20_000 } = this.#options;
-    return this.#isStopped ? [] : vectors.wanting(embedder.dimension, memoriesMax - this.#given.size);
+  /** No call of `fill` may be running. */
+  async close(): Promise<void> {
+    this.#unwatch?.();
+    await this.#file.erase().finally(() => this.#file.close());
   }
 
-  async #compute(memories: readonly Memory[]): Promise<void> {
-    const vectors = await this.#options.embedder.embed(memories.map(({ content }) => content));
-    for (const [at, memory] of memories.entries()) {
-      const key = this.#keyOf(memory);
-      this.#known.set(key, vectors[at]!);
-      this.#unsaved++;
-      this.#give(memory, key);
+  /** Returns whether it got anywhere. */
+  async #round(admits: (space: SpaceId) => boolean, onFailure: (error: unknown) => void): Promise<boolean> {
+    const { vectors, embedder } = this.#options;
+    const isWanted = (space: SpaceId): boolean => !this.#foreign.has(space) && admits(space);
+    const foreignBefore = this.#foreign.size;
+    let hasGiven = false;
+    for (const memory of vectors.wanting(embedder.dimension, memoriesPerRound, isWanted)) {
+      if (this.#stopping.signal.aborted) return false;
+      try {
+        await this.#compare(memory.space);
+        if (this.#foreign.has(memory.space)) continue;
+        const vector = await this.#compute(memory.content);
+        if (vectors.add(memory, vector)) {
+          hasGiven = true;
+          await this.#save(memory, vector);
+        }
+      } catch (error) {
+        onFailure(error);
+      }
+      await this.#file.erase().catch(onFailure);
+    }
+    return hasGiven || this.#foreign.size > foreignBefore;
+  }
+
+  /**
+   * One text at a time, so that a client waits for one at most. The model then rests as long as it has taken: filling uses half a core
+   * at most, and less while clients use the model or the machine is busy.
+   */
+  async #compute(text: string): Promise<Float32Array> {
+    const { embedder, rest = (ms, signal) => sleep(systemClock, ms, signal) } = this.#options;
+    if (this.#owedMs >= restMsMin) {
+      await rest(this.#owedMs, this.#stopping.signal);
+      this.#owedMs = 0;
+    }
+    const beganMs = performance.now();
+    const [vector] = await embedder.embed([text]).finally(() => (this.#owedMs += performance.now() - beganMs));
+    return vector!;
+  }
+
+  /** The length of its vectors does not tell the model of a space. A stored vector does, if its text is embedded again. */
+  async #compare(space: SpaceId): Promise<void> {
+    if (this.#agreeing.has(space) || this.#foreign.has(space)) return;
+    const { content, embedding } = this.#options.vectors.sample?.(space) ?? {};
+    if (content === undefined || embedding?.length !== this.#options.embedder.dimension) return;
+    const agrees = cosine(embedding, await this.#compute(content)) >= comparableCosine;
+    (agrees ? this.#agreeing : this.#foreign).add(space);
+  }
+
+  async #restore(): Promise<void> {
+    const { vectors, embedder, model, file } = this.#options;
+    const [vector] = await embedder.embed([probe]);
+    const head = { key: keyOf('late vectors', model), vector: vector! };
+    const found = await this.#file.read(0);
+    if (found?.key.equals(head.key) && cosine(found.vector, head.vector) >= sameModelCosine) {
+      const slots = await this.#file.keys();
+      slots.delete(head.key.toString('base64'));
+      return this.#giveBack(slots);
+    }
+    const former = await readFormerFile(file, model, embedder.dimension);
+    await this.#file.clear();
+    await this.#file.write(this.#file.take(), head);
+    if (former === undefined) return;
+    for (const memory of vectors.wanting(embedder.dimension, Infinity)) {
+      const known = former(memory.content);
+      if (known !== undefined && vectors.add(memory, known)) await this.#save(memory, known);
     }
   }
 
-  #give(memory: Memory, key: string): void {
-    const { space, id } = memory;
-    if (this.#options.vectors.add(memory, this.#known.get(key)!)) this.#given.add({ space, id, key });
-  }
-
-  async #save(): Promise<void> {
-    const { vectors, file } = this.#options;
-    const used = new Set<string>();
-    for (const given of this.#given) {
-      if (vectors.has(given.space, given.id)) used.add(given.key);
-      else this.#given.delete(given);
+  /** Gives the memories their vectors from these slots, and releases the slots that belong to none. */
+  async #giveBack(slots: Map<string, number>): Promise<void> {
+    const { vectors, embedder } = this.#options;
+    let batch: Memory[] = [];
+    const give = async (memory: Memory): Promise<void> => {
+      const key = keyOfMemory(memory).toString('base64');
+      const slot = slots.get(key);
+      const entry = slot === undefined ? undefined : await this.#file.read(slot);
+      if (entry === undefined || !vectors.add(memory, entry.vector)) return;
+      slots.delete(key);
+      this.#slotsOf(memory.space).set(memory.id, slot!);
+    };
+    for (const memory of vectors.wanting(embedder.dimension, Infinity)) {
+      if (slots.size === 0) break;
+      if (batch.push(memory) < readsAtOnce) continue;
+      await Promise.all([...batch.map(give), nextTurn()]);
+      batch = [];
     }
-    // A vector tells much about its text, so it goes with its memory.
-    for (const key of this.#known.keys()) if (!used.has(key) && this.#known.delete(key)) this.#unsaved++;
-    if (this.#unsaved === 0) return;
-    const body = serialize(this.#known);
-    await writeFile(`${file}.new`, [sha256(body), body], { mode: 0o600 });
-    await replaceFile(`${file}.new`, file);
-    this.#unsaved = 0;
+    await Promise.all(batch.map(give));
+    for (const slot of slots.values()) this.#file.release(slot);
   }
 
-  #keyOf({ content }: Memory): string {
-    const { model, embedder } = this.#options;
-    return sha256(`${model}\n${embedder.dimension}\n${content}`).toString('base64');
+  /** Must be called in the turn in which the memory got its vector, or its removal could be missed. */
+  #save(memory: Memory, vector: Float32Array): Promise<void> {
+    const slot = this.#file.take();
+    this.#slotsOf(memory.space).set(memory.id, slot);
+    return this.#file.write(slot, { key: keyOfMemory(memory), vector });
+  }
+
+  #slotsOf(space: SpaceId): Map<MemoryId, number> {
+    let slots = this.#slots.get(space);
+    if (slots === undefined) this.#slots.set(space, (slots = new Map()));
+    return slots;
+  }
+
+  /** A vector tells much about its text, so it goes with its memory. */
+  #gone(space: SpaceId, id: MemoryId | undefined): void {
+    const slots = this.#slots.get(space);
+    if (id === undefined) {
+      for (const slot of slots?.values() ?? []) this.#file.release(slot);
+      for (const known of [this.#slots, this.#agreeing, this.#foreign]) known.delete(space);
+      return;
+    }
+    const slot = slots?.get(id);
+    if (slot === undefined) return;
+    slots!.delete(id);
+    this.#file.release(slot);
   }
 }
 
-function sha256(data: string | Buffer): Buffer {
-  return createHash('sha256').update(data).digest();
+function keyOfMemory({ space, id, content }: Memory): Buffer {
+  return keyOf(space, id, content);
+}
+
+function keyOf(...parts: readonly string[]): Buffer {
+  return createHash('sha256').update(parts.join('\n')).digest().subarray(0, keyBytes);
+}
+
+function cosine(a: Float32Array, b: Float32Array): number {
+  const dot = (x: Float32Array, y: Float32Array): number => x.reduce((sum, each, at) => sum + each * y[at]!, 0);
+  return dot(a, b) / Math.sqrt(dot(a, a) * dot(b, b));
 }

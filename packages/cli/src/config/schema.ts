@@ -194,14 +194,14 @@ const memory = z.object({
   embedder: optionalText({
     isPath: true,
     description:
-      'Finds memories by their meaning too: `minilm` (23 MB) or `e5` (134 MB; trained with questions and answers, half as fast), which are fetched at the first start, or a folder with another model. Needs the package `@engram/embedder`. This node then gives vectors to the texts that it receives; memories that were stored before get one in the background if the node runs alone. A space has the vectors of one model: after a change, `engram reembed` copies it.',
+      'Finds memories by their meaning too: `minilm` (23 MB) or `e5` (134 MB; trained with questions and answers, half as fast), which are fetched at the first start, or a folder with another model. Needs the package `@engram/embedder`. This node then gives vectors to the texts that it receives; memories that were stored before get one in the background, on each replica. A space has the vectors of one model: after a change, `engram reembed` copies it.',
   }),
   embedder_wait_ms: duration({
     default: '10m',
     minMs: 0,
     maxMs: 3_600_000,
     description:
-      'How long a start waits while the embedder is fetched and loaded. After that the node goes on by words until it is ready. In a cluster, what is stored meanwhile stays without a vector. `engram fetch-models` fetches it beforehand.',
+      'How long a start waits while the embedder is fetched and loaded. After that the node goes on by words until it is ready. `engram fetch-models` fetches it beforehand.',
   }),
   reranker: optionalText({
     isPath: true,

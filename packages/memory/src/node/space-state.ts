@@ -17,16 +17,22 @@ export interface SpaceSummary {
   readonly policy: SpacePolicy;
 }
 
+/** Hears that a memory has left the index. Without an id, all late vectors of the space have. */
+export type VectorsGone = (space: SpaceId, id?: MemoryId) => void;
+
 /** The data of one space in RAM: the recall index and statistics. The contents of memories stay on disk. */
 export class SpaceState {
   readonly #space: SpaceId;
   readonly #index: SpaceIndex;
+  readonly #onGone: VectorsGone;
+  #embedded: MemoryId | undefined;
   #forgotten = 0;
   #bytes = 0;
   #dimension: number | undefined;
   #policy: SpacePolicy = {};
 
-  constructor(space: SpaceId, unread: UnreadTexts, record?: SpaceRecord) {
+  constructor(space: SpaceId, unread: UnreadTexts, onGone: VectorsGone, record?: SpaceRecord) {
+    this.#onGone = onGone;
     this.#space = space;
     this.#index = new SpaceIndex({}, unread);
     this.#policy = record?.policy ?? {};
@@ -49,6 +55,11 @@ export class SpaceState {
     return this.#dimension;
   }
 
+  /** A memory that was stored with a vector. After it is removed, the next one that is added. */
+  get embedded(): MemoryId | undefined {
+    return this.#embedded;
+  }
+
   has(id: MemoryId): boolean {
     return this.#index.has(id);
   }
@@ -58,16 +69,29 @@ export class SpaceState {
     const first = this.#dimension === undefined && memory.embedding !== undefined;
     if (first) this.#dimension = memory.embedding!.length;
     // Until now, the index can only have late vectors.
-    if (first && this.#index.dimension !== undefined && this.#index.dimension !== this.#dimension)
+    if (first && this.#index.dimension !== undefined && this.#index.dimension !== this.#dimension) {
       this.#index.removeVectors();
-    this.#index.add(this.#searchable(memory));
+      this.#onGone(this.#space);
+    }
+    const searchable = this.#searchable(memory);
+    this.#index.add(searchable);
+    if (searchable.embedding !== undefined) this.#embedded ??= memory.id;
     this.#bytes += bytes;
     return first;
   }
 
   /** @param memory Undefined if it cannot be read any more. */
   remove(id: MemoryId, memory: Memory | undefined, bytes: number): void {
-    if (this.#index.remove(id, memory)) this.#bytes -= bytes;
+    if (!this.#index.remove(id, memory)) return;
+    this.#bytes -= bytes;
+    if (id === this.#embedded) this.#embedded = undefined;
+    this.#onGone(this.#space, id);
+  }
+
+  /** Must be called before the state is dropped. */
+  release(): void {
+    this.#index.release();
+    this.#onGone(this.#space);
   }
 
   noteForgotten(count = 1): void {
