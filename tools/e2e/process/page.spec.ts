@@ -129,7 +129,7 @@ inBrowser(
   async () => {
     const page = await visit(open);
     await page.getByRole('button', { name: 'Add', exact: true }).click();
-    await page.getByLabel('What happened?').fill(`${'harbour '.repeat(200)}zeppelins ${'harbour '.repeat(9_000)}`);
+    await page.getByLabel('What happened?').fill(`${'harbour '.repeat(200)}zeppelins ${'harbour '.repeat(40_000)}`);
     await page.getByRole('button', { name: 'Store' }).click();
     await page.getByText(/Only its first [\d,]+ characters can be searched/).waitFor();
     await page.getByRole('searchbox').fill('zeppelin');

@@ -123,7 +123,7 @@ describe('storing one memory', () => {
   });
 
   test('a write says when only the start of the memory is searchable', async () => {
-    const draft = { content: 'harbour '.repeat(20_000) };
+    const draft = { content: 'harbour '.repeat(40_000) };
     const { searchableCharacters } = await client.store({ draft });
     expect(searchableCharacters).toBeLessThan(draft.content.length);
     const results = [];

@@ -58,6 +58,8 @@ function stacked({ text, words, cells }: TextRow, head: readonly string[], windo
     const named = `${head[at]}: ${cell}`;
     const joined = `${details.at(-1)}  ${named}`;
     if (details.length > 0 && columnsOf(joined) <= columns) details[details.length - 1] = joined;
+    // An id that fits a line by itself stays in one piece.
+    else if (columnsOf(named) > columns && columnsOf(cell) <= columns) details.push(`${head[at]}:`, cell);
     else details.push(...excerpt(named, { columns, lines: Infinity }));
   }
   return [

@@ -8,7 +8,7 @@ import { fakeCli, run } from '../../test/fake-cli.js';
 import type { Cli } from './cli.js';
 import { renderAnswer } from './recall-output.js';
 
-const id = '01JD8Z5N6Q4T7V9W2X3Y4Z5A6B';
+const id = 'line-d8fd09f0f14d30564ca18e9ead6b8a3d';
 
 function hitOf(content: string, word?: string, more: object = {}): object {
   const matched = word && { words: [{ text: word, start: content.indexOf(word) }], tags: [] };
@@ -66,7 +66,7 @@ test('neither a text nor a tag can send an escape sequence to the terminal', () 
 });
 
 describe('through a node that does not have the space', () => {
-  const long = 'harbour '.repeat(20_000);
+  const long = 'harbour '.repeat(40_000);
   let nodes: RoutedNodes;
   const engram = (argv: string[], stdin = '') =>
     run([...argv, '--space', 'far'], { stdin, env: { ENGRAM_URL: nodes.get('n1').url } });
@@ -98,7 +98,7 @@ describe('through a node that does not have the space', () => {
     expect((await client().rememberMany([{ content: 'short' }, { content: long }])).partlySearchable).toEqual([
       { index: 1, searchableCharacters },
     ]);
-    expect((await engram(['store', '-'], long)).err).toContain(`only the first ${searchableCharacters} of 160000`);
+    expect((await engram(['store', '-'], long)).err).toContain(`only the first ${searchableCharacters} of 320000`);
     for (const flags of [['--dry-run'], []])
       expect((await engram(['import', '-', ...flags], JSON.stringify({ content: long }))).err).toMatch(
         /^note: only the start of a very long memory is searchable.*\(line 1\)\n$/,

@@ -27,10 +27,14 @@ type TermsIn = (piece: string) => readonly string[];
 const wordsMax = 64;
 /** Locating a term with punctuation, such as an address, is quadratic in the length of its piece. */
 const compoundCharactersMax = 256;
+/** A run is searched in blocks, and only those with a match character by character. */
+const blockCharacters = 16;
 
 const unspaced = String.raw`\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}\p{sc=Thai}\p{sc=Lao}\p{sc=Khmer}\p{sc=Myanmar}\u30fc\uff70`;
 /** Marks, the vowels and finals of decomposed Hangul, and the voicing marks of half-width Katakana. */
 const attached = String.raw`\p{M}\u1160-\u11ff\uff9e\uff9f`;
+/** The vowels of Thai and Lao that are written in front of their consonant. */
+const leading = String.raw`\u0e40-\u0e44\u0ec0-\u0ec4`;
 const letter = String.raw`(?:(?![${unspaced}])[\p{L}\p{N}\p{M}_])`;
 const word = String.raw`${letter}+(?:['\u2019]${letter}+)*`;
 const emoji = String.raw`\p{RI}{2}|\p{Extended_Pictographic}(?:[\p{M}\p{Emoji_Modifier}]|\u200d\p{Extended_Pictographic})*`;
@@ -43,7 +47,7 @@ function patternsOnce(): NonNullable<typeof patterns> {
   return (patterns ??= {
     piece: new RegExp(`([${unspaced}][${unspaced}${attached}]*)|(?:${atom}){1,64}`, 'gu'),
     atom: new RegExp(atom, 'gu'),
-    character: new RegExp(`.[${attached}]*`, 'gu'),
+    character: new RegExp(`[${leading}]?.[${attached}]*`, 'gu'),
   });
 }
 
@@ -110,16 +114,20 @@ function inRun(run: string, termsIn: TermsIn): Span[] {
   const terms = new Set(termsIn(run));
   const termsAt = (span: Span): readonly string[] => termsIn(run.slice(...span)).filter((term) => terms.has(term));
   const spans: Span[] = [];
-  let before: Span | undefined;
-  for (const character of spansOf(run, patternsOnce().character)) {
-    const own = termsAt(character);
-    if (own.length > 0) spans.push(character);
-    if (before !== undefined) {
+  const characters = spansOf(run, patternsOnce().character);
+  for (let from = 0; from < characters.length; from += blockCharacters) {
+    // One more, for the pair across the end of the block.
+    const block = characters.slice(from, from + blockCharacters + 1);
+    if (termsAt([block[0]![0], block.at(-1)![1]]).length === 0) continue;
+    for (const [at, character] of block.entries()) {
+      const own = termsAt(character);
+      if (own.length > 0) spans.push(character);
+      const before = block[at - 1];
+      if (before === undefined) continue;
       const pair: Span = [before[0], character[1]];
       const singles = [...own, ...termsAt(before)];
       if (termsAt(pair).some((term) => !singles.includes(term))) spans.push(pair);
     }
-    before = character;
   }
   // The analyser reads this run as one word.
   return spans.length === 0 ? [[0, run.length]] : spans;
