@@ -136,7 +136,7 @@ export async function restartAfterKill(
 }
 
 /** @returns its duration in milliseconds */
-async function firstRecall(url: string, text: string): Promise<number> {
+export async function firstRecall(url: string, text: string): Promise<number> {
   const began = performance.now();
   const { statusCode, body } = await request(`${url}/api/v1/recall`, {
     method: 'POST',

@@ -1,36 +1,67 @@
-/** Compares the writes of this build with those of another one: `npm run bench:against -- CHECKOUT`. */
+/** Compares this build with another one: `npm run bench:against -- CHECKOUT`. */
+import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { BenchContext, quickSizes } from '../bench-context.js';
 import { complaintAboutBuild } from '../build-check.js';
 import { createCorpus } from '../corpus.js';
 import { interleavedRatio, median } from '../ratio.js';
+import { compareIndexes } from '../recall-cost/index-cost.js';
+import { compareStarts } from '../recall-cost/start-cost.js';
+import { proseCorpus } from '../recall-cost/workload.js';
 import { WriteSeries } from '../write-series.js';
 import { CONNECTIONS } from './compare-writes.js';
 import { engramSystem } from './engram-system.js';
 import { PeerCluster } from './peer-cluster.js';
 
+const usage = `npm run bench:against -- CHECKOUT [--nodes 3] [--rounds 8] [--warm-up 10] [--seconds 3]
+  compares writes; CHECKOUT must be built
+npm run bench:against -- CHECKOUT [--recall] [--start] [--memories 100000] [--rounds 3] [--text FILE]
+  --recall  compares the index instead, from source: CPU time of several kinds of cues, and bytes
+  --start   compares built nodes instead: CPU time to store the memories, and to start with them
+  --text    takes the memories from this prose, not from invented words`;
+
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     nodes: { type: 'string', default: '3' },
-    rounds: { type: 'string', default: '8' },
+    rounds: { type: 'string' },
     'warm-up': { type: 'string', default: '10' },
     seconds: { type: 'string', default: '3' },
+    recall: { type: 'boolean', default: false },
+    start: { type: 'boolean', default: false },
+    memories: { type: 'string', default: '100000' },
+    text: { type: 'string' },
     stale: { type: 'boolean', default: false },
   },
 });
 const [checkout] = positionals;
+const ofLargeSpace = values.recall || values.start;
+const rounds = Number(values.rounds ?? (ofLargeSpace ? 3 : 8));
+const memories = Number(values.memories);
 const complaint =
-  checkout === undefined
-    ? 'npm run bench:against -- CHECKOUT [--nodes 3] [--rounds 8] [--warm-up 10] [--seconds 3]: name a checkout that was built'
-    : values.stale
+  checkout === undefined || ![rounds, memories].every((count) => Number.isInteger(count) && count > 0)
+    ? usage
+    : values.stale || (values.recall && !values.start)
       ? undefined
       : complaintAboutBuild(['apps/server']);
 if (complaint !== undefined) {
   console.error(complaint);
   process.exitCode = 2;
-} else await compare(resolve(checkout!));
+} else await (ofLargeSpace ? compareLargeSpace : compare)(resolve(checkout!));
+
+async function compareLargeSpace(other: string): Promise<void> {
+  const generated = createCorpus(memories, '1');
+  const corpus =
+    values.text === undefined ? generated : proseCorpus(readFileSync(values.text, 'utf8'), memories, generated);
+  const world = new BenchContext({ ...quickSizes, memories }, corpus, () => undefined);
+  try {
+    if (values.recall) console.log(await compareIndexes(world, other, rounds));
+    if (values.start) console.log(await compareStarts(world, other, rounds));
+  } finally {
+    await world.close();
+  }
+}
 
 async function compare(other: string): Promise<void> {
   const world = new BenchContext(quickSizes, createCorpus(quickSizes.memories, '1'), () => undefined);
@@ -50,7 +81,7 @@ async function compare(other: string): Promise<void> {
       sides.push(new WriteSeries(options));
     }
     const [theirs, ours] = sides as [WriteSeries, WriteSeries];
-    for (let round = 0; round < Number(values.rounds); round += 1)
+    for (let round = 0; round < rounds; round += 1)
       for (const side of sides) await side.round(Number(values.seconds) * 1_000);
     await theirs.round(Number(values.seconds) * 1_000);
     for (const { label, perSecond, micros, latency } of sides) {
