@@ -281,6 +281,22 @@ describe('remind', () => {
     });
   });
 
+  test('prints a text once, however many copies it has, and no copy of what was corrected', async () => {
+    const store = (content: string, ...options: string[]) =>
+      engram(['store', content, '--space', 'copied', '--tag', 'mill', ...options]);
+    await store('Ask Noor on weekends');
+    await store('Deploys are blue', '--id', 'blue');
+    await store('deploys are blue.');
+    await store('Deploys are green', '--supersedes', 'blue');
+    for (let count = 0; count < 6; count++) await store(`Tests run with vitest${count % 2 ? '.' : ''}`);
+    const { out } = await engram(['remind', 'mill', '--space', 'copied']);
+    expect(out.match(/(?<=^- .{12}).*/gm)).toEqual([
+      'Tests run with vitest.',
+      'Deploys are green',
+      'Ask Noor on weekends',
+    ]);
+  });
+
   test('answers hooks in the form of each client', async () => {
     const answer = async (client: string) =>
       JSON.parse((await engram(['remind', 'harbour', '--space', 'agents', '--for', client])).out) as unknown;

@@ -111,7 +111,7 @@ test('a tool call joins the trace of its agent', async () => {
     },
   });
   const names = () => collector.spans.filter((span) => span.traceId === traceId).map(({ name }) => name);
-  await vi.waitFor(() => expect(names().sort()).toEqual(['POST /mcp', 'answer', 'append', 'apply']), 20_000);
+  await vi.waitFor(() => expect(names().sort()).toEqual(['POST /mcp', 'answer', 'append', 'apply', 'recall']), 20_000);
 });
 
 test('a node that runs alone reports the steps of a write, and no probes', async () => {

@@ -1,9 +1,10 @@
 /** How the tools show memories and errors to an agent. */
-import type { Memory } from '@engram/client';
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import type { CallToolResult } from '@modelcontextprotocol/server';
 import { z } from 'zod';
+import type { Copy } from '../repeats/copies.js';
+import type { DistinctHit } from '../repeats/distinct.js';
 
 /** Longer texts are cut in lists of memories. One large memory would otherwise fill the context of an agent. */
 const charactersShown = 2_000;
@@ -24,7 +25,7 @@ export const memory = z.object({
 });
 
 export function fields(
-  { id, content, whenMs, tags, metadata }: Memory,
+  { id, content, whenMs, tags, metadata }: Copy,
   charactersMax = charactersShown,
 ): z.infer<typeof memory> {
   const origin = textsOf({
@@ -41,6 +42,24 @@ export function fields(
     when: timestamp(whenMs),
     ...(tags.length > 0 && { tags: tags.filter((tag) => (room -= tag.length) >= 0) }),
     ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, textStart(text, sourceMax)])),
+  };
+}
+
+export const recalled = memory.extend({
+  confidence: z.number(),
+  context: z.boolean().optional().describe('No match itself: the reply to one'),
+  copies: z.number().optional().describe('How often this text is stored'),
+  corrected_by: z.string().optional().describe('A later correction of this text, for other tags or another time'),
+});
+
+export function hitFields({ memory, copies, confidence, context, correctedBy }: DistinctHit): z.infer<typeof recalled> {
+  return {
+    ...fields({ ...memory, tags: [...new Set(copies.flatMap(({ tags }) => tags))] }),
+    // Two decimals would show the hits of a long query as 0.
+    confidence: Number(confidence.toPrecision(2)),
+    ...(context === true && { context }),
+    ...(copies.length > 1 && { copies: copies.length }),
+    ...textsOf({ corrected_by: correctedBy }),
   };
 }
 

@@ -1,0 +1,206 @@
+/** What agents get from a space with copies, corrections and conversations. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { httpNode, type HttpNode } from '../../../test/http-node.js';
+
+let node: HttpNode;
+beforeAll(async () => {
+  node = await httpNode();
+});
+afterAll(() => node.close());
+
+const headers = { 'content-type': 'application/json', accept: 'application/json, text/event-stream' };
+let spaces = 0;
+
+/** A space of its own. `store` writes as an import does, without the tools. */
+function newSpace() {
+  const space = `repeats-${spaces++}`;
+  const call = async (name: string, given: object) => {
+    const payload = { jsonrpc: '2.0', id: 1, method: 'tools/call', params: { name, arguments: given } };
+    const { body } = await node.server.inject({ method: 'POST', url: `/mcp?space=${space}`, headers, payload });
+    const { result } = JSON.parse(/^data: (.*)$/m.exec(body)?.[1] ?? body);
+    if (result.isError) throw new Error(result.content[0].text);
+    return result.structuredContent;
+  };
+  const store = async (content: string, more: object = {}): Promise<string> => {
+    const payload = { content, memory_space: space, ...more };
+    const response = await node.server.inject({ method: 'POST', url: '/api/v1/memory', payload });
+    expect(response.statusCode).toBe(201);
+    return response.json().id;
+  };
+  const recall = async (query: string, more: object = {}) => (await call('recall', { query, ...more })).memories;
+  return {
+    call,
+    store,
+    recall,
+    remember: (content: string, more: object = {}) => call('remember', { content, ...more }),
+    texts: async (query: string, more: object = {}): Promise<string[]> =>
+      (await recall(query, more)).map(({ content }: { content: string }) => content),
+    copies: (count: number, content: string) => Promise.all(Array.from({ length: count }, () => store(content))),
+    count: async () => (await call('list_memories', { limit: 100 })).memories.length,
+  };
+}
+
+const blue = 'Deploys go through the blue pipeline';
+const green = 'Deploys go through the green pipeline';
+const noor = 'Deploys need approval from Noor on weekends, and from nobody else';
+
+test('a text that is remembered again is known, and stored once', async () => {
+  const { remember, count } = newSpace();
+  const first = await remember(blue, { tags: ['mill'] });
+  expect(first.known).toBeUndefined();
+  for (const text of [blue, ` ${blue.toUpperCase()}.`]) expect(await remember(text)).toEqual({ ...first, known: true });
+  expect(await count()).toBe(1);
+  expect((await newSpace().remember(blue)).known).toBeUndefined();
+});
+
+test('a repeat that says more is stored, and still takes one place', async () => {
+  const { remember, store, recall } = newSpace();
+  const ids = [await store(blue, { when: '2020-03-01T09:15:11.123Z' })];
+  for (const more of [{}, { tags: ['mill'] }, { tags: ['ci'] }, { source: 'deploy.md' }, { expires: '2099-01-01' }]) {
+    const { id, known, warning } = await remember(blue, more);
+    expect([more, known, ids.includes(id)]).toEqual([more, true, false]);
+    expect(warning).toEqual('expires' in more ? expect.stringContaining('outlasts') : undefined);
+    ids.push(id);
+  }
+  expect(await recall('pipeline')).toMatchObject([{ copies: 6, tags: ['ci', 'mill'] }]);
+  expect(await recall('pipeline', { tags: ['mill'] })).toMatchObject([{ id: ids[2] }]);
+});
+
+test('a repeat without an expiry outlasts the copy that has one', async () => {
+  const { remember } = newSpace();
+  const { id } = await remember(blue, { expires: '2099-01-01' });
+  expect((await remember(blue)).id).not.toBe(id);
+});
+
+test('events with the same words on different days are distinct, and leave room for other texts', async () => {
+  const { remember, call, texts, count } = newSpace();
+  const failed = 'Deploys failed';
+  const ids = [];
+  for (const day of [1, 2, 3]) ids.push((await remember(failed, { when: `2026-05-0${day}` })).id);
+  expect(await remember(failed, { when: '2026-05-02' })).toMatchObject({ id: ids[1], known: true });
+  await remember(noor);
+  expect(await texts('deploys')).toEqual([failed, failed, failed, noor]);
+  expect(await texts('deploys', { limit: 2 })).toEqual([failed, noor]);
+  expect(await call('forget', { id: ids[0] })).toEqual({ forgotten: true });
+  expect(await count()).toBe(3);
+});
+
+test.each([2, 6, 210])('%i copies take one place, yield to a correction, and are forgotten together', async (many) => {
+  const { copies, remember, call, recall, texts, count } = newSpace();
+  await copies(many, blue);
+  await remember(noor);
+  const hits = await recall('deploys');
+  expect(hits).toMatchObject([{ content: blue, copies: many }, { content: noor }]);
+
+  const correction = await remember(green, { supersedes: hits[0].id });
+  expect(await remember(green, { supersedes: hits[0].id })).toEqual({ ...correction, known: true });
+  expect((await texts('deploys')).sort()).toEqual([green, noor]);
+  expect(await texts('blue')).toEqual([]);
+
+  await call('forget', { id: correction.id });
+  expect(await texts('pipeline')).toEqual([blue]);
+  expect(await call('forget', { id: hits[0].id })).toEqual({ forgotten: true, copies: many - 1 });
+  expect(await count()).toBe(1);
+});
+
+test('a corrected text counts again when it is remembered again, but not when an old note is imported', async () => {
+  const { copies, store, remember, call, recall, texts } = newSpace();
+  const [old] = await copies(3, blue);
+  const correction = await remember(green, { supersedes: old });
+  await store(blue, { when: '2020-03-01T09:15:11.123Z' });
+  expect(await texts('pipeline')).toEqual([green]);
+
+  const again = await remember(blue);
+  expect(again.known).toBeUndefined();
+  expect(await recall('blue')).toMatchObject([{ id: again.id }]);
+  const back = await remember(blue, { supersedes: correction.id });
+  expect(await texts('pipeline')).toEqual([blue]);
+  expect(await call('forget', { id: old })).toEqual({ forgotten: true, copies: 3 });
+  expect(await recall('pipeline')).toMatchObject([{ id: back.id, copies: 2 }]);
+});
+
+test('a list shows every copy, and marks those that a correction replaces', async () => {
+  const { copies, remember, call } = newSpace();
+  const [old, copy] = await copies(2, blue);
+  await remember(green, { supersedes: old });
+  const { memories } = await call('list_memories', {});
+  expect(memories.map(({ superseded }: { superseded?: true }) => superseded)).toEqual([true, true, undefined]);
+  expect(await call('list_memories', { id: copy })).toMatchObject({ memories: [{ superseded: true }] });
+});
+
+test('a correction may change only the case or the tags', async () => {
+  const { copies, remember, recall } = newSpace();
+  const [old] = await copies(2, 'ask noor');
+  const { id } = await remember('Ask Noor', { supersedes: old, tags: ['mill'] });
+  expect(await recall('noor')).toMatchObject([{ id, content: 'Ask Noor' }]);
+});
+
+test('a correction outranks the copy of another project, which keeps it', async () => {
+  const { remember, recall, texts } = newSpace();
+  const [mill, yard] = [await remember(blue, { tags: ['mill'] }), await remember(blue, { tags: ['yard'] })];
+  const { id } = await remember(green, { supersedes: mill.id });
+  expect(await recall('blue pipeline')).toMatchObject([{ id }, { id: yard.id, corrected_by: id }]);
+  expect(await texts('pipeline', { tags: ['yard'] })).toEqual([blue]);
+});
+
+test('a correction replaces copies also if a filter leaves out the one that it names', async () => {
+  const { store, remember, texts } = newSpace();
+  await store(blue, { tags: ['mill'] });
+  await remember(green, { supersedes: await store(blue), tags: ['mill'] });
+  expect(await texts('blue pipeline', { tags: ['mill'] })).toEqual([green]);
+});
+
+test('forget reaches the copies of other projects only if it is given their tags', async () => {
+  const { remember, call, recall, count } = newSpace();
+  const ids = [];
+  for (const tag of ['mill', 'yard', 'dock']) ids.push((await remember(blue, { tags: [tag] })).id);
+  expect((await call('forget', { id: ids[0] })).warning).toContain('stays under other tags');
+  const [{ id, tags }] = await recall('pipeline');
+  expect(await call('forget', { id, tags })).toEqual({ forgotten: true, copies: 1 });
+  expect(await count()).toBe(0);
+});
+
+test('among unrelated notes, a word finds only the note that has it', async () => {
+  const { store, texts } = newSpace();
+  const notes = ['Ash is a cat', 'Why is the ferry late?', 'Rent is due Friday', blue, 'Tea at five', 'Buy stamps'];
+  for (const note of notes) await store(note, { metadata: { written_by: 'agent' } });
+  expect(await texts('pipeline')).toEqual([blue]);
+  expect(await texts('ferry')).toEqual([notes[1]]);
+});
+
+test('the reply to a matching question comes with it, marked as context', async () => {
+  const { store, recall } = newSpace();
+  const turns = [
+    'Hi! How have you been?',
+    'Good, thanks! I moved last week. And you?',
+    'Oh nice. What did you name your puppy?',
+    'Biscuit, my sister chose it.',
+    'I love that! Are you coming on Sunday?',
+    'Yes, I will see you there.',
+  ];
+  for (const [at, turn] of turns.entries()) await store(turn, { when: `2026-05-01T09:00:${at}0Z` });
+  const hits = await recall('puppy name');
+  expect(hits).toMatchObject([{ content: turns[2] }, { content: turns[3], context: true }]);
+  expect(hits[0].context).toBeUndefined();
+});
+
+test('a pasted trace finds its note, also if it is longer than a cue may be', async () => {
+  const { remember, call } = newSpace();
+  const { id } = await remember('ECONNRESET in flushLedger means that the proxy closed the socket');
+  await remember(noor);
+  const frames = (count: number) => Array.from({ length: count }, (_, at) => `  at step (lib/run.js:${at % 9}:7)`);
+  for (const count of [20, 4_000]) {
+    const query = ['Error: read ECONNRESET', '  at flushLedger (ledger.ts:8:1)', ...frames(count)].join('\n');
+    const { memories, missing } = await call('recall', { query });
+    expect(memories).toMatchObject([{ id }]);
+    expect(memories[0].confidence).toBeGreaterThan(0);
+    expect(missing).toEqual(count === 20 ? undefined : expect.stringContaining('the query after its first'));
+  }
+});
+
+test('remember says so if only the first part of a text is searchable', async () => {
+  const { remember } = newSpace();
+  const long = Array.from({ length: 60_000 }, (_, at) => `word${at}`).join(' ');
+  expect((await remember(long)).warning).toMatch(/^Only the first \d+ of \d+ characters are searchable/);
+  expect((await remember(blue)).warning).toBeUndefined();
+});

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { textKey } from './copies.js';
+
+test.each([
+  ['Deploys are blue', ' DEPLOYS  are\nBlue. '],
+  ['Le café ferme', 'le cafe\u0301 ferme'],
+  ['Сервер в Москве', 'сервер в москве.'],
+  ['我们用缓存', '我们用缓存。'],
+])('%j and %j are one text', (a, b) => expect(textKey(a)).toBe(textKey(b)));
+
+test.each([
+  ['Use ls -r', 'Use ls -R'],
+  ['The field is userId', 'The field is userID'],
+  ['The code is aB3x', 'The code is ab3x'],
+  ['Run git add .', 'Run git add'],
+  ['Run cd ..', 'Run cd .'],
+  ['Deploys are blue', 'Deploys are blue?'],
+  ['a:\n  b: 1', 'a:\nb: 1'],
+])('%j and %j are two texts', (a, b) => expect(textKey(a)).not.toBe(textKey(b)));

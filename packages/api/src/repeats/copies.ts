@@ -1,0 +1,104 @@
+/** When memories are copies of one text, and what a correction of one of them means for the others. */
+import type { Memory } from '@engram/client';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+
+/** The fields of a memory that decide this. */
+export type Copy = Pick<Memory, 'id' | 'content' | 'tags' | 'whenMs' | 'storedAtMs' | 'metadata'>;
+
+export const dayMs = 86_400_000;
+
+/** Longer texts are compared as they are: nobody types them twice, and a recall compares up to a thousand. */
+const foldedCharactersMax = 8_000;
+
+const plainWord = /^["'“«(¿¡]*(?:\p{L}[\p{Ll}\p{M}'’-]*|\p{Lu}[\p{Lu}\p{M}'’-]*)["”»).,:;!?。]*$/u;
+
+/**
+ * Equal for texts that differ only in blanks, a final full stop, or the case of plain words. Case counts in `-R`,
+ * `userID` and `/Users`, and so does the indentation of a line.
+ */
+export function textKey(content: string): string {
+  if (content.length > foldedCharactersMax) return content.trim();
+  return content
+    .normalize()
+    .trim()
+    .replace(/\S+/g, (word) => (word.length <= 64 && plainWord.test(word) ? word.toLowerCase() : word))
+    .replace(/\s+/g, (blanks) => (blanks.includes('\n') && !blanks.endsWith('\n') ? indentOf(blanks) : ' '))
+    .replace(/(?<=[^\s.])[.。।۔]$/, '');
+}
+
+const indentOf = (blanks: string): string => blanks.slice(blanks.lastIndexOf('\n'));
+
+/**
+ * The time of an event, if its writer stated one. An import keeps the times that a clock gave to the originals, so a
+ * time that differs from that of storing is not enough: a clock also gives milliseconds.
+ */
+export function statedMs({ whenMs, storedAtMs }: Copy): number | undefined {
+  return whenMs !== storedAtMs && whenMs % 1_000 === 0 ? whenMs : undefined;
+}
+
+/** The copies of a text, by the events that they tell of. They are one group unless they state different times. */
+export function byEvent<Item>(items: readonly Item[], copyOf: (item: Item) => Copy): Item[][] {
+  const events = groupBy(items, (item) => statedMs(copyOf(item)));
+  return events.filter(([first]) => statedMs(copyOf(first!)) !== undefined).length > 1 ? events : [[...items]];
+}
+
+/** In the order of the first item of each group. */
+export function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[][] {
+  const groups = new Map<unknown, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.get(key)?.push(item)) groups.set(key, [item]);
+  }
+  return [...groups.values()];
+}
+
+/** A tag can name a project or a user, for whom the same words are a separate fact. */
+export function hasOnlyTags({ tags }: Copy, allowed: readonly string[]): boolean {
+  return tags.every((tag) => tag === pinnedTag || allowed.includes(tag));
+}
+
+/** A memory that supersedes another. */
+export interface Correction {
+  readonly older: Copy;
+  readonly newer: Copy;
+}
+
+/** How a copy stands to the corrections of its text. */
+export interface Standing {
+  /** A correction replaces it. */
+  readonly isReplaced: boolean;
+  /** The id of a later correction of its text, which may be meant for other tags or another event. */
+  readonly correctedBy?: string;
+}
+
+export function standingOf(copy: Copy, corrections: readonly Correction[]): Standing {
+  const later = corrections.filter(({ older, newer }) => older.id === copy.id || isBefore(copy, newer));
+  const replacing = later.find(
+    ({ older, newer }) =>
+      older.id === copy.id || (hasOnlyTags(copy, newer.tags) && byEvent([copy, older], (each) => each).length === 1),
+  );
+  const correction = replacing ?? later[0];
+  return { isReplaced: replacing !== undefined, ...(correction && { correctedBy: correction.newer.id }) };
+}
+
+/** The ids of those memories that a correction among them replaces, itself or as a copy. */
+export function replacedAmong(memories: readonly Copy[]): string[] {
+  return groupBy(memories, ({ content }) => textKey(content)).flatMap((copies) => {
+    const corrections = copies.flatMap((older) =>
+      memories
+        .filter(({ metadata }) => metadata?.[metadataKeys.supersedes] === older.id)
+        .map((newer) => ({ older, newer })),
+    );
+    return copies.filter((copy) => standingOf(copy, corrections).isReplaced).map(({ id }) => id);
+  });
+}
+
+/** A text that is stated again after its correction counts again. An old note that is imported after it does not. */
+function isBefore(copy: Copy, correction: Copy): boolean {
+  if (copy.id === correction.id) return false;
+  const correctedMs = Math.min(correction.whenMs, correction.storedAtMs);
+  // A date stands for the whole day.
+  const untilMs = copy.whenMs + (copy.whenMs % dayMs === 0 ? dayMs : 0);
+  if (untilMs < correctedMs && copy.metadata?.[metadataKeys.supersedes] === undefined) return true;
+  return copy.storedAtMs === correction.storedAtMs ? copy.id < correction.id : copy.storedAtMs < correction.storedAtMs;
+}

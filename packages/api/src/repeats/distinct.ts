@@ -1,0 +1,104 @@
+/** A recall in which a text takes one place, and comes after its correction. */
+import type { Cue } from '@engram/client';
+import { metadataKeys } from '@engram/memory/choices';
+import { byEvent, groupBy, standingOf, textKey, type Copy, type Correction } from './copies.js';
+import { correctionFinder, windows, type Found, type Hit, type Search } from './search.js';
+
+/** The best hit of a text, with the copy that stands for all of them. */
+export interface DistinctHit extends Hit {
+  /** All that were found, `memory` first. */
+  readonly copies: readonly Copy[];
+  readonly correctedBy?: string;
+}
+
+export interface Distinct<Answer> {
+  readonly hits: readonly DistinctHit[];
+  /** That of the last recall. */
+  readonly answer: Answer;
+  /** Copies and superseded memories filled the largest recall, so other matches may be missing. */
+  readonly isCrowded: boolean;
+}
+
+export interface DistinctOptions {
+  readonly limit: number;
+  /** How many hits are looked at in any case, at most 1000. @default twice the limit */
+  readonly candidates?: number;
+  /** Whether a hit is worth a place, given the better ones that have one, and all that were found. */
+  readonly isWanted: (hit: Hit, chosen: readonly Hit[], found: readonly Hit[]) => boolean;
+}
+
+export async function recallDistinct<Answer extends Found>(
+  search: Search<Answer>,
+  cue: Cue,
+  options: DistinctOptions,
+): Promise<Distinct<Answer>> {
+  const limits = windows.filter((limit) => limit >= (options.candidates ?? 2 * options.limit));
+  for (let step = 0; ; step++) {
+    const limit = limits[step]!;
+    // Only the superseded copy of a text leads to the correction of the others.
+    const answer = await search({ ...cue, superseded: true }, limit);
+    const found = answer.memories;
+    const hits = await choose(found, await correctionsFor(search, cue, limit, found), options);
+    const last = found[limit - 1];
+    const mayBeMore = last !== undefined && options.isWanted(last, hits, found);
+    const isShort = new Set(hits.map(({ memory }) => textKey(memory.content))).size < options.limit;
+    const isCut = mayBeMore && (isShort || hits.some(({ copies }) => copies.length > (step === 0 ? 1 : limit / 4)));
+    if (!isCut || step === limits.length - 1) return { hits, answer, isCrowded: isCut && isShort };
+  }
+}
+
+/** Finds the corrections of the copies of a text, also if the filters of the cue leave out the copy that was superseded. */
+async function correctionsFor(
+  search: Search,
+  { text, ...filters }: Cue,
+  limit: number,
+  found: readonly Hit[],
+): Promise<(copies: readonly Copy[]) => Promise<Correction[]>> {
+  const ofFound = correctionFinder(search, { ...(text !== undefined && { text }), ...filters }, limit);
+  const ids = new Set<unknown>(found.map(({ memory }) => memory.id));
+  const olderOf = ({ memory }: Hit): unknown => memory.metadata?.[metadataKeys.supersedes];
+  const correcting = found.filter((hit) => olderOf(hit) !== undefined && !ids.has(olderOf(hit)));
+  if (correcting.length === 0 || !text?.trim() || Object.keys(filters).length === 0) return ofFound;
+  const unfiltered = await search({ text, superseded: true }, limit);
+  const beyond = unfiltered.memories.flatMap(({ memory: older }) =>
+    correcting.filter((hit) => olderOf(hit) === older.id).map(({ memory: newer }) => ({ older, newer })),
+  );
+  return async (copies) => [
+    ...(await ofFound(copies)),
+    ...beyond.filter(({ older }) => textKey(older.content) === textKey(copies[0]!.content)),
+  ];
+}
+
+/** Further events with the words of a better hit, and texts that were corrected elsewhere, only get spare places. */
+async function choose(
+  found: readonly Hit[],
+  correctionsOf: (memories: readonly Copy[]) => Promise<Correction[]>,
+  { limit, isWanted }: DistinctOptions,
+): Promise<DistinctHit[]> {
+  const chosen: DistinctHit[] = [];
+  const spare: DistinctHit[] = [];
+  const texts = groupBy(found, ({ memory }) => textKey(memory.content));
+  // Context comes last, because it depends on which matches have a place.
+  for (const text of texts.toSorted(([a], [b]) => Number(a!.context ?? false) - Number(b!.context ?? false))) {
+    if (chosen.length === limit && text[0]!.context !== true) continue;
+    if (!text.some((hit) => isWanted(hit, chosen, found))) continue;
+    const corrections = await correctionsOf(text.map(({ memory }) => memory));
+    const standing = text
+      .map((hit) => ({ ...hit, ...standingOf(hit.memory, corrections) }))
+      .filter((hit) => !hit.isReplaced && (hit.context !== true || isWanted(hit, chosen, found)));
+    if (standing.length === 0) continue;
+    const current = standing.filter(({ correctedBy }) => correctedBy === undefined);
+    const events = byEvent(current.length > 0 ? current : standing, ({ memory }) => memory).map(merged);
+    if (current.length > 0) chosen.push(events.shift()!);
+    spare.push(...events);
+  }
+  const isCorrected = ({ correctedBy }: DistinctHit): number => Number(correctedBy !== undefined);
+  const byRank = (a: DistinctHit, b: DistinctHit): number => isCorrected(a) - isCorrected(b) || b.score - a.score;
+  return [...chosen.sort(byRank), ...spare.sort(byRank)].slice(0, limit).sort(byRank);
+}
+
+/** The copy with the most tags stands for the others, because forgetting or correcting it reaches the most of them. */
+function merged(hits: readonly (Hit & Pick<DistinctHit, 'correctedBy'>)[]): DistinctHit {
+  const copies = hits.map(({ memory }) => memory).sort((a, b) => b.tags.length - a.tags.length || b.whenMs - a.whenMs);
+  return { ...hits[0]!, memory: copies[0]!, copies };
+}
