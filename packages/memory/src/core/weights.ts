@@ -14,7 +14,7 @@ export interface Weights {
 }
 
 export function weightsOf(table: MemoryTable, tuning: ResolvedRecallTuning, cue: Cue): Weights {
-  const vector = cue.embedding === undefined ? 0 : cue.text === undefined ? 1 : tuning.vectorShare;
+  const vector = vectorShareOf(table, tuning, cue);
   return {
     lexical: 1 - vector,
     vector,
@@ -23,4 +23,11 @@ export function weightsOf(table: MemoryTable, tuning: ResolvedRecallTuning, cue:
     halfScore: tuning.halfScore,
     reachedShare: tuning.reachedShare,
   };
+}
+
+function vectorShareOf(table: MemoryTable, tuning: ResolvedRecallTuning, cue: Cue): number {
+  if (cue.embedding === undefined) return 0;
+  if (cue.text === undefined) return 1;
+  // In a space without vectors, a share would only lower every score and confidence.
+  return table.vectors.size === 0 ? 0 : tuning.vectorShare;
 }
