@@ -61,6 +61,23 @@ describe('with a model that is replaced by a rule', () => {
     expect(roles).toEqual(['text', 'text', 'question']);
   });
 
+  test('a long cue and a cue of stop words go by their words alone', async () => {
+    await memory.storeBatch([draft('a', 'The ferry leaves at nine'), draft('b', 'The Who played in Leeds')]);
+    expect(await found(`Leeds ${'boat '.repeat(80)}`)).toEqual(['The Who played in Leeds']);
+    expect(await found('who')).toEqual(['The Who played in Leeds']);
+    expect(roles).toEqual(['text']);
+  });
+
+  test('a cue that the model cannot read goes by its words, unless the client sends a vector', async () => {
+    await memory.store(draft('a', 'The ferry leaves at nine'));
+    const vector = Float32Array.of(1, 1, 0);
+    const model = { embed: async () => [vector], embedCue: async () => undefined };
+    const caller = { header: () => undefined, remainingMs: () => Infinity, requestId: 'r' };
+    const choosy = withVectors(operationsAlone(engine), model, pino({ level: 'silent' }))(caller);
+    const hits = async (cue: object) => (await choosy.recall({ spaces: [notes], cue, limit: 1 })).memories.length;
+    expect([await hits({ text: 'паром' }), await hits({ text: 'паром', embedding: vector })]).toEqual([0, 1]);
+  });
+
   test('a memory that is stored again through another machine is the same, and another text is not', async () => {
     await memory.store(draft('a', 'The ferry leaves at nine'));
     machine = 0.001;

@@ -12,7 +12,7 @@ const cacheDirectory = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.c
 const scratch = mkdtempSync(join(tmpdir(), 'engram-embedder-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-let embedder: Embedder | undefined;
+let embedder: Required<Embedder> | undefined;
 let missing = '';
 try {
   embedder = await openEmbedder({ cacheDirectory });
@@ -46,6 +46,35 @@ describe.runIf(embedder !== undefined)(
       const many = await embedder!.embed(['', 'x'.repeat(100_000), 'word '.repeat(5_000), '漢字 🐈', text]);
       expect(many.at(-1)).toEqual(alone);
       for (const vector of many) expect(vector.every(Number.isFinite)).toBe(true);
+    });
+
+    test.each([
+      'When does the boat go?',
+      'cat',
+      'flaky test',
+      'is getUserByToken still supported',
+      'WHO PAYS THE RENT',
+      'where is the café that Ada likes',
+    ])('gives the cue "%s" the vector of a question', async (cue) => {
+      expect([await embedder!.embedCue(cue)]).toEqual(await embedder!.embed([cue], 'question'));
+    });
+
+    test.each([
+      'Где хранится пароль?',
+      'Redis 缓存',
+      'cache 缓存策略',
+      'Wann fährt die Fähre nach Bergen?',
+      '¿Dónde guardamos las contraseñas?',
+      'Feribot saat kaçta kalkıyor?',
+      'Mấy giờ chuyến phà khởi hành?',
+      'refreshAccessToken',
+      'MAX_UPLOAD_BYTES',
+      'src/billing/index.ts',
+      '18.17.1 9f3c2ab',
+      '🐈',
+      '',
+    ])('gives the cue "%s" no vector', async (cue) => {
+      expect(await embedder!.embedCue(cue)).toBeUndefined();
     });
 
     test('answers one text before a hundred that came earlier', async () => {

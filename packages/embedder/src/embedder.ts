@@ -29,6 +29,11 @@ export interface Embedder {
    * @param role `question` for what is searched with, `text` for what is searched. `e5` reads them differently. @default 'text'
    */
   embed(texts: readonly string[], role?: 'text' | 'question'): Promise<readonly Float32Array[]>;
+  /**
+   * The vector of a question, for a search that also goes by words. Undefined if it would be mostly noise: for a model of one
+   * language, if most words are of another one, or if there are only identifiers and numbers. Rejects as `embed` does.
+   */
+  embedCue?(text: string): Promise<Float32Array | undefined>;
   /** Ends the thread. Open calls reject with `shutting_down`. */
   close(): Promise<void>;
 }
@@ -41,7 +46,7 @@ const textsMax = 4_096;
  *
  * @throws EngramError `unavailable` if it can neither be read nor fetched, `invalid_options`
  */
-export async function openEmbedder(options: EmbedderOptions): Promise<Embedder> {
+export async function openEmbedder(options: EmbedderOptions): Promise<Required<Embedder>> {
   checkOptions<EmbedderOptions>('openEmbedder', options, { model: true, cacheDirectory: true, hub: true });
   const { model = 'minilm', cacheDirectory, hub } = options;
   if (typeof cacheDirectory !== 'string' || cacheDirectory === '')
@@ -54,14 +59,17 @@ export async function openEmbedder(options: EmbedderOptions): Promise<Embedder> 
   return new Running(worker, ready.dimension);
 }
 
-type Answer = { readonly vectors: readonly Float32Array[] } | { readonly error: string };
+/** Undefined stands for a text that was skipped. */
+type Vectors = (Float32Array | undefined)[];
+type Answer = { readonly vectors: Vectors } | { readonly error: string };
 
-/** A call of `embed`. */
+/** A call of `embed` or `embedCue`. */
 interface Call {
   readonly texts: readonly string[];
   readonly role: 'text' | 'question';
-  readonly vectors: Float32Array[];
-  readonly resolve: (vectors: readonly Float32Array[]) => void;
+  readonly skipsUnreadable: boolean;
+  readonly vectors: Vectors;
+  readonly resolve: (vectors: Vectors) => void;
   readonly reject: (error: EngramError) => void;
 }
 
@@ -88,7 +96,19 @@ class Running implements Embedder {
     worker.on('exit', () => this.#end(new EngramError('shutting_down', 'the embedder was closed')));
   }
 
-  async embed(given: readonly string[], role: Call['role'] = 'text'): Promise<readonly Float32Array[]> {
+  embed(texts: readonly string[], role: Call['role'] = 'text'): Promise<readonly Float32Array[]> {
+    return this.#call(texts, role, false) as Promise<Float32Array[]>;
+  }
+
+  async embedCue(text: string): Promise<Float32Array | undefined> {
+    return (await this.#call([text], 'question', true))[0];
+  }
+
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
+
+  async #call(given: readonly string[], role: Call['role'], skipsUnreadable: boolean): Promise<Vectors> {
     if (this.#ended) throw this.#ended;
     const texts = checkedTexts(given, textsMax);
     if (role !== 'text' && role !== 'question')
@@ -98,13 +118,9 @@ class Running implements Embedder {
       throw new EngramError('overloaded', `more than ${textsMax} texts wait for their vectors`);
     this.#texts += texts.length;
     return new Promise((resolve, reject) => {
-      this.#wait({ texts, role, vectors: [], resolve, reject });
+      this.#wait({ texts, role, skipsUnreadable, vectors: [], resolve, reject });
       this.#next();
     });
-  }
-
-  async close(): Promise<void> {
-    await this.#worker.terminate();
   }
 
   #wait(call: Call): void {
@@ -117,7 +133,8 @@ class Running implements Embedder {
     if (call === undefined) return;
     this.#current = call;
     const from = call.vectors.length;
-    this.#worker.postMessage({ texts: call.texts.slice(from, from + textsAtOnce), role: call.role });
+    const { role, skipsUnreadable } = call;
+    this.#worker.postMessage({ texts: call.texts.slice(from, from + textsAtOnce), role, skipsUnreadable });
   }
 
   #answered(answer: Answer): void {

@@ -1,20 +1,28 @@
 /** Computes vectors in a thread of its own. Plain JavaScript, so that it runs from source as well. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { encoderOf } from './bert.mjs';
+import { isMonolingual, isReadable } from './readable.mjs';
 import { files, json, read, run, sessionOf, tokenizer } from './runtime.mjs';
 
 /** The model was trained with texts of this length. */
 const tokensMax = 256;
+const charactersMax = 16 * tokensMax;
 
 const { prefixes, zeros = 0 } = workerData;
 const session = await sessionOf(
   files.config === undefined ? read(files.weights) : encoderOf(read(files.weights), json(files.config)),
 );
 
-parentPort.on('message', async ({ texts, role }) => {
+const readsOneLanguage = isMonolingual([...tokenizer.get_vocab().keys()]);
+const reads = (text) =>
+  !readsOneLanguage || isReadable(text.slice(0, charactersMax), (word) => tokenizer.tokenize(word));
+
+parentPort.on('message', async ({ texts, role, skipsUnreadable }) => {
   try {
     const vectors = [];
-    for (const text of texts) vectors.push(await vectorOf((prefixes?.[role] ?? '') + text));
+    for (const text of texts)
+      if (!skipsUnreadable || reads(text)) vectors.push(await vectorOf((prefixes?.[role] ?? '') + text));
+      else vectors.push(undefined);
     parentPort.postMessage({ vectors });
   } catch (error) {
     parentPort.postMessage({ error: error instanceof Error ? error.message : String(error) });
@@ -25,7 +33,7 @@ parentPort.postMessage({ dimension });
 
 /** The mean of the vectors of all tokens, of length 1. One text at a time, because other texts would change its last bits. */
 async function vectorOf(text) {
-  const { ids } = tokenizer.encode(text.slice(0, 16 * tokensMax).replace(/\p{Surrogate}$/u, ''));
+  const { ids } = tokenizer.encode(text.slice(0, charactersMax).replace(/\p{Surrogate}$/u, ''));
   // The last token marks the end.
   const tokens = ids.length > tokensMax ? [...ids.slice(0, tokensMax - 1), ids.at(-1)] : ids;
   const { data, dims } = await run(session, tokens);

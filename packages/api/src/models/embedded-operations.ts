@@ -3,12 +3,13 @@ import type { BatchResult, MemoryOperations, OperationsFor } from '@engram/engin
 import { EngramError, type Log } from '@engram/kernel';
 import { backgroundClock, within } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
+import { analyse } from '@engram/memory/core';
 
 type Parameters1<Name extends keyof MemoryOperations> = Parameters<
   Extract<MemoryOperations[Name], (...given: never[]) => unknown>
 >;
 
-type Embed = (...given: Parameters<Embedder['embed']>) => Promise<readonly (Float32Array | undefined)[]>;
+type Embed = (texts: readonly string[], role?: 'question') => Promise<readonly (Float32Array | undefined)[]>;
 
 /** Failures are logged at most once in this interval. */
 const toldEveryMs = 60_000;
@@ -16,18 +17,27 @@ const toldEveryMs = 60_000;
 const textMsMax = 3_000;
 
 /**
+ * A longer cue is a trace, a diff or a description of a task. Its rare words find more than the mean of all its tokens, which would
+ * outweigh them, because a memory has only a small share of so many words.
+ */
+const cueCharactersMax = 400;
+
+/**
  * Gives texts their vectors before they are stored, and cues before they are searched for. Vectors of the client come first. If the
  * model fails, or a space has vectors of another length, texts are stored and found by their words alone.
  */
 export function withVectors(
   operationsFor: OperationsFor,
-  embedder: Pick<Embedder, 'embed'>,
+  embedder: Pick<Embedder, 'embed' | 'embedCue'>,
   log: Pick<Log, 'warn'>,
 ): OperationsFor {
   let toldAtMs = -Infinity;
   const embed: Embed = async (texts, role) => {
     try {
-      const vectors = embedder.embed(texts, role);
+      const vectors =
+        role === 'question' && embedder.embedCue
+          ? embedder.embedCue(texts[0]!).then((vector) => [vector])
+          : embedder.embed(texts, role);
       // Clients wait for a single text.
       if (texts.length <= 1 && !(await within(textMsMax, vectors, backgroundClock)))
         throw new EngramError('deadline_exceeded', `the model took more than ${textMsMax} ms for a text`);
@@ -106,8 +116,8 @@ class EmbeddedOperations implements MemoryOperations {
     request: Parameters<MemoryOperations['recall']>[0],
   ): Promise<Awaited<ReturnType<MemoryOperations['recall']>>> {
     const { cue } = request;
-    const isText = cue.embedding === undefined && (cue.text ?? '').trim() !== '';
-    const [embedding] = isText ? await this.#embed([cue.text!], 'question') : [];
+    const { text = '' } = cue;
+    const [embedding] = cue.embedding === undefined && gainsByVector(text) ? await this.#embed([text], 'question') : [];
     if (embedding === undefined) return this.#operations.recall(request);
     try {
       return await this.#operations.recall({ ...request, cue: { ...cue, embedding } });
@@ -140,6 +150,11 @@ class EmbeddedOperations implements MemoryOperations {
     const { embedding } = await this.#operations.get(draft.space, draft.id);
     return embedding === undefined ? draft : { ...draft, embedding };
   }
+}
+
+/** A cue of stop words is matched literally, but only while it has no vector. */
+function gainsByVector(text: string): boolean {
+  return text.length <= cueCharactersMax && analyse(text).terms.length > 0;
 }
 
 function isMismatch(error: unknown): boolean {

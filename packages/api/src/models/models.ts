@@ -96,7 +96,14 @@ export async function openModels(
     return {
       addTo(operationsFor) {
         const embedded = embedder
-          ? withVectors(operationsFor, { embed: async (...given) => embedder.get().embed(...given) }, log)
+          ? withVectors(
+              operationsFor,
+              {
+                embed: async (...given) => embedder.get().embed(...given),
+                embedCue: async (text) => embedder.get().embedCue(text),
+              },
+              log,
+            )
           : operationsFor;
         if (reranker === undefined) return embedded;
         const relevance: ModelPackage.Reranker['relevance'] = async (...given) => reranker.get().relevance(...given);
