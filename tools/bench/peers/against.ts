@@ -1,5 +1,5 @@
 /** Compares this build with another one: `npm run bench:against -- CHECKOUT`. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { BenchContext, quickSizes } from '../bench-context.js';
@@ -42,9 +42,11 @@ const memories = Number(values.memories);
 const complaint =
   checkout === undefined || ![rounds, memories].every((count) => Number.isInteger(count) && count > 0)
     ? usage
-    : values.stale || (values.recall && !values.start)
-      ? undefined
-      : complaintAboutBuild(['apps/server']);
+    : !existsSync(resolve(checkout, 'apps/server'))
+      ? `${checkout} is not a checkout of Engram`
+      : values.stale || (values.recall && !values.start)
+        ? undefined
+        : complaintAboutBuild(['apps/server']);
 if (complaint !== undefined) {
   console.error(complaint);
   process.exitCode = 2;

@@ -30,15 +30,16 @@ export class Costs {
 
 /**
  * Gives each slice of work to both sides, and sums what it costs them. Short turns expose both to the same load of the
- * machine, and they take turns to go first.
+ * machine, and they take turns to go first, from one round to the next too.
  */
 export async function inTurns<Side, Slice>(
   sides: Pair<Side>,
   slices: Iterable<Slice>,
   costOf: (side: Side, slice: Slice) => Promise<number>,
+  round = 0,
 ): Promise<Pair<number>> {
   const sums: [number, number] = [0, 0];
-  const order: (0 | 1)[] = [0, 1];
+  const order: (0 | 1)[] = round % 2 === 0 ? [0, 1] : [1, 0];
   for (const slice of slices) {
     for (const at of order) sums[at] += await costOf(sides[at], slice);
     order.reverse();

@@ -29,12 +29,14 @@ export async function compareIndexes(world: BenchContext, other: string, rounds:
   let cuesUsed = 0;
   for (let round = 0; round < rounds; round += 1) {
     const sides: Pair<Worker> = [startWorker(programs[0]), startWorker(programs[1])];
-    const ask = (tasks: readonly Task[]) => inTurns(sides, tasks, (side, task) => side.ask(task));
+    const ask = (tasks: readonly Task[]) => inTurns(sides, tasks, (side, task) => side.ask(task), round);
     const recall = (kind: keyof typeof kinds, count: number): Promise<Pair<number>> => {
       const cues = Array.from({ length: count }, () => kinds[kind](cuesUsed++));
       return ask([...slicesOf(cues, Math.ceil(count / 10))].map((slice) => ({ recall: slice })));
     };
     try {
+      // Memories that arrive while a worker loads would count as part of its empty heap.
+      await ask([{ bytes: 'reported' }]);
       costs.add('add a memory, µs', await ask([...slicesOf(memories, 2_500)].map((add) => ({ add }))), memories.length);
       costs.add('first recall, ms', await recall('ordinary', 1), 1_000);
       costs.add('first with a misspelt word, ms', await recall('misspelt', 1), 1_000);

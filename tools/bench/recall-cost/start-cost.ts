@@ -31,14 +31,19 @@ export async function compareStarts(world: BenchContext, other: string, rounds: 
   for (const node of nodes) await node.kill('SIGTERM');
 
   for (let round = 0; round < rounds; round += 1) {
-    const seconds = await inTurns([starters[0]!, starters[1]!], [corpus.cue(round).text], async (start, cue) => {
-      const node = await start();
-      await firstRecall(node.url, cue);
-      const used = usedSeconds(node);
-      await expectMemories(node.url, FILLED_SPACE, sizes.memories);
-      await node.kill('SIGTERM');
-      return used;
-    });
+    const seconds = await inTurns(
+      [starters[0]!, starters[1]!],
+      [corpus.cue(round).text],
+      async (start, cue) => {
+        const node = await start();
+        await firstRecall(node.url, cue);
+        const used = usedSeconds(node);
+        await expectMemories(node.url, FILLED_SPACE, sizes.memories);
+        await node.kill('SIGTERM');
+        return used;
+      },
+      round,
+    );
     costs.add('a start and its first recall, s', seconds);
   }
   return costs.render(`A node with ${sizes.memories} memories: CPU time`);
