@@ -7,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { serialize } from 'node:v8';
 import { openEngine, type Engine } from '@engram/engine/node';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
+import { openMemoryStore } from '@engram/memory';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { VectorFiller, type VectorFillerOptions } from './vector-filler.js';
 
@@ -144,6 +145,23 @@ test('no vector stays of a memory that is forgotten while the model works, or ju
   await forget('ferry');
   await (await restart({}, () => writeFileSync(file(), beforeErasing))).fill();
   expect(inFile(boat)).toBe(false);
+});
+
+test('a replica that arrives as a snapshot gets vectors, and one that is removed leaves none', async () => {
+  const replica = await openMemoryStore({ directory: join(directory, 'replica') });
+  await filler({ vectors: replica.lateVectors });
+  const snapshot = [{ kind: 'store', memory: engine.get(space, parseMemoryId('ferry')) }] as const;
+  try {
+    replica.merge(snapshot);
+    await running!.fill();
+    replica.merge(snapshot);
+    expect([replica.lateVectors.missing(), inFile(boat)]).toEqual([0, true]);
+    await replica.removeSpace(space);
+    await running!.fill();
+    expect(inFile(boat)).toBe(false);
+  } finally {
+    await replica.close();
+  }
 });
 
 test('a vector of a client fixes the dimension of a space as ever, and the late ones give way', async () => {
