@@ -22,3 +22,12 @@ export function indexOf(memories: readonly Memory[], tuning: RecallTuning = {}):
   for (const memory of memories) index.add(memory);
   return index;
 }
+
+/** An index with enough questions to count as a conversation. They are too early to be neighbours of the memories. */
+export function conversationOf(memories: readonly Memory[], tuning: RecallTuning = {}): SpaceIndex {
+  const questions = Array.from({ length: 6 }, (_, at) => memoryWith(`asks${at}`, 'Zyx?', { whenMs: -8e15 }));
+  const index = indexOf([...questions, ...memories], tuning);
+  const recall = index.recall.bind(index);
+  index.recall = (cue, options) => recall({ afterMs: 0, ...cue }, options);
+  return index;
+}

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { anyText } from '../../test/any-text.js';
 import { analyse } from './analysis.js';
 
 /** Characters that affect where a word ends, and words with special rules. */
@@ -25,6 +26,27 @@ const piece = fc.oneof(
     'Ran',
     '?',
   ),
+  fc.constantFrom(
+    '.',
+    '/',
+    ':',
+    '@',
+    '\\',
+    '+',
+    '++',
+    '#',
+    'c',
+    'C',
+    'aB',
+    'ABcd',
+    'v',
+    '1.2',
+    'sha256',
+    'sha',
+    'aa',
+    'Aa',
+    'AA',
+  ),
   fc.string({ unit: 'binary-ascii', maxLength: 6 }),
 );
 const asciiText = fc.array(piece, { maxLength: 30, size: 'max' }).map((pieces) => pieces.join(''));
@@ -46,6 +68,15 @@ test('the analysis of one text does not affect the next', () => {
       const first = analyse(text);
       analyse(other);
       expect(analyse(text)).toEqual(first);
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test('composed and decomposed letters give the same terms, in any script', () => {
+  fc.assert(
+    fc.property(anyText, (text) => {
+      expect(analyse(text.normalize('NFD'))).toEqual(analyse(text.normalize('NFC')));
     }),
     { numRuns: 500 },
   );

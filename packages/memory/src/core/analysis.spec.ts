@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { analyse, analysisLimits, isQuestion, ownCopy } from './analysis.js';
+import { analyse, analysisLimits, isQuestion, searchableCharacters } from './analysis.js';
+import { ownCopy } from './word-term.js';
 import { wordsRememberedMax } from './words.js';
 
 const termsOf = (text: string): readonly string[] => analyse(text).terms;
@@ -26,12 +27,34 @@ describe('analysis of words', () => {
   });
 
   test('names of inherited object properties are ordinary words', () => {
-    expect(termsOf('constructor __proto__ toString')).toHaveLength(3);
+    expect(termsOf('constructor __proto__ valueof')).toHaveLength(3);
   });
 
   test('an empty text and punctuation have no words', () => {
     expect(termsOf('')).toEqual([]);
     expect(termsOf('… ?! → €')).toEqual([]);
+  });
+});
+
+describe('analysis of code', () => {
+  test.each([
+    ['sendGiftCard', 'send gift card sendgiftcard'],
+    ['SEND_GIFT_CARD', 'send gift card sendgiftcard'],
+    ['send-gift-card', 'send gift card sendgiftcard'],
+    ['XMLHttp URLs', 'xml http xmlhttp url'],
+    ['S3Client k8s sha256 500ms', 's3 client s3client k8s sha 256 sha256 500 ms 500ms'],
+    ['lib/main.rs', 'lib main libmain rs mainr'],
+    ['10.0.1.25', '10 10.0 10.0.1 25 10.0.1.25'],
+    ['v2.14', 'v 2 14 2.14 v2.14'],
+    ['C++, C# and C', 'c++ c# c'],
+    ['4f9a2c71be a+b #12', '4f9a2c71be b 12'],
+  ])('%s has the terms %s', (text, terms) => {
+    expect(termsOf(text).join(' ')).toBe(terms);
+  });
+
+  test('words behind encoded data are searchable', () => {
+    const bytes = Uint8Array.from({ length: 100_000 }, (_, at) => Math.imul(at * at, 0x9e3779b1) >>> 24);
+    expect(termsOf(`${Buffer.from(bytes).toString('base64')} lamp`).at(-1)).toBe('lamp');
   });
 });
 
@@ -71,13 +94,13 @@ describe('analysis of other languages', () => {
     expect(termsOf('Москва Αθήνα हिन्दी')).toEqual(['москва', 'αθηνα', 'हिन्दी']);
   });
 
-  test('Chinese and Japanese become pairs of neighbouring characters', () => {
-    expect(termsOf('京都大学')).toEqual(['京都', '都大', '大学']);
+  test('Chinese and Japanese become pairs of neighbouring characters, and single Han characters', () => {
+    expect(termsOf('京都大学')).toEqual(['京', '京都', '都', '都大', '大', '大学', '学']);
     expect(termsOf('茶')).toEqual(['茶']);
   });
 
   test('a character outside the basic plane is not split', () => {
-    expect(termsOf('𠮷野家')).toEqual(['𠮷野', '野家']);
+    expect(termsOf('𠮷野家')).toEqual(['𠮷', '𠮷野', '野', '野家', '家']);
   });
 });
 
@@ -128,6 +151,18 @@ test('no word of a long text is split between two pieces', () => {
   const numbers = Array.from({ length: 8_000 }, (_, each) => `${10_000_000 + each}`);
   expect(analyse(`é ${numbers.join(' ')} ?`)).toEqual({ terms: ['e', ...numbers], asks: true });
   expect(analyse(`é ${'🎈'.repeat(8_000)}`).terms).toEqual(['e', ...Array<string>(8_000).fill('🎈')]);
+});
+
+test.each(['word ', 'wörd ', 'aB_', '茶。'])('a text of %j says where its searchable part ends', (unit) => {
+  const text = `${`${unit} `.repeat(40_000)}`;
+  const end = searchableCharacters(text);
+  expect(end).toBeLessThan(text.length);
+  expect(termsOf(text.slice(0, end)).length).toBeGreaterThan(0.95 * analysisLimits.termsMax);
+  expect(searchableCharacters(text.slice(0, end))).toBe(end);
+});
+
+test.each(['a', 'a_', 'a-', 'aB', '1.', 'я', 'ก', "a'", '+'])('a megabyte of %j is analysed', (unit) => {
+  expect(termsOf(unit.repeat(2 ** 20 / unit.length)).length).toBeLessThanOrEqual(analysisLimits.termsMax);
 });
 
 test('a text of stop words is read only up to the maximum number of words', () => {

@@ -1,7 +1,7 @@
 import type { MemoryId } from '@engram/kernel';
 import { lengthFactor } from './bm25.js';
 import { rangeSize, type CountColumn } from './count-column.js';
-import type { CueWord } from './cue-words.js';
+import { bitOf, type CueWord } from './cue-words.js';
 import type { CueDates } from './date-match.js';
 import type { Evidence } from './evidence.js';
 import { grown } from './growable.js';
@@ -127,13 +127,13 @@ export class CommonWords implements LateMatches {
     if (this.#sources.length === 0 || evidence.knows(ordinal) || !evidence.mayAdmit(ordinal)) return 0;
     const length = this.#lengthFactor(this.#table.wordCount(ordinal));
     let match = 0;
-    let matched = 0;
+    let matched = -1;
     let row = 0;
     for (const { word, counts, share, relatedWeight } of this.#sources) {
-      if (ordinal >= counts.length || counts[ordinal] === 0 || (matched & (1 << word)) !== 0) continue;
-      matched |= 1 << word;
+      if (ordinal >= counts.length || counts[ordinal] === 0 || matched === word) continue;
+      matched = word;
       row ||= evidence.admit(ordinal);
-      if (relatedWeight === undefined) evidence.words[row]! |= 1 << word;
+      if (relatedWeight === undefined) evidence.words[row]! |= bitOf(word);
       else evidence.noteRelated(row, word, relatedWeight);
       const count = relatedWeight === undefined ? counts[ordinal]! : 1;
       match += share * (count / (count + length));

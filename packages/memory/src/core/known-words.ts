@@ -1,3 +1,4 @@
+import { connectors } from './compounds.js';
 import { wasmModule } from './web-assembly.js';
 import { hashFactors, slotLayout, termCacheBytes } from './words.js';
 
@@ -5,8 +6,8 @@ import { hashFactors, slotLayout, termCacheBytes } from './words.js';
  * Finds the words of an ASCII text in the slots of a `TermCache`, sixteen characters at a time. JavaScript takes several
  * times as long. This only saves time: whatever is not found here is left to the ordinary analysis.
  *
- * The text is cut into pieces of letters, digits, underscores and apostrophes. No word reaches over the end of a piece,
- * and the cache has only whole words, so a piece that it has is one word. The results are valid until the next text.
+ * The text is cut into pieces of letters, digits and what may join them. No compound reaches over the end of a piece,
+ * and the cache has only words that need no splitting, so a piece that it has is one word. The results are valid until the next text.
  */
 export class KnownWords {
   /** For the `TermCache`. */
@@ -81,7 +82,10 @@ const at = addressesOf(termCacheBytes, {
   masks: 32,
   stopWords: 32,
   totals: 16,
-  text: knownCharactersMax + 16,
+  /** Zeros, because each character is compared with the one before it. */
+  beforeText: 16,
+  text: knownCharactersMax + 32,
+  lowerCase: knownCharactersMax + 32,
   edges: 8 * piecesMax,
   unknown: 8 * piecesMax,
   terms: 4 * piecesMax,
@@ -96,17 +100,30 @@ function addressesOf<Name extends string>(first: number, bytes: Record<Name, num
 }
 
 const all = (byte: number): string => `i32.const ${byte}  i8x16.splat`;
-const isAmong = (first: string, count: number): string =>
-  `get sixteen  ${all(first.charCodeAt(0))}  i8x16.sub  ${all(count)}  i8x16.lt_u`;
+const isAmong = (first: string, count: number, of = 'sixteen'): string =>
+  `get ${of}  ${all(first.charCodeAt(0))}  i8x16.sub  ${all(count)}  i8x16.lt_u`;
+const isOneOf = (characters: string, of = 'sixteen'): string =>
+  [...characters]
+    .map((each, i) => `get ${of}  ${all(each.charCodeAt(0))}  i8x16.eq  ${i > 0 ? 'v128.or' : ''}`)
+    .join(' ');
+const isInWord = (of: string): string =>
+  `${isAmong('a', 26, of)}  ${isAmong('A', 26, of)}  v128.or  ${isAmong('0', 10, of)}  v128.or  ${isOneOf('_', of)}  v128.or`;
 const add = (variable: string, amount: string): string => `get ${variable}  ${amount}  i32.add  set ${variable}`;
+
+/** A capital that may begin a part of an identifier. It stays a capital, so that the cache does not have the piece. */
+const dividesWord = `
+  ${isAmong('a', 26, 'before')}  ${isAmong('A', 26, 'before')}  ${isAmong('a', 26, 'after')}  v128.and  v128.or`;
 
 /** Writes the letters in lower case, and notes where each piece begins and ends. */
 const findEdges = `
   get length  get zero  v128.store ${at.text}
   loop
     get index  v128.load ${at.text}  set sixteen
-    get index  ${isAmong('A', 26)}  ${all(32)}  v128.and  get sixteen  v128.or  tee sixteen  v128.store ${at.text}
-    ${isAmong('a', 26)}  ${isAmong('0', 10)}  v128.or  ${isAmong('_', 1)}  v128.or  ${isAmong("'", 1)}  v128.or
+    get index  v128.load ${at.text - 1}  set before
+    get index  v128.load ${at.text + 1}  set after
+    get index
+    ${isAmong('A', 26)}  ${dividesWord}  v128.andnot  ${all(32)}  v128.and  get sixteen  v128.or  v128.store ${at.lowerCase}
+    ${isOneOf(`${connectors}-`)}  ${isInWord('after')}  v128.and  ${isInWord('sixteen')}  v128.or  ${isOneOf("'+#")}  v128.or
     i8x16.bitmask  set inPiece
     ;; An edge is where a character differs in this from the one before it.
     get inPiece  i32.const 1  i32.shl  get wasInPiece  i32.or  get inPiece  i32.xor  i32.const 65535  i32.and  set edges
@@ -145,7 +162,7 @@ const noteWord = `
 const findPiece = `
   block
     get to  get from  i32.sub  i32.const 16  i32.lt_u  if
-      get from  v128.load ${at.text}
+      get from  v128.load ${at.lowerCase}
       get from  i32.const 16  i32.add  get to  i32.sub  v128.load ${at.masks}  v128.and  set key
       ${hashOfKey}  tee hash  i32.const ${slotLayout.probesMax}  i32.add  set hashEnd
       loop
@@ -172,7 +189,7 @@ const instantiate = wasmModule({
       ...['index', 'inPiece', 'wasInPiece', 'edges', 'edgesEnd', 'edge', 'from', 'to'],
       ...['hash', 'hashEnd', 'slot', 'word', 'isTerm', 'isNumbered', 'bitsAt', ...totals],
     ],
-    v128: ['zero', 'sixteen', 'key'],
+    v128: ['zero', 'before', 'sixteen', 'after', 'key'],
   },
   code: `
     i32.const 0  get zero  v128.store ${at.stopWords}

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { anyText, anyWord } from '../../test/any-text.js';
 import { memoryWith } from '../../test/memory-fixtures.js';
 import { MemoryTable } from './memory-table.js';
 import { resolveRecallTuning } from './options.js';
@@ -27,6 +28,7 @@ const common = fc
 const sentence = fc.array(common, { minLength: 1, maxLength: 14, size: 'max' }).map((list) => list.join(' '));
 const content = fc.oneof(
   sentence,
+  fc.tuple(sentence, anyText).map((texts) => texts.join(' ')),
   fc.constantFrom('tea cat dog', 'tea tea cat', 'Did the dog see the cat?'),
   fc.tuple(sentence, fc.constantFrom(1, 30)).map(([text, times]) => `${text} `.repeat(times)),
 );
@@ -62,6 +64,12 @@ const cue = fc.record(
 
 const anyCue = fc.oneof(
   { weight: 3, arbitrary: cue },
+  {
+    weight: 1,
+    arbitrary: fc
+      .array(fc.oneof(anyWord, common), { minLength: 1, maxLength: 100, size: 'max' })
+      .map((list) => ({ text: list.join(' ') })),
+  },
   { weight: 1, arbitrary: fc.tuple(cue, embedding).map(([rest, embedding]) => ({ ...rest, embedding })) },
   { weight: 1, arbitrary: fc.record({ embedding }) },
 );

@@ -18,6 +18,8 @@ test.each([
   ['𠮷野家で昼食', '𠮷野家', ['𠮷野家']],
   ['Shipped 👍🏽, then 🇳🇴🇸🇪', '👍 🇸🇪', ['👍🏽', '🇸🇪']],
   ['see <b>src/router</b>', 'router', ['router']],
+  ['Call sendGiftCard() first', 'gift card', ['sendGiftCard']],
+  ['Ported from C# to C++', 'C++', ['C++']],
   ['Nothing in common', 'ferry', []],
 ])('in %j, the cue %j matches %j', (content, cue, words) => {
   expect(wordsOf(content, cue)).toEqual(words);

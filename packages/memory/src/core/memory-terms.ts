@@ -1,8 +1,9 @@
-import { countWords, ownCopy, readText, type WordCounter } from './analysis.js';
+import { countWords, readText, type WordCounter } from './analysis.js';
 import type { Memory } from './memory.js';
 import { stopWordSetWords } from './stop-word-sets.js';
 import { TermCounts } from './term-counts.js';
 import { Vocabulary } from './vocabulary.js';
+import { ownCopy } from './word-term.js';
 import type { Word } from './words.js';
 
 /** What the index reads of a memory. */
@@ -107,7 +108,7 @@ interface TagTerms {
 const tagsKeptMax = 4_096;
 
 /** Bounds the time to add or remove a memory. The content alone has at most half as many. */
-const termsOfMemoryMax = 2 ** 14 - 1;
+const termsOfMemoryMax = 2 ** 16 - 1;
 
 const onlyDigits = /^\p{N}+$/u;
 

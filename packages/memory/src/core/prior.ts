@@ -12,7 +12,7 @@ export const noPrior: Prior = () => 1;
 
 /**
  * How likely a memory is the answer before its words are compared: a document prior (Kraaij, Westerveld & Hiemstra
- * 2002). The answer to a question is rarely a question, and often states when something happened. If a cue names a
+ * 2002). The answer to a question is rarely a question, and in a conversation it often states when something happened. If a cue names a
  * tag ("What did Anna paint?" and the tag "anna"), memories that have only other tags are rarely the answer. A memory
  * without tags is not reduced for that.
  */
@@ -20,7 +20,7 @@ export function priorOf(table: MemoryTable, tuning: ResolvedRecallTuning, text: 
   if (text === undefined) return noPrior;
   const asks = isQuestion(text);
   const question = asks ? tuning.questionShare : 1;
-  const undated = asks ? tuning.undatedShare : 1;
+  const undated = asks ? 1 - (1 - tuning.undatedShare) * table.conversationShare : 1;
   const hasNamedTag = namedTagsOf(table, text);
   return (ordinal) => {
     const kind = table.traits(ordinal);

@@ -1,6 +1,8 @@
 import { spread } from './activation.js';
-import { matchStopWords, matchWords } from './bm25.js';
+import { hasTerms } from './analysis.js';
+import { fittedTo, matchStopWords, matchWords } from './bm25.js';
 import { canBound, CommonWords } from './common-words.js';
+import { linkageOf } from './linkage.js';
 import { hitConfidence, resultConfidence } from './confidence.js';
 import {
   checkCue,
@@ -12,7 +14,7 @@ import {
   type RecallResult,
   type ScoreParts,
 } from './cue.js';
-import { cueWords, type CueWord } from './cue-words.js';
+import { bitOf, cueWords, shortCueCharactersMax, type CueWord } from './cue-words.js';
 import { datesOf, matchDates } from './date-match.js';
 import { withAssociations } from './deprecated.js';
 import { Evidence } from './evidence.js';
@@ -55,7 +57,7 @@ import { weightsOf, type Weights } from './weights.js';
  */
 export function recall(
   table: MemoryTable,
-  tuning: ResolvedRecallTuning,
+  configured: ResolvedRecallTuning,
   given: Cue,
   options: RecallOptions,
   readsAll = false,
@@ -72,13 +74,15 @@ export function recall(
   try {
     evidence.begin(table, admits);
     const { text = '', embedding } = cue;
+    const isLong = text.length > shortCueCharactersMax;
+    const tuning = fittedTo(table, configured, isLong);
     const words = cueWords(table, tuning, text);
     const dates = datesOf(table, tuning, text);
     const skips = table.postings.hasColumns && embedding === undefined && canBound(tuning) && !readsAll;
     const common = new CommonWords(table, tuning, skips ? words : [], dates, evidence);
 
     const shares =
-      words.length > 0
+      words.length > 0 || hasTerms(text)
         ? matchWords(table, tuning, words, evidence, (term) => common.postingsOf(term))
         : matchStopWords(table, tuning, text, evidence);
     const tagged = rarestTermOf(table, cue);
@@ -92,7 +96,10 @@ export function recall(
     if (readsAll) for (let ordinal = 0; ordinal < table.ordinalsEnd; ordinal++) read(ordinal);
     matchDates(table, tuning, dates, evidence, read);
     const { seeds, unreadMost } = strongest(table, weights, tuning.seedsMax, late);
-    spread(table, tuning, seeds, { ...weights, words: shares }, evidence, read);
+    if (!isLong && tuning.neighbourWeight > 0) {
+      const linkage = linkageOf(table, seeds, words, evidence, read);
+      spread(table, tuning, linkage, seeds, { ...weights, words: shares }, evidence, read);
+    }
     return bestOf(table, words, weights, options, late, unreadMost);
   } finally {
     evidence.clear();
@@ -196,8 +203,8 @@ function bestOf(
 function termsOf(table: MemoryTable, words: readonly CueWord[], row: number): string[] {
   return words
     .flatMap(({ term, related }, at) => {
-      if ((evidence.words[row]! >> at) & 1) return [term!];
-      return (evidence.relatedWords[row]! >> at) & 1 ? related.map((other) => other.term) : [];
+      if (bitOf(at) === 0 || (evidence.words[row]! & bitOf(at)) !== 0) return [term!];
+      return (evidence.relatedWords[row]! & bitOf(at)) !== 0 ? related.map((other) => other.term) : [];
     })
     .map((term) => table.vocabulary.key(term));
 }

@@ -40,12 +40,12 @@ test('the constructor refuses a tuning out of range', () => {
 });
 
 test('a memory of the maximum size is accepted, and its first words are searchable', () => {
-  const content = Array.from({ length: 150_000 }, (_, i) => `w${i}`)
+  const content = Array.from({ length: 150_000 }, (_, i) => `${i}`)
     .join(' ')
-    .slice(0, 1_048_576);
+    .padEnd(1_048_576);
   const index = indexOf([memoryWith('long', content)]);
   const find = (text: string): number => index.recall({ text }, { limit: 1 }).hits.length;
-  expect([find('w8000'), find('w9000')]).toEqual([1, 0]);
+  expect([find('32000'), find('33000')]).toEqual([1, 0]);
 });
 
 test('adding and removing memories repeatedly does not increase the size', () => {

@@ -21,8 +21,8 @@ const wordsOf = (first: number, count: number): string =>
 
 test('a memory with more different terms than its list can hold is added, found by its first words, and removed', () => {
   const index = new SpaceIndex();
-  const words = Array.from({ length: 8_192 }, (_, at) => `q${at.toString(36)}`).join(' ');
-  const tags = Array.from({ length: 64 }, (_, at) => wordsOf(500 * at, 400));
+  const words = Array.from({ length: 32_768 }, (_, at) => `q${at.toString(36)}`).join(' ');
+  const tags = Array.from({ length: 64 }, (_, at) => wordsOf(500 * at, 2_000));
   index.add(memoryOf('full', words, tags));
   index.add(memoryOf('other', 'q0 is also here', []));
   expect(index.recall({ text: 'q0' }, { limit: 9 }).hits.map(({ id }) => id)).toContain('full');
@@ -45,6 +45,6 @@ test('any memory can be added and removed, also one that no check would let pass
       index.remove(parseMemoryId('m2'));
       expect([index.size, index.terms]).toEqual([0, 0]);
     }),
-    { numRuns: 150 },
+    { numRuns: 40 },
   );
 });

@@ -5,15 +5,15 @@ import { UnreadTexts } from './unread-texts.js';
 
 test('a space reads the texts of new memories together, at the latest when it is asked', () => {
   const index = new SpaceIndex();
-  for (let i = 0; i < 63; i++) index.add(memoryWith(`m${i}`, `word${i}`));
+  for (let i = 0; i < 63; i++) index.add(memoryWith(`m${i}`, `w${i}`));
   expect(index.terms).toBe(0);
-  expect(index.recall({ text: 'word7' }, { limit: 1 }).hits).toHaveLength(1);
+  expect(index.recall({ text: 'w7' }, { limit: 1 }).hits).toHaveLength(1);
   expect(index.terms).toBe(63);
 });
 
 test('a space does not keep many texts or long ones', () => {
   const index = new SpaceIndex();
-  for (let i = 0; i < 64; i++) index.add(memoryWith(`m${i}`, `word${i}`));
+  for (let i = 0; i < 64; i++) index.add(memoryWith(`m${i}`, `w${i}`));
   expect(index.terms).toBe(64);
   index.add(memoryWith('long', 'lighthouse '.repeat(2_000)));
   expect(index.terms).toBe(65);

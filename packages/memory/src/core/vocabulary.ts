@@ -1,4 +1,5 @@
-import { ownCopy } from './analysis.js';
+import { LookAlikes } from './look-alikes.js';
+import { ownCopy } from './word-term.js';
 import type { Word } from './words.js';
 
 /** What a term stands for. A field is a key of the metadata with its value. */
@@ -21,6 +22,7 @@ export class Vocabulary {
   readonly #numbers: Record<TermKind, Map<string, number>> = { word: new Map(), tag: new Map(), field: new Map() };
   readonly #keys: string[] = [];
   readonly #free: number[] = [];
+  readonly lookAlikes = new LookAlikes(this.#keys, this.#numbers.word);
   /** Unique among all vocabularies. A new one for each number that is released, because words may remember it. */
   #edition = ++editions;
 
@@ -52,6 +54,7 @@ export class Vocabulary {
     const own = kind === 'word' ? text : ownCopy(text);
     this.#keys[number] = prefixes[kind] + own;
     this.#numbers[kind].set(own, number);
+    if (kind === 'word') this.lookAlikes.added(number, own);
     return number;
   }
 
@@ -68,6 +71,7 @@ export class Vocabulary {
     const key = this.#keys[number]!;
     const kind = kindOf(key);
     this.#numbers[kind].delete(key.slice(prefixes[kind].length));
+    if (kind === 'word') this.lookAlikes.removed(number, key);
     this.#keys[number] = '';
     this.#free.push(number);
     this.#edition = ++editions;

@@ -1,0 +1,31 @@
+import { readText } from './analysis.js';
+
+/** A distinct term of a cue. */
+export interface CueTerm {
+  readonly text: string;
+  /** It only ever occurs as an extra (see `VisitWord`). */
+  isExtra: boolean;
+  /** The compounds of the cue that it is a part of: "github" for the "git" of "GitHub". */
+  readonly wholes: string[];
+}
+
+/** The terms of a cue, in the order of their first occurrence. */
+export function cueTerms(text: string): CueTerm[] {
+  const terms = new Map<string, CueTerm>();
+  /** The words so far; undefined for a stop word. */
+  const read: (CueTerm | undefined)[] = [];
+  readText(text, ({ term: text, stopWord }, parts) => {
+    let term = terms.get(text);
+    if (term === undefined && stopWord === undefined) terms.set(text, (term = { text, isExtra: true, wholes: [] }));
+    if (parts === undefined) {
+      read.push(term);
+      if (term !== undefined) term.isExtra = false;
+    } else if (term !== undefined && parts > 0) {
+      for (const part of read.slice(-parts))
+        if (part !== undefined && part.wholes.length < wholesMax) part.wholes.push(text);
+    }
+  });
+  return [...terms.values()];
+}
+
+const wholesMax = 4;

@@ -1,0 +1,134 @@
+import { TermChains } from './term-chains.js';
+
+/** Which terms may stand for a word. Each kind includes the ones before it. */
+export type Likeness = 'beginning' | 'ending' | 'typo';
+
+/** Fewer terms are compared one by one, so that a small space needs no index. */
+const indexedFrom = 256;
+/** A beginning or ending that more terms share says nothing, and is not followed. */
+const sharersMax = 8_192;
+/** A hash is known by this many characters, as in git. */
+const hashCharacters = 7;
+const typoCharactersMin = 5;
+const typoCloseness = 0.8;
+/** Three letters, such as "env" for "environment", fit many words. */
+const abbreviationCloseness = 0.5;
+/** The end of a compound, or a word behind a particle, is less often the same word than a beginning is. */
+const endingShare = 0.8;
+
+/**
+ * Finds the terms of a space that look like a word: other endings of it in any language, abbreviations, compounds that end
+ * with it, and typos. What it finds depends only on the set of terms.
+ */
+export class LookAlikes {
+  readonly #texts: readonly string[];
+  readonly #numbers: ReadonlyMap<string, number>;
+  #index: { readonly beginnings: TermChains; readonly endings: TermChains } | undefined;
+
+  /** The terms by their numbers, and the numbers of all words. */
+  constructor(texts: readonly string[], numbers: ReadonlyMap<string, number>) {
+    this.#texts = texts;
+    this.#numbers = numbers;
+  }
+
+  added(term: number, text: string): void {
+    if (this.#index !== undefined) {
+      if (!isComparable(text)) return;
+      this.#index.beginnings.add(beginningOf(text), term);
+      if (!hasDigit(text)) this.#index.endings.add(endingOf(text), term);
+    } else if (this.#numbers.size >= indexedFrom) {
+      this.#index = { beginnings: new TermChains(), endings: new TermChains() };
+      for (const [each, number] of this.#numbers) this.added(number, each);
+    }
+  }
+
+  removed(term: number, text: string): void {
+    if (this.#index === undefined || !isComparable(text)) return;
+    this.#index.beginnings.remove(beginningOf(text), term);
+    if (!hasDigit(text)) this.#index.endings.remove(endingOf(text), term);
+  }
+
+  /** The closeness of each such term, in (0,1]. */
+  of(word: string, likeness: Likeness): Map<number, number> {
+    const found = new Map<number, number>();
+    if (!isComparable(word)) return found;
+    const isHash = hasDigit(word);
+    const compare = (term: number | undefined): void => {
+      const other = term === undefined ? word : this.#texts[term]!;
+      if (other === word) return;
+      const closeness = isHash ? hashCloseness(word, other) : closenessOf(word, other, likeness);
+      if (closeness > 0 && isComparable(other) && isHash === hasDigit(other)) found.set(term!, closeness);
+    };
+    if (this.#index === undefined) {
+      for (const term of this.#numbers.values()) compare(term);
+      return found;
+    }
+    this.#index.beginnings.each(beginningOf(word), sharersMax, compare);
+    if (isHash || likeness === 'beginning') return found;
+    this.#index.endings.each(endingOf(word), sharersMax, compare);
+    if (likeness === 'typo') for (const corrected of earlySlips(word)) compare(this.#numbers.get(corrected));
+    return found;
+  }
+
+  get bytes(): number {
+    return this.#index === undefined ? 0 : this.#index.beginnings.bytes + this.#index.endings.bytes;
+  }
+}
+
+/** Not numbers, pairs of words, pictographs or the character pairs of scripts without blanks. */
+const comparable = /^(?:[a-z\u0080-\u0dff\u10a0-\u10ff\u1200-\u139f]{3,}|(?=.*[a-z])[a-z\d]{7,})$/;
+const digit = /\d/;
+const isComparable = (text: string): boolean => comparable.test(text);
+const hasDigit = (text: string): boolean => digit.test(text);
+
+const beginningOf = (text: string): number => keyOf(text, 0, hasDigit(text) ? hashCharacters : 3);
+const endingOf = (text: string): number => keyOf(text, text.length - 3, text.length);
+
+function keyOf(text: string, from: number, to: number): number {
+  let key = 0;
+  for (let at = from; at < to; at++) key = (Math.imul(key, 1_021) + text.charCodeAt(at)) & 0x3fffffff;
+  return key;
+}
+
+function hashCloseness(word: string, other: string): number {
+  return word.startsWith(other) || other.startsWith(word) ? 1 : 0;
+}
+
+function closenessOf(word: string, other: string, likeness: Likeness): number {
+  const longer = Math.max(word.length, other.length);
+  const shorter = Math.min(word.length, other.length);
+  let first = 0;
+  while (first < shorter && word.charCodeAt(first) === other.charCodeAt(first)) first++;
+  let last = 0;
+  while (last < shorter && word.charCodeAt(word.length - 1 - last) === other.charCodeAt(other.length - 1 - last))
+    last++;
+
+  // Hebrew, Arabic and the scripts of India write few vowels as letters, so three letters say as much as four.
+  const least = word.charCodeAt(0) >= 0x590 ? 3 : 4;
+  // A short word is inside many long ones by chance.
+  if (other.length <= least && word.length >= 2 * other.length) return 0;
+  const byShared = (shared: number): number => Math.min(1, shared / longer + 0.2);
+  let closeness = first >= least && (first === shorter || 2 * first > longer) ? byShared(first) : 0;
+  if (likeness === 'beginning') return closeness;
+  if (last >= least && last === shorter) closeness = Math.max(closeness, endingShare * byShared(last));
+  if (likeness === 'ending') return closeness;
+  if (word.length === 3 && first === 3) return closeness || abbreviationCloseness;
+  return isTypo(word, other, first, last) ? Math.max(closeness, typoCloseness) : closeness;
+}
+
+/** One letter is wrong, missing or too many, or two are swapped. The words share `first` and `last` letters. */
+function isTypo(word: string, other: string, first: number, last: number): boolean {
+  const { length } = word;
+  if (length < typoCharactersMin || Math.abs(length - other.length) > 1) return false;
+  if (length !== other.length) return first + last >= Math.min(length, other.length);
+  // With a wrong letter in the middle of five, too little is left to tell the word.
+  if (first + last === length - 1) return first >= 3 || last >= 3;
+  return first + last === length - 2 && word[first] === other[first + 1] && word[first + 1] === other[first];
+}
+
+/** The corrections that may change both the first and the last three letters of a word. */
+function earlySlips(word: string): string[] {
+  if (word.length < typoCharactersMin) return [];
+  const swapped = (at: number): string => word.slice(0, at) + word[at + 1]! + word[at]! + word.slice(at + 2);
+  return [swapped(1), swapped(2), word.slice(0, 2) + word.slice(3)];
+}
