@@ -51,12 +51,13 @@ const piece = fc.oneof(
 );
 const asciiText = fc.array(piece, { maxLength: 30, size: 'max' }).map((pieces) => pieces.join(''));
 
-test('ASCII text gives the same terms alone and next to another alphabet', () => {
-  // The other alphabet makes `readText` use the Unicode patterns instead of the ASCII scanner.
+test('ASCII text gives the same terms as its full-width form', () => {
+  // Such a text is one token, so the patterns find its words instead of the ASCII scanner.
+  const fullWidth = (text: string): string =>
+    text.replace(/[!-~]/g, (each) => String.fromCharCode(each.charCodeAt(0) + 0xfee0)).replaceAll(' ', '\u00a0');
   fc.assert(
     fc.property(asciiText, (text) => {
-      const { terms } = analyse(text);
-      expect(analyse(`${text} ж`)).toMatchObject({ terms: [...terms, 'ж'] });
+      expect(analyse(fullWidth(text)).terms).toEqual(analyse(text).terms);
     }),
     { numRuns: 2_000 },
   );

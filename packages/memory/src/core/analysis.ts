@@ -1,7 +1,8 @@
-import { connectors, splitCompound, type TakeWord } from './compounds.js';
+import { connectors } from './compounds.js';
 import { folded } from './folding.js';
 import { KnownWords } from './known-words.js';
-import { splitUnspaced, takeSyllablePairs, unspacedCharacters, unspacedRun } from './unspaced.js';
+import { plainWord, Tokens } from './tokens.js';
+import { takeSyllablePairs } from './unspaced.js';
 import { wordOf } from './word-term.js';
 import { TermCache, type Word } from './words.js';
 
@@ -20,8 +21,6 @@ export const analysisLimits = {
   wordsMax: 65_536,
   /** Longer words (encoded data, mostly) are cut to this many characters. */
   wordCharactersMax: 64,
-  /** The same for an identifier, path or address. */
-  compoundCharactersMax: 4_096,
 } as const;
 
 /**
@@ -49,15 +48,17 @@ export function analyse(text: string): Analysis {
  * Returns whether the text ends in a question mark.
  */
 export function readText(text: string, visit: VisitWord): boolean {
-  new Reading(visit).read(text);
-  return beyondAscii.test(text.slice(-64)) ? questionAtEnd.test(folded(text.slice(-64)).slice(-16)) : asciiAsks(text);
+  const reading = new Reading(visit);
+  reading.read(text, 0, text.length);
+  takeSyllablePairs(text, (term, parts) => reading.take(words.readTerm(term), parts));
+  return questionAtEnd.test(text.slice(-16));
 }
 
 /** How many characters at the start of a text a recall can find: all of them, unless it exceeds `analysisLimits`. */
 export function searchableCharacters(text: string): number {
   // Folding can turn one character into several words, but not into this many.
   if (text.length < analysisLimits.termsMax / 16) return text.length;
-  return new Reading(() => {}).read(text);
+  return new Reading(() => {}).read(text, 0, text.length);
 }
 
 /** Receives the words of a text in no particular order, most of them as numbers. */
@@ -80,7 +81,7 @@ export function countWords(text: string, vocabulary: number, counter: WordCounte
   for (let i = 0; i < unnumberedEnd; i++) counter.add(words.readSlot(unnumbered[i]!));
   if (unknownEnd > 0) {
     const reading = new Reading(counter.add);
-    for (let i = 0; i < unknownEnd; i += 2) reading.readAscii(text, unknown[i]!, unknown[i + 1]!);
+    for (let i = 0; i < unknownEnd; i += 2) reading.read(text, unknown[i]!, unknown[i + 1]!);
   }
   return asciiAsks(text);
 }
@@ -99,7 +100,7 @@ export function hasTerms(text: string): boolean {
   return any;
 }
 
-const questionAtEnd = /[?\uff1f\u061f]["'\u201d\u2019)\]\s]*$/;
+const questionAtEnd = /[?\uff1f\u061f\u2047\u2049]["'\u201d\u2019)\]\uff09\u300d\s]*$/;
 const asksFromTheStart =
   /^\s*(?:who|whom|whose|what|when|where|which|why|how|is|are|was|were|do|does|did|can|could|has|have|had|will|would|should)\b/i;
 
@@ -114,131 +115,86 @@ export function isQuestion(text: string): boolean {
 
 const known = new KnownWords();
 const words = new TermCache(wordOf, known.slots);
+const tokens = new Tokens(readFoldedWord);
+
+/** Only words that need no splitting get one of the slots that `KnownWords` reads. */
+function readFoldedWord(written: string): Word {
+  const cut = written.slice(0, analysisLimits.wordCharactersMax);
+  return plainWord.test(cut) ? words.readWritten(cut) : words.readOther(cut);
+}
 
 const beyondAscii = /[^\0-\x7f]/;
-const inWord = String.raw`[[\p{L}\p{N}\p{M}_]--[${unspacedCharacters}]]`;
-const joint = `[${`-${connectors}`.replace(/./g, '\\$&')}]`;
-/** Words that are joined by single characters, with the signs of C++ or C# at their end. */
-const compound = String.raw`${inWord}+(?:(?:${joint}|'(?!\d|_))${inWord}+){0,63}(?:(?<=[A-Za-z])(?:\+\+|#)(?![\w+#]))?`;
-const compoundHere = new RegExp(compound, 'vy');
-/** The two letters of a flag only have a meaning together. */
-const token = new RegExp(
-  String.raw`(${compound})|(${unspacedRun})|\p{Regional_Indicator}{2}|\p{Extended_Pictographic}`,
-  'gv',
-);
-/** What needs no splitting. Only such words are kept in the slots that `KnownWords` reads. */
-const plainWord = /^(?:\p{Lu}*|\p{Lu}?[^\p{Lu}\p{ASCII}]*|[A-Z]?[a-z']*|\d+)$/u;
-/** Latin, Greek and Cyrillic are cut from other alphabets: "בDocker". */
-const scriptChange = /(?<=[A-Za-z])(?=[\u0530-\u1cff])|(?<=[\u0530-\u1cff])(?=[A-Za-z])/;
 
-const lower = 1;
-const capital = 2;
-/** May continue a word in some other way. */
-const joining = 3;
-const kinds = Uint8Array.from({ length: 128 }, (_, code) => {
+/** The kinds of characters. A boundary is in no token, and a joint is not at the start of one. */
+const [boundary, joint, lower, capital, digit, other] = [0, 1, 2, 3, 4, 5];
+const asciiKinds = Uint8Array.from({ length: 128 }, (_, code) => {
   const character = String.fromCharCode(code);
   if (/[a-z]/i.test(character)) return code >= 97 ? lower : capital;
-  return /[\w'+#-]/.test(character) || connectors.includes(character) ? joining : 0;
+  if (/\w/.test(character)) return character === '_' ? other : digit;
+  return `'+#-${connectors}`.includes(character) ? joint : boundary;
 });
-const startsWord = Uint8Array.from({ length: 128 }, (_, code) => Number(/\w/.test(String.fromCharCode(code))));
 
-/** Folding can make a text eighteen times as long, and most of a long text is never read. So it runs in pieces. */
-const pieceCharacters = 1_024;
-const blank = /[\s\u3001\u3002]/g;
+/** Beyond ASCII, only the blank, commas and full stop of Chinese and Japanese are known as boundaries here. */
+function kindOf(code: number): number {
+  if (code < 128) return asciiKinds[code]!;
+  return (code >= 0x3000 && code <= 0x3002) || code === 0xff0c ? boundary : other;
+}
+
+/** Folding can make a token eighteen times as long, and most of a long text is never read. So a long token is cut. */
+const tokenCharactersMax = 16_384;
+const fullStop = 46;
 
 /** Reads one text, as far as `analysisLimits` allow. */
 class Reading {
   readonly #visit: VisitWord;
   #termsLeft: number = analysisLimits.termsMax;
   #wordsLeft: number = analysisLimits.wordsMax;
-  #isCut = false;
 
   constructor(visit: VisitWord) {
     this.#visit = visit;
   }
 
-  /** Returns the number of characters up to which no word was left out. */
-  read(text: string): number {
-    if (!beyondAscii.test(text)) return this.readAscii(text, 0, text.length);
-    for (let at = 0; at < text.length; ) {
-      const end = pieceEnd(text, at);
-      const piece = folded(text.slice(at, end));
-      if (beyondAscii.test(piece)) this.#readFolded(piece);
-      else this.readAscii(piece, 0, piece.length);
-      takeSyllablePairs(text.slice(at, end), piece, this.#takeTerm);
-      if (this.#isCut) return at;
-      at = end;
-    }
-    return text.length;
-  }
-
-  /** Finds the same words as `#readFolded`, several times as fast. Most texts are ASCII, and most words only letters. */
-  readAscii(text: string, start: number, end: number): number {
+  /** Reads the characters from `start` up to `end`. Returns the index up to which no word was left out. */
+  read(text: string, start: number, end: number): number {
     const { letters } = words;
-    for (let at = start; at < end; at++) {
+    for (let at = start; at < end; ) {
       let code = text.charCodeAt(at);
-      if (startsWord[code] === 0) continue;
+      let kind = kindOf(code);
+      if (kind <= joint) {
+        at++;
+        continue;
+      }
       const from = at;
-      if (kinds[code] !== joining) {
+      if (kind !== other) {
+        const continuing = kind === digit ? digit : lower;
         do {
           letters[at - from] = code | 32;
           code = ++at < end ? text.charCodeAt(at) : 0;
-        } while (kinds[code] === lower);
+          kind = kindOf(code);
+        } while (kind === continuing);
       }
-      const endsHere =
-        kinds[code] === 0 ||
-        (startsWord[code] === 0 && (at + 1 >= end || text.charCodeAt(at + 1) <= 32) && code !== 35);
-      if (endsHere && at - from <= analysisLimits.wordCharactersMax) {
-        this.#take(words.read(text, from, at));
+      const plainEnd = at;
+      const last = Math.min(end, from + tokenCharactersMax);
+      while (at < last && kindOf(text.charCodeAt(at)) !== boundary) at++;
+      if (at < end && isHighSurrogate(text.charCodeAt(at - 1))) at++;
+      const to = text.charCodeAt(at - 1) === fullStop ? at - 1 : at;
+      if (to === plainEnd && to - from <= analysisLimits.wordCharactersMax) {
+        if (!this.take(words.read(text, from, to))) return from;
       } else {
-        compoundHere.lastIndex = from;
-        const [written] = compoundHere.exec(text)!;
-        at = from + written.length - 1;
-        this.#readCompound(written);
+        for (const word of tokens.wordsOf(text.slice(from, to))) if (!this.take(word, word.parts)) return from;
       }
-      if (this.#isCut) return from;
     }
     return end;
   }
 
-  #readFolded(text: string): void {
-    for (const [written, isCompound, isUnspaced] of text.matchAll(token)) {
-      if (isCompound !== undefined) for (const each of written.split(scriptChange)) this.#readCompound(each);
-      else if (isUnspaced !== undefined) splitUnspaced(written, this.#takeTerm);
-      else this.#takeTerm(written);
-      if (this.#isCut) return;
-    }
+  /** Returns false, without a visit, if a limit is reached. */
+  take(word: Word, parts?: number): boolean {
+    if (this.#wordsLeft === 0 || (this.#termsLeft === 0 && word.stopWord === undefined)) return false;
+    this.#wordsLeft--;
+    if (word.stopWord === undefined) this.#termsLeft--;
+    this.#visit(word, parts);
+    return true;
   }
-
-  #readCompound(written: string): void {
-    if (plainWord.test(written)) this.#takeWritten(written);
-    else splitCompound(written.slice(0, analysisLimits.compoundCharactersMax), this.#takeWritten);
-  }
-
-  readonly #takeWritten: TakeWord = (written, parts) => this.#take(readFoldedWord(written), parts);
-
-  readonly #takeTerm: TakeWord = (term, parts) => this.#take(words.readTerm(term), parts);
-
-  #take(word: Word, parts?: number): void {
-    const isTerm = word.stopWord === undefined;
-    this.#isCut ||= this.#wordsLeft-- === 0 || (isTerm && this.#termsLeft-- === 0);
-    if (!this.#isCut) this.#visit(word, parts);
-  }
-}
-
-function readFoldedWord(written: string): Word {
-  const cut = written.slice(0, analysisLimits.wordCharactersMax);
-  return cut !== '' && plainWord.test(cut) ? words.readWritten(cut) : words.readOther(cut);
-}
-
-/** The end of a piece: the next blank, if there is one within another piece length, so that no word is cut. */
-function pieceEnd(text: string, from: number): number {
-  if (text.length - from <= pieceCharacters) return text.length;
-  blank.lastIndex = from + pieceCharacters;
-  const found = blank.exec(text.slice(0, from + 16 * pieceCharacters))?.index;
-  const end = found ?? Math.min(text.length, from + 16 * pieceCharacters);
-  // Do not split a surrogate pair.
-  return isHighSurrogate(text.charCodeAt(end - 1)) ? end + 1 : end;
 }
 
 const isHighSurrogate = (unit: number): boolean => unit >= 0xd800 && unit < 0xdc00;

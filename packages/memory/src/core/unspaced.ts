@@ -1,4 +1,5 @@
 import type { TakeWord } from './compounds.js';
+import { folded } from './folding.js';
 
 // Ranges of code points, so that the terms do not depend on the dictionaries or the Unicode version of a runtime.
 const han = String.raw`\u3005-\u3007\u3400-\u4dbf\u4e00-\u9fff\uf900-\ufaff\u{20000}-\u{3ffff}`;
@@ -34,10 +35,12 @@ export function splitUnspaced(run: string, take: TakeWord): void {
 
 /** The vowels with a horn, a hook or a dot below, composed or not. */
 const vietnamese = /[\u01a0\u01a1\u01af\u01b0\u1ea0-\u1ef9]|[aeiouyAEIOUY][\u0309\u031b\u0323]/;
+const pairedCharactersMax = 16_384;
 const syllablePair = /\b([a-z]{1,6}) (?=([a-z]{1,6})\b)/g;
 
 /** Vietnamese has a blank after each syllable, and most words have two. */
-export function takeSyllablePairs(written: string, folded: string, take: TakeWord): void {
-  if (!vietnamese.test(written)) return;
-  for (const [, first, second] of folded.toLowerCase().matchAll(syllablePair)) take(`${first} ${second}`, 0);
+export function takeSyllablePairs(text: string, take: TakeWord): void {
+  const start = text.slice(0, pairedCharactersMax);
+  if (!vietnamese.test(start)) return;
+  for (const [, first, second] of folded(start).toLowerCase().matchAll(syllablePair)) take(`${first} ${second}`, 0);
 }
