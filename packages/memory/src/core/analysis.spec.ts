@@ -90,8 +90,8 @@ describe('analysis of other languages', () => {
     expect(termsOf('ΟΔΟΣ')).toEqual(termsOf('οδός'));
   });
 
-  test('words of other alphabets are only lower-cased', () => {
-    expect(termsOf('Москва Αθήνα हिन्दी')).toEqual(['москва', 'αθηνα', 'हिन्दी']);
+  test('words of other alphabets are lower-cased, and Cyrillic ones lose their last vowel', () => {
+    expect(termsOf('Москва Αθήνα हिन्दी')).toEqual(['москв', 'αθηνα', 'हिंदी']);
   });
 
   test('Chinese and Japanese become pairs of neighbouring characters, and single Han characters', () => {

@@ -142,7 +142,11 @@ function kindOf(code: number): number {
 
 /** Folding can make a token eighteen times as long, and most of a long text is never read. So a long token is cut. */
 const tokenCharactersMax = 16_384;
-const fullStop = 46;
+const [quote, hyphen, fullStop] = [34, 45, 46];
+
+function isHebrewQuote(text: string, at: number): boolean {
+  return text.charCodeAt(at) === quote && text.charCodeAt(at - 1) >> 6 === 0x5d0 >> 6;
+}
 
 /** Reads one text, as far as `analysisLimits` allow. */
 class Reading {
@@ -174,14 +178,15 @@ class Reading {
         } while (kind === continuing);
       }
       const plainEnd = at;
+      const first = from > start && text.charCodeAt(from - 1) === hyphen ? from - 1 : from;
       const last = Math.min(end, from + tokenCharactersMax);
-      while (at < last && kindOf(text.charCodeAt(at)) !== boundary) at++;
+      while (at < last && (kindOf(text.charCodeAt(at)) !== boundary || isHebrewQuote(text, at))) at++;
       if (at < end && isHighSurrogate(text.charCodeAt(at - 1))) at++;
       const to = text.charCodeAt(at - 1) === fullStop ? at - 1 : at;
-      if (to === plainEnd && to - from <= analysisLimits.wordCharactersMax) {
+      if (first === from && to === plainEnd && to - from <= analysisLimits.wordCharactersMax) {
         if (!this.take(words.read(text, from, to))) return from;
       } else {
-        for (const word of tokens.wordsOf(text.slice(from, to))) if (!this.take(word, word.parts)) return from;
+        for (const word of tokens.wordsOf(text.slice(first, to))) if (!this.take(word, word.parts)) return from;
       }
     }
     return end;

@@ -22,7 +22,7 @@ const isEncoded = /^\D*\d+[^\d.]+\d+[^\d.]+\d/;
  *
  *   refreshAccessToken   refresh, Access, Token; extra: refreshAccessToken, like refresh_access_token
  *   auth/token.ts        auth, token, ts; extras: authtoken, tokents
- *   v18.17.1             v, 18, 17; extras: 18.17, 18.17.1, v18.17.1
+ *   v18.17.1             v, 18, 17, 18.17.1; extras: 18.17, v18.17.1
  *   C++                  C++
  */
 export function splitCompound(compound: string, take: TakeWord): void {
@@ -73,11 +73,15 @@ function splitVersion(version: string, take: TakeWord): number {
   const [first = '', ...others] = version.split('.');
   take(first);
   let beginning = first;
-  for (const number of others) {
+  let words = 1;
+  for (const [at, number] of others.entries()) {
+    const isLast = at === others.length - 1;
     if (number.length > 1) take(number);
-    take((beginning += `.${number}`), 0);
+    // The whole is no extra: a match without it is another version.
+    take((beginning += `.${number}`), isLast ? undefined : 0);
+    words += Number(number.length > 1) + Number(isLast);
   }
-  return 1 + others.filter((number) => number.length > 1).length;
+  return words;
 }
 
 /** Numbers stay apart: 1-2 is not 12. */

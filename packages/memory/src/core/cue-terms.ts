@@ -14,7 +14,7 @@ export function cueTerms(text: string): CueTerm[] {
   const terms = new Map<string, CueTerm>();
   /** The words so far; undefined for a stop word. */
   const read: (CueTerm | undefined)[] = [];
-  readText(text, ({ term: text, stopWord }, parts) => {
+  readText(withoutRuntimeFrames(text), ({ term: text, stopWord }, parts) => {
     let term = terms.get(text);
     if (term === undefined && stopWord === undefined) terms.set(text, (term = { text, isExtra: true, wholes: [] }));
     if (parts === undefined) {
@@ -29,3 +29,15 @@ export function cueTerms(text: string): CueTerm[] {
 }
 
 const wholesMax = 4;
+
+const runtimeFrame = /^\s*at .{0,200}?(?:\bnode:|java\.base\/)/;
+
+/** Every trace of Node or Java has these frames, so their words would find the same memories for any error. */
+function withoutRuntimeFrames(text: string): string {
+  if (!text.includes('\n')) return text;
+  const rest = text
+    .split('\n')
+    .filter((line) => !runtimeFrame.test(line))
+    .join('\n');
+  return rest.trim() === '' ? text : rest;
+}

@@ -89,6 +89,8 @@ const letters = /^[a-z\u0370-\u0dff]+$/;
 /** An extra repeats what its parts say. Other languages have no list of stop words, but theirs are short too. */
 function emphasisOf({ text, isExtra }: CueTerm, isForeign: boolean): number {
   if (isExtra) return text.length === 1 ? 0.7 : 0.5;
+  // A whole version or address outweighs its beginnings, which its siblings share.
+  if (text.includes('.')) return 2;
   return isForeign && text.length < 6 && letters.test(text) ? Math.sqrt(text.length / 6) : 1;
 }
 

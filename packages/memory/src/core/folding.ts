@@ -6,6 +6,10 @@ const accents = /[\u00ad\u0300-\u036f\u20d0-\u20ff\ufe0e\ufe0f]/g;
  */
 const optionalMarks =
   /[\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u05f3\u05f4\u0610-\u061a\u064b-\u065f\u0670\u06d6-\u06dc\u093c]|\u0640/g;
+/** Typed for the abbreviation mark. */
+const hebrewQuote = /(?<=[\u05d0-\u05ea])"(?=[\u05d0-\u05ea])/g;
+/** Devanagari writes a nasal before a consonant as half a letter or as a dot. */
+const nasal = /[\u0919\u091e\u0923\u0928\u092e]\u094d(?=[\u0915-\u0927\u092a-\u092d])|\u0901/g;
 /**
  * More marks on one letter than any language uses. Normalisation takes time quadratic in the number of marks, so they
  * are cut to thirty, as in the stream-safe text format (UAX #15).
@@ -43,6 +47,8 @@ export function folded(text: string): string {
     .normalize('NFKD')
     .replace(accents, '')
     .replace(optionalMarks, '')
+    .replace(hebrewQuote, '')
+    .replace(nasal, '\u0902')
     .normalize('NFC')
     .replace(specialLetters, (letter) => plainLetters.get(letter)!);
 }

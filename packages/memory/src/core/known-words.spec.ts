@@ -13,7 +13,7 @@ test('the words that the cache has are found, and the other pieces are left over
   words.readWritten('fifteen_letters').noteNumber(1, 8);
   words.readWritten('cup').noteNumber(2, 9);
 
-  expect(known.find("The TEA, fifteen_letters: a cup of Anna's tea", 1)).toBe(true);
+  expect(known.find("The Tea, fifteen_letters: a cup of Anna's tea", 1)).toBe(true);
 
   expect([...known.terms.subarray(0, known.termsEnd)]).toEqual([7, 8, 7]);
   expect([...known.stopWords.subarray(0, 3)]).toEqual([0, 2, 0]);

@@ -110,9 +110,8 @@ const isInWord = (of: string): string =>
   `${isAmong('a', 26, of)}  ${isAmong('A', 26, of)}  v128.or  ${isAmong('0', 10, of)}  v128.or  ${isOneOf('_', of)}  v128.or`;
 const add = (variable: string, amount: string): string => `get ${variable}  ${amount}  i32.add  set ${variable}`;
 
-/** A capital that may begin a part of an identifier. It stays a capital, so that the cache does not have the piece. */
-const dividesWord = `
-  ${isAmong('a', 26, 'before')}  ${isAmong('A', 26, 'before')}  ${isAmong('a', 26, 'after')}  v128.and  v128.or`;
+/** A capital after a letter stays one, so that the cache does not have the piece: it may be an identifier. */
+const dividesWord = `${isAmong('a', 26, 'before')}  ${isAmong('A', 26, 'before')}  v128.or`;
 
 /** Writes the letters in lower case, and notes where each piece begins and ends. */
 const findEdges = `

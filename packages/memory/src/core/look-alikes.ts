@@ -1,6 +1,7 @@
 import { TermChains } from './term-chains.js';
 
-/** Which terms may stand for a word. Each kind includes the ones before it. */
+/** Which terms may stand for a word. Each kind includes the ones before it. With `beginning`, one of the two begins with
+ * all of the other. */
 export type Likeness = 'beginning' | 'ending' | 'typo';
 
 /** Fewer terms are compared one by one, so that a small space needs no index. */
@@ -108,7 +109,8 @@ function closenessOf(word: string, other: string, likeness: Likeness): number {
   // A short word is inside many long ones by chance.
   if (other.length <= least && word.length >= 2 * other.length) return 0;
   const byShared = (shared: number): number => Math.min(1, shared / longer + 0.2);
-  let closeness = first >= least && (first === shorter || 2 * first > longer) ? byShared(first) : 0;
+  let closeness =
+    first >= least && (first === shorter || (likeness !== 'beginning' && 2 * first > longer)) ? byShared(first) : 0;
   if (likeness === 'beginning') return closeness;
   if (last >= least && last === shorter) closeness = Math.max(closeness, endingShare * byShared(last));
   if (likeness === 'ending') return closeness;

@@ -34,6 +34,11 @@ test.each([
   ["L’équipe d'Inès", 'ines'],
   ["Toplantı İzmir'de", 'izmir'],
   ['Ключи лежат в сейфе', 'сейф'],
+  ['Купить воду', 'вода'],
+  ['ยาอยู่ในตู้', 'ยา'],
+  ['שירתתי בצה״ל', 'צה"ל'],
+  ['हिन्दी की कक्षा', 'हिंदी'],
+  ['Trip to the US in May', 'US visa'],
   ['Die Kundendatenbank ist voll', 'Datenbank'],
 ])('%s is the only hit for %s', (text, cue) => {
   expect(found([...notes.slice(0, 2), text, ...notes.slice(2)], cue)).toEqual([text]);
@@ -45,6 +50,8 @@ test.each([
   ['api/user', 'Edit api/user', 'Edit user/api'],
   ['GitHub', 'Push to github', 'Push with git'],
   ['Node.js', 'Upgrade nodejs', 'Upgrade node'],
+  ['--force', 'Never use git push --force on main', 'Do not force it'],
+  ['bạn', 'Gọi cho bạn', 'Bán bàn cũ'],
   ['học sinh', 'học sinh mới', 'sinh học mới'],
 ])('%s ranks %j before %j, in any order', (cue, right, wrong) => {
   expect(found([wrong, right], cue)[0]).toBe(right);
@@ -54,6 +61,7 @@ test.each([
 test.each([
   ['The house is red', 'horse'],
   ['Take the train', 'rain'],
+  ['Pay the internet bill', 'interview'],
   ['Port 54321', '54322'],
 ])('%s is no hit for %s', (text, cue) => {
   expect(found([text], cue)).toEqual([]);
@@ -70,6 +78,17 @@ describe('a long cue', () => {
   });
 });
 
+test('another address of the same network is a weak hit', () => {
+  const [same, other] = ['10.0.0.5', '10.0.0.6'].map((cue) => hitsOf([...notes, 'DB is at 10.0.0.5'], cue)[0]!);
+  expect(other!.confidence).toBeLessThan(0.7 * same!.confidence);
+});
+
+test('the frames of the runtime in a trace find nothing', () => {
+  const texts = ['The process runs as an internal user', 'parseBill fails without items'];
+  const trace = 'TypeError\n    at parseBill (a.js:3:1)\n    at process.run (node:internal/process/task_queues:95:5)';
+  expect(found(texts, trace)).toEqual([texts[1]]);
+});
+
 describe('neighbours', () => {
   test('the memory after a matching question comes with it, marked as context', () => {
     const hits = hitsOf([...notes, 'Where is the spare key?', 'Under the blue pot', 'Call the dentist'], 'spare key');
@@ -83,7 +102,11 @@ describe('neighbours', () => {
     const story = ['Zorvan left', 'Zorvan sailed', 'Zorvan sank', 'Nobody knows why'];
     const others = Array.from({ length: 36 }, (_, at) => `filler ${at}`);
     const scattered = others.flatMap((text, at) => (at % 10 === 0 ? [story[at / 10]!, text] : [text]));
-    expect(found([...others, ...story], 'Zorvan')).toContain('Nobody knows why');
-    expect(found(scattered, 'Zorvan')).toHaveLength(3);
+    const brought = (texts: string[]) =>
+      spaceOf(texts)
+        .recall({ text: 'Zorvan' }, { limit: 10, explain: true })
+        .hits.map(({ parts }) => parts!.neighbours > 0);
+    expect(brought([...others, ...story])).toEqual([true, true, true]);
+    expect(brought(scattered)).toEqual([false, false, false]);
   });
 });

@@ -49,6 +49,9 @@ const stretch = new RegExp(
 const scriptChange = /(?<=[A-Za-z])(?=[\u0530-\u1cff])|(?<=[\u0530-\u1cff])(?=[A-Za-z])/;
 const beyondAscii = /[^\0-\x7f]/;
 
+/** In lower case they are stop words. */
+const acronyms: ReadonlySet<string> = new Set(['IT', 'US', 'WHO']);
+
 /** A word that needs no splitting. */
 export const plainWord = /^(?:\p{Lu}+|\p{Lu}?[^\p{Lu}\p{ASCII}]+|[A-Za-z][a-z']*|\d+)$/u;
 
@@ -93,10 +96,15 @@ export class Tokens {
       const written = match[0];
       if (match[2] !== undefined) splitUnspaced(written, takeTerm);
       else if (match[1] === undefined) takeTerm(written);
-      else if (plainWord.test(written)) takeWritten(written);
-      else
-        for (const each of written.slice(0, compoundCharactersMax).split(scriptChange))
-          splitCompound(each, takeWritten);
+      else {
+        if (acronyms.has(written)) takeTerm(written);
+        if (plainWord.test(written)) takeWritten(written);
+        else
+          for (const each of written.slice(0, compoundCharactersMax).split(scriptChange))
+            splitCompound(each, takeWritten);
+        // An option of a command is not the ordinary word: --force.
+        if (text[match.index - 1] === '-') takeTerm(ownCopy(`-${written.slice(0, 32).toLowerCase()}`), 0);
+      }
     }
     return words;
   }

@@ -18,17 +18,19 @@ const isHangul = new RegExp(`^[${hangul}]`, 'u');
 const isSoutheast = new RegExp(`^[${southeast}]`, 'u');
 /** A vowel that is written first, a letter, its marks, and vowels that cannot begin a syllable. */
 const cluster = /[\u0e40-\u0e44\u0ec0-\u0ec4]?[^\p{M}]\p{M}{0,8}[\u0e30\u0e32\u0eb0\u0eb2]{0,2}/gu;
+const hasVowel = /[\u0e30-\u0e39\u0e40-\u0e44\u0eb0-\u0eb9\u0ec0-\u0ec4]/;
 
 /**
  * Takes the pairs of neighbouring characters of a run, which needs no dictionary. A Han character is often a word, and
- * so is a Korean syllable before its particle, so these are taken alone too.
+ * so are a Thai syllable and a Korean one before its particle, so these are taken alone too.
  */
 export function splitUnspaced(run: string, take: TakeWord): void {
-  const units = isSoutheast.test(run) ? (run.match(cluster) ?? []) : Array.from(run);
+  const hasClusters = isSoutheast.test(run);
+  const units = hasClusters ? (run.match(cluster) ?? []) : Array.from(run);
   if (units.length === 1) return take(units[0]!);
   if (isHangul.test(run)) take(units[0]!, 0);
   for (const [at, unit] of units.entries()) {
-    if (isHan.test(unit)) take(unit, 0);
+    if (hasClusters ? hasVowel.test(unit) : isHan.test(unit)) take(unit, 0);
     if (at + 1 < units.length) take(unit + units[at + 1]!);
   }
 }
@@ -36,11 +38,13 @@ export function splitUnspaced(run: string, take: TakeWord): void {
 /** The vowels with a horn, a hook or a dot below, composed or not. */
 const vietnamese = /[\u01a0\u01a1\u01af\u01b0\u1ea0-\u1ef9]|[aeiouyAEIOUY][\u0309\u031b\u0323]/;
 const pairedCharactersMax = 16_384;
+const accented = /(?<!\p{L})[a-z]{0,4}[\u00e0-\u01b0\u1ea0-\u1ef9]\p{L}{0,4}(?!\p{L})/gu;
 const syllablePair = /\b([a-z]{1,6}) (?=([a-z]{1,6})\b)/g;
 
-/** Vietnamese has a blank after each syllable, and most words have two. */
+/** Vietnamese has a blank after each syllable, and most words have two. Its accents, which are folded, tell words apart. */
 export function takeSyllablePairs(text: string, take: TakeWord): void {
   const start = text.slice(0, pairedCharactersMax);
   if (!vietnamese.test(start)) return;
   for (const [, first, second] of folded(start).toLowerCase().matchAll(syllablePair)) take(`${first} ${second}`, 0);
+  for (const [syllable] of start.normalize().toLowerCase().matchAll(accented)) take(syllable, 0);
 }

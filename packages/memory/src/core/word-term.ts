@@ -15,10 +15,14 @@ export function wordOf(written: string): Analysed {
   return { term, stopWord, tellsWhen: timeTerms.has(term) };
 }
 
+/** Look-alikes need four shared letters, which short words lack: вода, воду. */
+const cyrillicEnding = /(?<=...)[аеиоуыэюяьіє]{1,2}$/;
+
 /** The last letters of a hash are no ending. */
 function stemmed(word: string): string {
   if (/\d[a-z]{0,3}$/.test(word)) return word;
-  return isArabic.test(word) ? arabicStem(word) : stemOf(irregularForms.get(word) ?? word);
+  if (isArabic.test(word)) return arabicStem(word);
+  return word.charCodeAt(0) < 128 ? stemOf(irregularForms.get(word) ?? word) : word.replace(cyrillicEnding, '');
 }
 
 const possessiveOrContraction = /'(?:s|ll|re|ve|d|m)$/;

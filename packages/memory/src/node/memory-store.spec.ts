@@ -187,8 +187,8 @@ describe('memory store: reads', () => {
         const long = ['m1', 'm2'].map((name) => store(name, { content: `ferry ${'x'.repeat(700)}` }));
         opened.apply(logged([...long, store('m3', { content: 'the ferry to Bergen leaves at nine' })]));
         const { hits, tooLarge } = opened.recall([travel], { text: 'ferry' }, { limit: 10 });
-        expect(hits.map(({ id }) => id).sort()).toEqual(['m2', 'm3']);
-        expect(tooLarge).toMatchObject([{ space: travel, id: 'm1' }]);
+        expect(hits.map(({ id }) => id).sort()).toEqual(['m1', 'm3']);
+        expect(tooLarge).toMatchObject([{ space: travel, id: 'm2' }]);
       },
       { recallBytesMax: 1_000 },
     ));
