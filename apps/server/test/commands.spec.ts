@@ -297,6 +297,17 @@ describe('remind', () => {
     ]);
   });
 
+  test('marks a text that was corrected under other tags, and shows a long one where it names the project', async () => {
+    const store = (content: string, ...options: string[]) => engram(['store', content, '--space', 'far', ...options]);
+    await store('Staging port is 8080', '--id', 'old');
+    await store('Staging port is 8080', '--tag', 'okapi');
+    await store('Staging port is 9090', '--id', 'new', '--supersedes', 'old');
+    await store(`${'Filler text about nothing much. '.repeat(300)}The okapi token is 77.`);
+    const { out } = await engram(['remind', 'okapi', '--space', 'far']);
+    expect(out).toContain(' (may be outdated: corrected by new): Staging port is 8080\n');
+    expect(out).toMatch(/: ….+The okapi token is 77\.\n$/);
+  });
+
   test('answers hooks in the form of each client', async () => {
     const answer = async (client: string) =>
       JSON.parse((await engram(['remind', 'harbour', '--space', 'agents', '--for', client])).out) as unknown;

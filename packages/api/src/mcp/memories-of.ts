@@ -22,11 +22,13 @@ export function memoriesOf(
         const details = { ...(whenMs !== undefined && { whenMs }), ...(metadata && { metadata }) };
         return (await operations.store({ space: spaceOf(space), content, tags, ...details })).memory;
       }),
-    recall: (cue, { space, limit = 10 } = {}) =>
+    recall: (cue, { space, limit = 10, explain = false } = {}) =>
       measured('recall', async () => {
         const spaces = [spaceOf(space as string | undefined)];
         // A space exists from its first memory on. Until then it is empty.
-        return (await unlessAbsent(() => operations.recall({ cue: cue as Cue, spaces, limit }))) ?? nothingRecalled;
+        return (
+          (await unlessAbsent(() => operations.recall({ cue: cue as Cue, spaces, limit, explain }))) ?? nothingRecalled
+        );
       }),
     forget: (id, { space } = {}) =>
       measured('forget', async () => {

@@ -9,6 +9,7 @@ import { replacedAmong } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { copiesOf, inBatches, type Search } from '../repeats/search.js';
 import { version } from '../version.js';
+import { excerptStarts } from './excerpts.js';
 import { copiesToForget, knownCopies, saysAll } from './repeated-writes.js';
 import { count, text, texts, toolArguments } from './tool-arguments.js';
 import { resolveNames } from './tool-names.js';
@@ -160,18 +161,25 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
         const only = { ...(tags?.length && { tags }), ...filterOf(filter) };
         if (query.trim() === '' && Object.keys(only).length === 0)
           throw new EngramError('invalid_argument', 'query is blank', { hint: 'Send words or a question.' });
-        const { cueLimits } = await loadCore();
+        const core = await loadCore();
         // A query is not stored, so half of a character can be replaced.
-        const cue = { text: textStart(query.replace(/\p{Surrogate}/gu, '\uFFFD'), cueLimits.textBytesMax), ...only };
-        const search = searchIn({ ...(space !== undefined && { space }) });
-        const { hits, answer, isCrowded } = await recallDistinct(search, cue, { limit, isWanted: isUseful });
+        const cue = {
+          text: textStart(query.replace(/\p{Surrogate}/gu, '\uFFFD'), core.cueLimits.textBytesMax),
+          ...only,
+        };
+        const where = { ...(space !== undefined && { space }) };
+        const { hits, answer, isCrowded } = await recallDistinct(searchIn(where), cue, { limit, isWanted: isUseful });
+        const matches = hits.flatMap((hit) => (hit.context === true ? [] : [hit.memory]));
+        const starts = await excerptStarts(matches, cue.text, core, () =>
+          memories.recall({ ...cue, superseded: true }, { limit: answer.memories.length, explain: true, ...where }),
+        );
         const missing = [
           ...answer.missing.map(({ reason }) => reason),
           ...(cue.text.length < query.length ? [`the query after its first ${cue.text.length} characters`] : []),
           ...(isCrowded ? [`matches behind the first ${answer.memories.length}, which are copies or superseded`] : []),
         ];
         return {
-          memories: hits.map(hitFields),
+          memories: hits.map((hit) => hitFields(hit, starts.get(hit.memory.id))),
           ...(missing.length > 0 && { missing: missing.join('; ') }),
           ...(answer.rerankSkipped !== undefined && { rerank_skipped: answer.rerankSkipped }),
         };

@@ -7,7 +7,7 @@ import type { Copy } from '../repeats/copies.js';
 import type { DistinctHit } from '../repeats/distinct.js';
 
 /** Longer texts are cut in lists of memories. One large memory would otherwise fill the context of an agent. */
-const charactersShown = 2_000;
+export const charactersShown = 2_000;
 /** The tags of a memory get this share of that. */
 const tagsShare = 0.25;
 export const sourceMax = 1_000;
@@ -46,21 +46,33 @@ export function fields(
 }
 
 export const recalled = memory.extend({
+  excerpt: z.boolean().optional().describe('Only a part of the text, around the match'),
   confidence: z.number(),
   context: z.boolean().optional().describe('No match itself: the reply to one'),
   copies: z.number().optional().describe('How often this text is stored'),
   corrected_by: z.string().optional().describe('A later correction of this text, for other tags or another time'),
 });
 
-export function hitFields({ memory, copies, confidence, context, correctedBy }: DistinctHit): z.infer<typeof recalled> {
+/** @param start Where the excerpt of a long text begins. */
+export function hitFields(
+  { memory, copies, confidence, context, correctedBy }: DistinctHit,
+  start = 0,
+): z.infer<typeof recalled> {
   return {
     ...fields({ ...memory, tags: [...new Set(copies.flatMap(({ tags }) => tags))] }),
+    ...(memory.content.length > charactersShown && { content: partOf(memory.content, start), excerpt: true }),
     // Two decimals would show the hits of a long query as 0.
     confidence: Number(confidence.toPrecision(2)),
     ...(context === true && { context }),
     ...(copies.length > 1 && { copies: copies.length }),
     ...textsOf({ corrected_by: correctedBy }),
   };
+}
+
+function partOf(content: string, start: number): string {
+  const rest = content.slice(textStart(content, start).length);
+  const part = textStart(rest, charactersShown);
+  return `${rest.length < content.length ? '…' : ''}${part}${part.length < rest.length ? '…' : ''}`;
 }
 
 /** The result as data for programs, and as text for clients that only read text. Agents can act on errors themselves. */

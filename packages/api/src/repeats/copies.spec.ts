@@ -2,13 +2,20 @@ import { expect, test } from 'vitest';
 import { textKey } from './copies.js';
 
 test.each([
-  ['Deploys are blue', ' DEPLOYS  are\nBlue. '],
+  ['Deploys are blue', ' deploys  are\nblue. '],
   ['Le café ferme', 'le cafe\u0301 ferme'],
-  ['Сервер в Москве', 'сервер в москве.'],
+  ['Сервер в Москве', 'сервер в Москве.'],
   ['我们用缓存', '我们用缓存。'],
 ])('%j and %j are one text', (a, b) => expect(textKey(a)).toBe(textKey(b)));
 
 test.each([
+  ['Set DEBUG to true', 'Set debug to true'],
+  ['DEBUG is true', 'debug is true'],
+  ['The wifi password is Sunshine', 'The wifi password is sunshine'],
+  ['Edit the Makefile', 'Edit the makefile'],
+  ['Makefile', 'makefile'],
+  ['UserId is the key', 'userId is the key'],
+  ['X is 1', 'x is 1'],
   ['Use ls -r', 'Use ls -R'],
   ['The field is userId', 'The field is userID'],
   ['The code is aB3x', 'The code is ab3x'],

@@ -10,18 +10,19 @@ export const dayMs = 86_400_000;
 /** Longer texts are compared as they are: nobody types them twice, and a recall compares up to a thousand. */
 const foldedCharactersMax = 8_000;
 
-const plainWord = /^["'“«(¿¡]*(?:\p{L}[\p{Ll}\p{M}'’-]*|\p{Lu}[\p{Lu}\p{M}'’-]*)["”»).,:;!?。]*$/u;
+/** The capital of a sentence: that of a plain word which others follow. */
+const firstCapital = /^\p{Lu}(?=[\p{Ll}\p{M}'’]+,?\s)/u;
 
 /**
- * Equal for texts that differ only in blanks, a final full stop, or the case of plain words. Case counts in `-R`,
- * `userID` and `/Users`, and so does the indentation of a line.
+ * Equal for texts that differ only in blanks, a final full stop, or the capital that begins a sentence. Any other case
+ * counts, because a plain word can be a password or the name of a variable. So does the indentation of a line.
  */
 export function textKey(content: string): string {
   if (content.length > foldedCharactersMax) return content.trim();
   return content
     .normalize()
     .trim()
-    .replace(/\S+/g, (word) => (word.length <= 64 && plainWord.test(word) ? word.toLowerCase() : word))
+    .replace(firstCapital, (letter) => letter.toLowerCase())
     .replace(/\s+/g, (blanks) => (blanks.includes('\n') && !blanks.endsWith('\n') ? indentOf(blanks) : ' '))
     .replace(/(?<=[^\s.])[.。।۔]$/, '');
 }

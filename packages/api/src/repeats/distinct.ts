@@ -1,8 +1,8 @@
 /** A recall in which a text takes one place, and comes after its correction. */
 import type { Cue } from '@engram/client';
-import { metadataKeys } from '@engram/memory/choices';
+import { textStart } from '@engram/kernel';
 import { byEvent, groupBy, standingOf, textKey, type Copy, type Correction } from './copies.js';
-import { correctionFinder, windows, type Found, type Hit, type Search } from './search.js';
+import { correctionFinder, cueCharactersMax, windows, type Found, type Hit, type Search } from './search.js';
 
 /** The best hit of a text, with the copy that stands for all of them. */
 export interface DistinctHit extends Hit {
@@ -38,7 +38,7 @@ export async function recallDistinct<Answer extends Found>(
     // Only the superseded copy of a text leads to the correction of the others.
     const answer = await search({ ...cue, superseded: true }, limit);
     const found = answer.memories;
-    const hits = await choose(found, await correctionsFor(search, cue, limit, found), options);
+    const hits = await choose(found, correctionsFor(search, cue, limit, found), options);
     const last = found[limit - 1];
     const mayBeMore = last !== undefined && options.isWanted(last, hits, found);
     const isShort = new Set(hits.map(({ memory }) => textKey(memory.content))).size < options.limit;
@@ -48,25 +48,47 @@ export async function recallDistinct<Answer extends Found>(
 }
 
 /** Finds the corrections of the copies of a text, also if the filters of the cue leave out the copy that was superseded. */
-async function correctionsFor(
+function correctionsFor(
   search: Search,
-  { text, ...filters }: Cue,
+  cue: Cue,
   limit: number,
   found: readonly Hit[],
-): Promise<(copies: readonly Copy[]) => Promise<Correction[]>> {
-  const ofFound = correctionFinder(search, { ...(text !== undefined && { text }), ...filters }, limit);
-  const ids = new Set<unknown>(found.map(({ memory }) => memory.id));
-  const olderOf = ({ memory }: Hit): unknown => memory.metadata?.[metadataKeys.supersedes];
-  const correcting = found.filter((hit) => olderOf(hit) !== undefined && !ids.has(olderOf(hit)));
-  if (correcting.length === 0 || !text?.trim() || Object.keys(filters).length === 0) return ofFound;
-  const unfiltered = await search({ text, superseded: true }, limit);
-  const beyond = unfiltered.memories.flatMap(({ memory: older }) =>
-    correcting.filter((hit) => olderOf(hit) === older.id).map(({ memory: newer }) => ({ older, newer })),
-  );
-  return async (copies) => [
-    ...(await ofFound(copies)),
-    ...beyond.filter(({ older }) => textKey(older.content) === textKey(copies[0]!.content)),
-  ];
+): (copies: readonly Copy[]) => Promise<Correction[]> {
+  const ofFound = correctionFinder(search, cue, limit);
+  const { text, ...filters } = cue;
+  if (Object.keys(filters).length === 0) return ofFound;
+  // All texts share one recall without the filters: with a reranker, one for each would take seconds.
+  const words = text?.trim() ? text : beginnings(found);
+  if (words.trim() === '') return ofFound;
+  const limits = windows.filter((each) => (words === text ? each >= limit : each > limit || each === windows.at(-1)));
+  const unfiltered = async (size: number) => {
+    const { memories } = await search({ text: words, superseded: true }, size);
+    return {
+      memories: memories.map(({ memory }) => ({ memory, key: textKey(memory.content) })),
+      correctionsOf: correctionFinder(search, { text: words }, size),
+    };
+  };
+  const recalls: ReturnType<typeof unfiltered>[] = [];
+  return async (copies) => {
+    const key = textKey(copies[0]!.content);
+    const ids = new Set(copies.map(({ id }) => id));
+    for (let step = 0; ; step++) {
+      const size = limits[step]!;
+      const { memories, correctionsOf } = await (recalls[step] ??= unfiltered(size));
+      const same = memories.filter((each) => each.key === key).map(({ memory }) => memory);
+      const others = same.filter(({ id }) => !ids.has(id));
+      const mayBeMore =
+        memories.length === size && (same.length - others.length < ids.size || memories.at(-1)!.key === key);
+      if (!mayBeMore || step === limits.length - 1)
+        return [...(await ofFound(copies)), ...(await correctionsOf(others))];
+    }
+  };
+}
+
+/** A cue that finds the copies of these hits. */
+function beginnings(hits: readonly Hit[]): string {
+  const share = Math.floor(cueCharactersMax / hits.length) - 1;
+  return [...new Set(hits.map(({ memory }) => textStart(memory.content.trim(), share)))].join('\n');
 }
 
 /** Further events with the words of a better hit, and texts that were corrected elsewhere, only get spare places. */

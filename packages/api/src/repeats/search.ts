@@ -26,7 +26,7 @@ export const windows = [25, 200, 1_000] as const;
 const askedSinglyMax = 16;
 const callsAtOnce = 8;
 /** A text is found by its beginning. */
-const cueCharactersMax = 8_000;
+export const cueCharactersMax = 8_000;
 
 /** Calls `work` for each item, a few at a time. */
 export async function inBatches<Item, Result>(

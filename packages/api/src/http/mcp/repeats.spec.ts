@@ -48,7 +48,7 @@ test('a text that is remembered again is known, and stored once', async () => {
   const { remember, count } = newSpace();
   const first = await remember(blue, { tags: ['mill'] });
   expect(first.known).toBeUndefined();
-  for (const text of [blue, ` ${blue.toUpperCase()}.`]) expect(await remember(text)).toEqual({ ...first, known: true });
+  for (const text of [blue, ` ${blue.toLowerCase()}.`]) expect(await remember(text)).toEqual({ ...first, known: true });
   expect(await count()).toBe(1);
   expect((await newSpace().remember(blue)).known).toBeUndefined();
 });
@@ -163,7 +163,8 @@ test('forget reaches the copies of other projects only if it is given their tags
 test('among unrelated notes, a word finds only the note that has it', async () => {
   const { store, texts } = newSpace();
   const notes = ['Ash is a cat', 'Why is the ferry late?', 'Rent is due Friday', blue, 'Tea at five', 'Buy stamps'];
-  for (const note of notes) await store(note, { metadata: { written_by: 'agent' } });
+  for (const [at, note] of notes.entries())
+    await store(note, { when: `2026-05-01T09:0${at}:00Z`, metadata: { written_by: 'agent' } });
   expect(await texts('pipeline')).toEqual([blue]);
   expect(await texts('ferry')).toEqual([notes[1]]);
 });
@@ -182,6 +183,54 @@ test('the reply to a matching question comes with it, marked as context', async 
   const hits = await recall('puppy name');
   expect(hits).toMatchObject([{ content: turns[2] }, { content: turns[3], context: true }]);
   expect(hits[0].context).toBeUndefined();
+});
+
+test.each([
+  ['Because the lockfile is stale', '00:01', {}, true],
+  ['Because the lockfile is stale', '02:00', {}, true],
+  ['The lockfile is stale', '00:03', { tags: ['mill'] }, true],
+  ['Rent is due Friday', '02:00', {}, false],
+  ['No dogs in the office', '02:00', {}, false],
+  ['Rent is due Friday', '00:01', { tags: ['home'] }, false],
+  ['Who has the keys?', '00:01', {}, false],
+])('%j, %s after a question of the same writer, with %j, is its reply: %s', async (next, after, more, isReply) => {
+  const { store, texts } = newSpace();
+  const [asked, metadata] = ['Why does the build fail on CI?', { written_by: 'agent' }];
+  await store(asked, { when: '2026-05-01T09:00:00Z', tags: ['mill'], metadata });
+  await store(next, { when: `2026-05-01T09:${after}Z`, metadata, ...more });
+  expect(await texts('build fail')).toEqual(isReply ? [asked, next] : [asked]);
+});
+
+test('texts that differ in the case of a word are both stored and recalled', async () => {
+  const { remember, texts } = newSpace();
+  const both = ['Set DEBUG to true', 'Set debug to true'];
+  for (const text of both) expect((await remember(text)).known).toBeUndefined();
+  expect((await texts('debug')).sort()).toEqual(both);
+});
+
+test.each([0, 30])('a copy is marked if a filter hides its correction, behind %i better matches', async (better) => {
+  const { remember, store, recall } = newSpace();
+  const old = await remember('Staging port is 8080');
+  const copy = await remember('Staging port is 8080', { tags: ['px'] });
+  const { id } = await remember('Staging port is 9090', { supersedes: old.id });
+  await Promise.all(Array.from({ length: better }, (_, at) => store(`Staging port, staging port ${at}`)));
+  for (const query of ['staging port', ' '])
+    expect(await recall(query, { tags: ['px'] })).toMatchObject([{ id: copy.id, corrected_by: id }]);
+});
+
+test('a long text is shown around its match, as an excerpt', async () => {
+  const { remember, recall } = newSpace();
+  const filler = 'Filler text about nothing much. '.repeat(300);
+  const long = `${filler}The okapi token is 77 in Kinshasa. ${filler}`;
+  await remember(long);
+  await remember(blue);
+  for (const query of ['okapi', 'filler text okapi', 'kinshsa']) {
+    const [hit] = await recall(query);
+    expect(hit).toMatchObject({ excerpt: true, characters: long.length });
+    expect(hit.content).toMatch(/^….{1,1500}The okapi token is 77.{1,2000}…$/);
+  }
+  expect((await recall('filler'))[0].content).toMatch(/^Filler/);
+  expect((await recall('pipeline'))[0].excerpt).toBeUndefined();
 });
 
 test('a pasted trace finds its note, also if it is longer than a cue may be', async () => {

@@ -1,0 +1,60 @@
+/** Which part of a long text a recall shows. */
+import type { RecallAnswer } from '@engram/client';
+import type * as Core from '@engram/memory/core';
+import type { Copy } from '../repeats/copies.js';
+import { charactersShown } from './tool-results.js';
+
+type Analyser = Pick<typeof Core, 'analyse' | 'searchableCharacters'>;
+
+/** Ends between words where it can. Three of them fit into what is shown. */
+const passage = /[^]{1,400}\S{0,100}/g;
+
+/**
+ * Where the excerpt of each long memory begins, by id. Short memories cost nothing.
+ *
+ * @param explained Repeats the recall with `explain`. It is called only if a text has no word of the query itself,
+ *   because then only the node knows which related word or other spelling matched.
+ */
+export async function excerptStarts(
+  memories: readonly Copy[],
+  query: string,
+  core: Analyser,
+  explained: () => Promise<RecallAnswer>,
+): Promise<ReadonlyMap<string, number>> {
+  const starts = new Map<string, number>();
+  let terms: ReadonlySet<string> | undefined;
+  let answer: RecallAnswer | undefined;
+  for (const { id, content } of memories) {
+    if (content.length <= charactersShown) continue;
+    let start = bestStart(content, (terms ??= new Set(core.analyse(query).terms)), core);
+    if (start === undefined && query.trim() !== '') {
+      answer ??= await explained();
+      const words = answer.memories.find(({ memory }) => memory.id === id)?.matched?.words ?? [];
+      start = bestStart(content, new Set(words.flatMap(({ text }) => core.analyse(text).terms)), core);
+    }
+    starts.set(id, start ?? 0);
+  }
+  return starts;
+}
+
+/** The start of the three passages with the most terms. A term that is all over the text says little about the place. */
+function bestStart(content: string, terms: ReadonlySet<string>, core: Analyser): number | undefined {
+  if (terms.size === 0) return undefined;
+  const passages = Array.from(content.slice(0, core.searchableCharacters(content)).matchAll(passage), (found) => ({
+    start: found.index,
+    end: found.index + found[0].length,
+    terms: new Set(core.analyse(found[0]).terms.filter((term) => terms.has(term))),
+  }));
+  const counts = new Map<string, number>();
+  for (const each of passages) for (const term of each.terms) counts.set(term, (counts.get(term) ?? 0) + 1);
+  let best: { readonly weight: number; readonly start: number } | undefined;
+  for (const [at, middle] of passages.entries()) {
+    if (middle.terms.size === 0) continue;
+    const around = passages.slice(Math.max(0, at - 1), at + 2);
+    const near = new Set(around.flatMap((each) => [...each.terms]));
+    const weight = [...counts].reduce((sum, [term, count]) => sum + (near.has(term) ? 1 / count : 0), 0);
+    if (weight > (best?.weight ?? 0))
+      best = { weight, start: around.at(-1)!.end <= charactersShown ? 0 : around[0]!.start };
+  }
+  return best?.start;
+}
