@@ -42,3 +42,29 @@ test('a key has no owner without members, and a single name is not accepted as a
   expect(() => ownersOf('user:42', 'ann')).toThrow('members are a list of names');
   expect(() => ownersOf(42 as never, ['ann'])).toThrow('a key is text, not 42');
 });
+
+test('objects with a name own the same keys as their names', () => {
+  fc.assert(
+    fc.property(members, fc.string(), (names, key) => {
+      const objects = names.map((name) => ({ name, state: 'alive' }));
+      expect(ownersOf(key, objects, 3)).toEqual(ownersOf(key, names, 3).map((name) => ({ name, state: 'alive' })));
+    }),
+  );
+});
+
+test('numbers and URLs are hashed as their text', () => {
+  const urls = ['http://a/', 'http://b/', 'http://c/'];
+  expect(ownersOf('k', urls.map((url) => new URL(url)) as never, 3).map(String)).toEqual(ownersOf('k', urls, 3));
+  expect(ownersOf('k', [1, 2, 3] as never, 3).map(String)).toEqual(ownersOf('k', ['1', '2', '3'], 3));
+});
+
+test.each([[{ id: 'ann' }], [{ name: 7 }], [null], [undefined], [Number.NaN], [['ann', {}]], [Promise.resolve('ann')]])(
+  'a member %o is refused',
+  (member) =>
+    expect(() => ownersOf('k', ['bob', member] as never)).toThrow('a member is a name, or an object with a name'),
+);
+
+test('a view that is no list, and a negative count, are refused', () => {
+  expect(() => ownersOf('k', { reachable: [] } as never)).toThrow('members are a list, such as');
+  expect(() => ownersOf('k', ['ann'], -1)).toThrow('count is a number of owners');
+});

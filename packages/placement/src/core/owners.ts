@@ -8,13 +8,36 @@ import { hash64, describeValue, wrongArgument } from '@engram/kernel';
  *
  * The cost is one hash per member. With many members, cache the result.
  *
+ * @param members names, or objects with a `name`, such as the members of `@engram/swim`
  * @param count number of owners to return: the owner first, then its substitutes in order
+ * @throws EngramError `invalid_argument` for a member without a name
  */
-export function ownersOf<Name extends string>(key: string, members: Iterable<Name>, count = 1): readonly Name[] {
+export function ownersOf<Member extends string | { readonly name: string }>(
+  key: string,
+  members: Iterable<Member>,
+  count = 1,
+): readonly Member[] {
   if (typeof key !== 'string') throw wrongArgument(`a key is text, not ${describeValue(key)}`);
   if (typeof members === 'string') throw wrongArgument('members are a list of names, not one name');
-  const ranked = [...new Set(members)].map((name) => ({ name, rank: hash64(`${name}\0${key}`) }));
+  if (typeof members?.[Symbol.iterator] !== 'function') {
+    throw wrongArgument(`members are a list, such as node.members.reachable, not ${describeValue(members)}`);
+  }
+  if (!(count >= 0)) throw wrongArgument(`count is a number of owners, not ${describeValue(count)}`);
+  const byName = new Map(Array.from(members, (member) => [nameOf(member), member]));
+  const ranked = Array.from(byName, ([name, member]) => ({ name, member, rank: hash64(`${name}\0${key}`) }));
   // Equal ranks are practically impossible. Names break the tie, so that the order of the members never matters.
   ranked.sort((a, b) => (a.rank === b.rank ? (a.name < b.name ? -1 : 1) : a.rank > b.rank ? -1 : 1));
-  return ranked.slice(0, count).map(({ name }) => name);
+  return ranked.slice(0, count).map(({ member }) => member);
+}
+
+/** Numbers, and objects with a text of their own such as a `URL`, are named by that text. */
+function nameOf(member: unknown): string {
+  if (typeof member === 'string') return member;
+  if (typeof member === 'bigint' || Number.isFinite(member)) return String(member);
+  if (typeof member === 'object' && member !== null) {
+    const text = typeof member.toString === 'function' ? String(member) : '[object Object]';
+    if (!text.includes('[object ')) return text;
+    if ('name' in member && typeof member.name === 'string') return member.name;
+  }
+  throw wrongArgument(`a member is a name, or an object with a name, not ${describeValue(member)}`);
 }
