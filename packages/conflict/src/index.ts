@@ -12,6 +12,11 @@
 export { VersionVector, type Causality, type Dot } from './core/version-vector.js';
 export { Evidence, type Entry, type EvidenceJson, type Retraction } from './core/evidence.js';
 export { agreement, higherConfidence, keepBoth, lastWrite, manual, merged, type View } from './core/views.js';
+export { Counter } from './core/counter.js';
+export { ObservedMap } from './core/observed-map.js';
+export { ObservedSet } from './core/observed-set.js';
+export { Register } from './core/register.js';
+export type { Replicated, ReplicatedJson } from './core/replicated.js';
 
 // Exported again from the kernel, so that users of this name need not install it.
 export { EngramError } from '@engram/kernel';

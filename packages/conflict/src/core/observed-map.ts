@@ -1,0 +1,201 @@
+import { describeValue, wrongArgument } from '@engram/kernel';
+import { Counter } from './counter.js';
+import { joinDots, nextDot, readDots, writeDots, type Dots } from './dots.js';
+import { ObservedSet } from './observed-set.js';
+import { malformed, readRows, readText } from './read-json.js';
+import { Register } from './register.js';
+import {
+  byKey,
+  checkActor,
+  emptyState,
+  joinByKey,
+  readState,
+  Replicated,
+  rules,
+  state,
+  type Rules,
+} from './replicated.js';
+import { VersionVector } from './version-vector.js';
+
+/** The value of one type under one key. Without dots it is removed, and only remembers how much was taken from counters. */
+interface Field {
+  readonly key: string;
+  readonly rules: Rules<unknown>;
+  readonly dots: Dots;
+  readonly content: unknown;
+}
+/** By type and key, so that a merge has an answer when two replicas give one key different types. */
+type Content = ReadonlyMap<string, Field>;
+
+/** How many maps may be inside each other. */
+const depthMax = 16;
+
+/**
+ * Text keys whose values are counters, sets, registers or maps, each merged by its own rules. Removing a key takes back the
+ * updates that its replica has seen, and no others: if one replica removes 2 teas while another adds 1, there is 1.
+ */
+export class ObservedMap extends Replicated<Content> {
+  // All values share the version vector of the outermost map. With one of its own, a value that is removed and created again
+  // would use its dots twice, and the order of merges would decide what survives.
+  static readonly #rules: Rules<Content> = {
+    type: 'ObservedMap',
+    empty: new Map(),
+    isEmpty: (content) => content.size === 0,
+    join: (mine, theirs, contexts) =>
+      joinByKey(mine, theirs, (a, b) => {
+        const { key, rules: own } = (a ?? b)!;
+        const content = own.join(a?.content ?? own.empty, b?.content ?? own.empty, contexts);
+        return unlessEmpty({ key, rules: own, dots: joinDots(a?.dots, b?.dots, contexts), content });
+      }),
+    clear: (content) => without(content, [...content.keys()]),
+    write: (content) =>
+      byKey(content).map(([, field]) => [
+        field.key,
+        field.rules.type,
+        writeDots(field.dots),
+        field.rules.write(field.content),
+      ]),
+    read: (json, known, path, depth) => {
+      if (depth === depthMax) throw malformed(`The depth of ${path}`, depth + 1, `at most ${depthMax}`);
+      return readRows(json, path, [4], (row, here) => readField(row, known, here, depth));
+    },
+    create: (initial) => new ObservedMap(initial),
+  };
+
+  /** No keys. */
+  static empty(): ObservedMap {
+    return new ObservedMap(emptyState(ObservedMap.#rules));
+  }
+
+  /**
+   * Reads what `toJSON` returned.
+   *
+   * @throws EngramError `invalid_argument` for anything else
+   */
+  static from(json: unknown): ObservedMap {
+    return new ObservedMap(readState(ObservedMap.#rules, json));
+  }
+
+  /** @internal */
+  get [rules](): Rules<Content> {
+    return ObservedMap.#rules;
+  }
+
+  /** The `value` of each key. Of types that were given to a key concurrently, it shows the last in the alphabet. */
+  get value(): Readonly<Record<string, unknown>> {
+    const present = byKey(this[state].content).filter(([, { dots }]) => dots.length > 0);
+    const values = new Map(present.map(([, field]) => [field.key, this.#open(field).value]));
+    return Object.fromEntries(byKey(values));
+  }
+
+  /** Whether the key has a value. */
+  has(key: string): boolean {
+    return types().some((own) => (this[state].content.get(idOf(own, key))?.dots.length ?? 0) > 0);
+  }
+
+  /** The value of a key, if it has one of this type: `cart.get('tea', Counter)`. To change it, use `update`. */
+  get<Value extends Replicated>(key: string, type: { empty(): Value }): Value | undefined {
+    const field = this[state].content.get(idOf(rulesOf(type), key));
+    return field && field.dots.length > 0 ? (this.#open(field) as Value) : undefined;
+  }
+
+  /**
+   * Changes the value of a key, starting from an empty one if it has none of this type. A value of another type is removed.
+   *
+   * ```ts
+   * cart.update('phone', 'tea', Counter, (teas) => teas.increment('phone', 2));
+   * ```
+   *
+   * @param change Returns the result of operations on its argument.
+   */
+  update<Value extends Replicated>(
+    actor: string,
+    key: string,
+    type: { empty(): Value },
+    change: (value: Value) => Value,
+  ): ObservedMap {
+    checkActor(actor);
+    const own = rulesOf(type);
+    const id = idOf(own, key);
+    if (typeof change !== 'function')
+      throw wrongArgument(`The last argument of update is a function of the value, not ${describeValue(change)}.`);
+    const loan = { depth: (this[state].loan?.depth ?? 0) + 1 };
+    if (loan.depth > depthMax || (loan.depth === depthMax && own === ObservedMap.#rules))
+      throw wrongArgument(`At most ${depthMax} maps can be inside each other.`);
+    const lent = { known: this[state].known, content: this[state].content.get(id)?.content ?? own.empty, loan };
+    const changed = (change(own.create(lent) as Value) as Value | undefined)?.[state];
+    // The dots of a value from elsewhere would be mistaken for those of this map.
+    if (changed?.loan !== loan)
+      throw wrongArgument(
+        `The update of ${describeValue(key)} must return the result of operations on the ${own.type} that it is given: not another one, a merge or a promise.`,
+      );
+    const { dot, known } = nextDot(changed.known, actor);
+    const content = without(this[state].content, idsOf(key));
+    content.set(id, { key, rules: own, dots: [dot], content: changed.content });
+    return new ObservedMap({ ...this[state], known, content });
+  }
+
+  /** Removes a key. The next update starts from an empty value. */
+  remove(actor: string, key: string): ObservedMap {
+    checkActor(actor);
+    return new ObservedMap({ ...this[state], content: without(this[state].content, idsOf(key)) });
+  }
+
+  #open({ rules: own, content }: Field): Replicated {
+    return own.create({ known: own.type === 'Counter' ? VersionVector.empty : this[state].known, content });
+  }
+}
+
+function types(): readonly Rules<unknown>[] {
+  return [Counter, ObservedMap, ObservedSet, Register].map((type) => type.empty()[rules]);
+}
+
+function rulesOf(type: { empty(): Replicated }): Rules<unknown> {
+  const own = typeof type?.empty === 'function' ? type.empty()?.[rules] : undefined;
+  if (own) return own;
+  throw wrongArgument(
+    `After the key comes its type: Counter, ObservedSet, Register or ObservedMap, not ${describeValue(type)}.`,
+  );
+}
+
+function idOf({ type }: Rules<unknown>, key: string): string {
+  if (typeof key !== 'string') throw wrongArgument(`A key is a text, not ${describeValue(key)}.`);
+  return `${type}/${key}`;
+}
+
+const idsOf = (key: string): readonly string[] => types().map((own) => idOf(own, key));
+
+function unlessEmpty(field: Field): Field | undefined {
+  return field.dots.length === 0 && field.rules.isEmpty(field.content) ? undefined : field;
+}
+
+function without(content: Content, ids: readonly string[]): Map<string, Field> {
+  const left = new Map(content);
+  for (const id of ids) {
+    const field = content.get(id);
+    const rest = field && unlessEmpty({ ...field, dots: [], content: field.rules.clear(field.content) });
+    if (rest) left.set(id, rest);
+    else left.delete(id);
+  }
+  return left;
+}
+
+function readField(
+  [name, type, dots, content]: readonly unknown[],
+  known: VersionVector,
+  path: string,
+  depth: number,
+): readonly [string, Field] {
+  const key = readText(name, `${path}[0]`);
+  const own = types().find((candidate) => candidate.type === type);
+  if (!own) throw malformed(`${path}[1]`, type, 'the name of a data type');
+  if (!Array.isArray(content)) throw malformed(`${path}[3]`, content, 'an array');
+  const field = unlessEmpty({
+    key,
+    rules: own,
+    dots: readDots(dots, known, `${path}[2]`),
+    content: own.read(content, known, `${path}[3]`, depth + 1),
+  });
+  if (!field) throw malformed(`The number of actors in ${path}[2]`, 0, 'at least 1');
+  return [idOf(own, key), field];
+}

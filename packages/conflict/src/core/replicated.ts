@@ -1,0 +1,118 @@
+import { describeValue, wrongArgument } from '@engram/kernel';
+import { malformed, readCounters } from './read-json.js';
+import { VersionVector } from './version-vector.js';
+
+/** What `toJSON` of a data type returns. Equal states give equal texts. */
+export interface ReplicatedJson {
+  readonly type: string;
+  /** The operations that the replica has seen, as a version vector. Left out if there are none. */
+  readonly known?: Readonly<Record<string, number>>;
+  readonly content: readonly unknown[];
+}
+
+/** What each side of a merge has seen. What a side has seen and does not hold, it has removed. */
+export type Contexts = readonly [mine: VersionVector, theirs: VersionVector];
+
+/** The rules of a data type. They are apart from its version vector, because all values in a map share that of the map. */
+export interface Rules<Content> {
+  readonly type: string;
+  readonly empty: Content;
+  isEmpty(content: Content): boolean;
+  join(mine: Content, theirs: Content, contexts: Contexts): Content;
+  /** Removes all that is here, and nothing that is done elsewhere meanwhile. */
+  clear(content: Content): Content;
+  write(content: Content): readonly unknown[];
+  read(json: readonly unknown[], known: VersionVector, path: string, depth: number): Content;
+  create(state: State<Content>): Replicated<Content>;
+}
+
+export interface State<Content> {
+  readonly known: VersionVector;
+  readonly content: Content;
+  /** Set while a map lends the value to an update. Operations pass it on, so the map recognises their result. */
+  readonly loan?: { readonly depth: number };
+}
+
+/** Keys of the members that the data types share with each other, and not with users. */
+export const rules = Symbol('rules');
+export const state = Symbol('state');
+
+/** What `Counter`, `ObservedSet`, `Register` and `ObservedMap` have in common. All are immutable. */
+export abstract class Replicated<Content = unknown> {
+  /** @internal */
+  readonly [state]: State<Content>;
+
+  protected constructor(initial: State<Content>) {
+    this[state] = initial;
+  }
+
+  /** @internal */
+  abstract get [rules](): Rules<Content>;
+
+  /** What the state means, as plain data. */
+  abstract get value(): unknown;
+
+  /** The effect of all operations that one of the two has seen, in whatever order and however often states are merged. */
+  merge(other: this): this {
+    const own = this[rules];
+    if ((other as this | undefined)?.[rules] !== own)
+      throw wrongArgument(
+        `${own.type}.merge takes another ${own.type}, not ${other?.[rules]?.type ?? describeValue(other)}. Read JSON with ${own.type}.from first.`,
+      );
+    const [mine, theirs] = [this[state], other[state]];
+    return own.create({
+      known: mine.known.merge(theirs.known),
+      content: own.join(mine.content, theirs.content, [mine.known, theirs.known]),
+    }) as this;
+  }
+
+  /** For `JSON.stringify` and `from`. Equal states give equal texts. */
+  toJSON(): ReplicatedJson {
+    const known = this[state].known.toJSON();
+    return {
+      type: this[rules].type,
+      ...(Object.keys(known).length > 0 && { known }),
+      content: this[rules].write(this[state].content),
+    };
+  }
+}
+
+/** The state before the first operation. */
+export function emptyState<Content>({ empty }: Rules<Content>): State<Content> {
+  return { known: VersionVector.empty, content: empty };
+}
+
+/** Reads what `toJSON` returned. */
+export function readState<Content>(own: Rules<Content>, json: unknown): State<Content> {
+  const { type, known = {}, content } = (json ?? {}) as Partial<ReplicatedJson>;
+  if (typeof json !== 'object' || json === null) throw malformed(own.type, json, 'an object');
+  if (json instanceof Replicated) return readState(own, json.toJSON());
+  if (type !== own.type) throw malformed(`${own.type}.type`, type, `"${own.type}"`);
+  if (!Array.isArray(content)) throw malformed(`${own.type}.content`, content, 'an array');
+  const vector = VersionVector.from(readCounters(known, `${own.type}.known`));
+  return { known: vector, content: own.read(content, vector, `${own.type}.content`, 0) };
+}
+
+/** Refuses what cannot name an actor. */
+export function checkActor(actor: string): void {
+  if (typeof actor !== 'string' || actor === '')
+    throw wrongArgument(`The first argument is the actor: the name of this replica, not ${describeValue(actor)}.`);
+}
+
+/** Joins two maps key by key. A key whose `join` is undefined is left out. */
+export function joinByKey<Value>(
+  mine: ReadonlyMap<string, Value>,
+  theirs: ReadonlyMap<string, Value>,
+  join: (mine: Value | undefined, theirs: Value | undefined) => Value | undefined,
+): ReadonlyMap<string, Value> {
+  const joined = new Map<string, Value>();
+  const keep = (key: string, value: Value | undefined): unknown => value !== undefined && joined.set(key, value);
+  for (const [key, value] of mine) keep(key, join(value, theirs.get(key)));
+  for (const [key, value] of theirs) if (!mine.has(key)) keep(key, join(undefined, value));
+  return joined;
+}
+
+/** The entries in the order of their keys, which is the same in every locale. */
+export function byKey<Value>(map: ReadonlyMap<string, Value>): (readonly [string, Value])[] {
+  return [...map].sort(([a], [b]) => (a < b ? -1 : 1));
+}
