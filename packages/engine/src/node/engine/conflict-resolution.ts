@@ -1,4 +1,5 @@
 /** Resolves conflicts: several memories that were stored under one id. */
+import { higherConfidence, keepBoth, lastWrite, merged, VersionVector, type Entry } from '@engram/conflict';
 import { EngramError, describeValue, parseMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
 import {
   checkMemory,
@@ -88,19 +89,21 @@ function choose(
   nowMs: number,
 ): { readonly wanted: readonly Memory[]; readonly preferred?: Memory } {
   const versions = [memory, ...others];
+  // Of equals, a view takes the last. Here the first wins, so that a tie makes no new memory.
+  const firstWinsTies = concurrent(versions).toReversed();
   const only = (preferred: Memory): { wanted: readonly Memory[]; preferred: Memory } => ({
     wanted: preferred === memory ? [] : [preferred],
     preferred,
   });
   switch (strategy) {
     case 'keep_both':
-      return { wanted: others };
+      return { wanted: keepBoth(concurrent(others)) };
     case 'higher_confidence':
-      return only(versions.reduce((best, version) => (version.confidence > best.confidence ? version : best)));
+      return only(higherConfidence<Memory>(({ confidence }) => confidence)(firstWinsTies)!);
     case 'last_write':
-      return only(versions.reduce((last, version) => (version.storedAtMs > last.storedAtMs ? version : last)));
+      return only(lastWrite(firstWinsTies.toSorted((a, b) => a.at - b.at))!);
     case 'merge':
-      return only(merged(versions as [Memory, ...Memory[]], nowMs));
+      return only(combined(versions, nowMs));
     case 'manual': {
       const chosen = versions[choice ?? -1];
       if (chosen !== undefined) return only(chosen);
@@ -119,14 +122,27 @@ function choose(
   }
 }
 
+/** The versions as a view takes them: none was written with knowledge of another. */
+function concurrent(versions: readonly Memory[]): readonly Entry<Memory>[] {
+  return versions.map((value, index) => ({
+    dot: { actor: String(index), counter: 1 },
+    seen: VersionVector.empty,
+    at: value.storedAtMs,
+    value,
+  }));
+}
+
 /** All texts and tags, with the lowest confidence. Without a vector, because none of them is about the whole text. */
-function merged(versions: readonly [Memory, ...Memory[]], nowMs: number): Memory {
-  const [{ embedding: _, ...first }] = versions;
+function combined(versions: readonly Memory[], nowMs: number): Memory {
+  const { embedding: _, ...all } = merged<Memory>((a, b) => ({
+    ...a,
+    tags: [...a.tags, ...b.tags],
+    confidence: Math.min(a.confidence, b.confidence),
+  }))(concurrent(versions))!;
   const memory: Memory = {
-    ...first,
+    ...all,
     content: [...new Set(versions.map(({ content }) => content))].join('\n\n'),
-    tags: [...new Set(versions.flatMap(({ tags }) => tags))],
-    confidence: Math.min(...versions.map(({ confidence }) => confidence)),
+    tags: [...new Set(all.tags)],
     storedAtMs: nowMs,
   };
   checkMemory(memory);
