@@ -1,9 +1,10 @@
+import { answerRange, reconcileRanges, type RangeAnswer, type RangeRequest } from '@engram/gossip/ranges';
 import { EngramError, every, plusMs, type Clock, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
 import type { Position, SessionToken } from '@engram/replication/core';
 import type { CallHandler, CallResult, CallSender } from '@engram/rpc';
 import type { PeerLog } from './transport/peer-links.js';
-import type { DigestAt, KeyFingerprint, Primaries, ReplicaContents } from './replica-contents.js';
+import type { DigestAt, Primaries, ReplicaContents } from './replica-contents.js';
 
 /** What a `ReplicaComparer` needs of its node. */
 export interface ComparerParts {
@@ -58,13 +59,6 @@ export interface ComparisonReport {
   readonly failing: readonly NodeId[];
 }
 
-/** `end` is the last key of the range. Undefined after the last range. */
-interface RepairedRange {
-  readonly end: string | undefined;
-  readonly sent: number;
-  readonly taken: number;
-}
-
 const methods = {
   digests: 'CompareDigests',
   records: 'CompareRecords',
@@ -80,12 +74,6 @@ const answerMs = 5_000;
 /** How long a follower waits until it has applied what its primary had. */
 const applyMs = 2_000;
 const digestsAtOnce = 256;
-/** Ranges of this many records are compared by their sums. */
-const rangeRecords = 512;
-/** In a range that differs, the records of parts of this size are compared one by one. */
-const partRecords = 32;
-/** How many times as many records a follower may have in a range. */
-const surplus = 4;
 /** Four of the largest records fit into a message between nodes. */
 const recordsAtOnce = 4;
 
@@ -95,26 +83,10 @@ interface Candidate {
   readonly digests: readonly DigestAt[];
 }
 
-interface RecordsRequest {
+interface RecordsRequest extends RangeRequest {
+  /** What the follower must have applied before it answers. */
   readonly token: SessionToken;
-  readonly after: string;
-  /** The last key of the range. Absent for the rest of the partition. */
-  readonly until?: string;
-  readonly digest: number;
-  /** The most records that the follower looks at. */
-  readonly limit: number;
-  /** Whether to answer without the records. */
-  readonly onlyWhether?: boolean;
 }
-
-/**
- * The records of the range, unless they are the same. `until` replaces the end of a range that has too many.
- */
-type RecordsAnswer = {
-  readonly isDifferent?: boolean;
-  readonly records?: readonly KeyFingerprint[];
-  readonly until?: string;
-};
 
 /**
  * Keeps the replicas of a partition equal where the log cannot: after a damaged record, a lost page, or a defect. A primary
@@ -322,24 +294,18 @@ export class ReplicaComparer implements Primaries {
     this.#equal.set(peer, equal);
   }
 
-  /** Walks through the records of a partition in the order of their keys. */
   async #repair(peer: NodeId, partition: number): Promise<void> {
-    let [sent, taken] = [0, 0];
-    for (let after: string | undefined = ''; after !== undefined; ) {
-      const { request, until } = this.#rangeAfter(partition, after, rangeRecords);
-      const { isDifferent } = await this.#ask<RecordsAnswer>(
-        peer,
-        methods.records,
-        jsonOf({ ...request, onlyWhether: true }),
-      );
-      for (let part: string | undefined = isDifferent === true ? after : undefined; part !== undefined; ) {
-        const range: RepairedRange = await this.#repairRange(peer, partition, part);
-        sent += range.sent;
-        taken += range.taken;
-        part = until !== undefined && (range.end ?? until) >= until ? undefined : range.end;
-      }
-      after = until;
-    }
+    const { contents, position } = this.#parts;
+    const { sent, taken } = await reconcileRanges({
+      list: (after, limit) => contents.fingerprints(partition, after, limit),
+      ask: (range) => {
+        const { epoch, seq } = position(partition)!;
+        const request: RecordsRequest = { token: { partition, epoch, seq }, ...range };
+        return this.#ask<RangeAnswer>(peer, methods.records, jsonOf(request));
+      },
+      send: (keys) => this.#send(peer, partition, keys),
+      take: (keys) => this.#take(peer, partition, keys),
+    });
     this.#stats.repaired += sent + taken;
     this.#different.get(peer)?.delete(partition);
     // A write may have made them equal meanwhile. Otherwise looking again would change nothing.
@@ -350,56 +316,13 @@ export class ReplicaComparer implements Primaries {
     );
   }
 
-  /** The next records of this node, and the request that compares them. `until` is undefined for the last ones. */
-  #rangeAfter(
-    partition: number,
-    after: string,
-    limit: number,
-  ): {
-    readonly ours: readonly KeyFingerprint[];
-    readonly until: string | undefined;
-    readonly request: RecordsRequest;
-  } {
-    const { epoch, seq } = this.#parts.position(partition)!;
-    const ours = this.#parts.contents.fingerprints(partition, after, limit);
-    const until = ours.length === limit ? ours.at(-1)!.key : undefined;
-    const token = { partition, epoch, seq };
-    return {
-      ours,
-      until,
-      request: { token, after, digest: sumOf(ours), limit: surplus * limit, ...(until && { until }) },
-    };
-  }
-
-  async #repairRange(peer: NodeId, partition: number, after: string): Promise<RepairedRange> {
-    const { contents } = this.#parts;
-    const { ours, until, request } = this.#rangeAfter(partition, after, partRecords);
-    const { records, until: end = until } = await this.#ask<RecordsAnswer>(peer, methods.records, jsonOf(request));
-    if (!records) return { end, sent: 0, taken: 0 };
-    const theirs = new Map(records.map((each) => [each.key, each]));
-    // What has changed here since cannot be compared with the answer.
-    const now = new Map(contents.fingerprints(partition, after, request.limit).map((each) => [each.key, each]));
-    const lacking = ours.filter(({ key, fingerprint, isTombstone }) => {
-      if ((end !== undefined && key > end) || now.get(key)?.fingerprint !== fingerprint) return false;
-      const other = theirs.get(key);
-      return other === undefined || (isTombstone && !other.isTombstone);
-    });
-    const foreign = records.filter(({ key, fingerprint }) => {
-      const own = now.get(key);
-      return own === undefined || (own.fingerprint !== fingerprint && !own.isTombstone);
-    });
-    await this.#send(peer, partition, lacking);
-    await this.#take(peer, partition, foreign);
-    return { end, sent: lacking.length, taken: foreign.length };
-  }
-
-  async #send(peer: NodeId, partition: number, records: readonly KeyFingerprint[]): Promise<void> {
-    for (const keys of inParts(records))
+  async #send(peer: NodeId, partition: number, all: readonly string[]): Promise<void> {
+    for (const keys of inParts(all))
       await this.#call(peer, methods.merge, withPartition(partition, this.#parts.contents.read(partition, keys)));
   }
 
-  async #take(peer: NodeId, partition: number, records: readonly KeyFingerprint[]): Promise<void> {
-    for (const keys of inParts(records))
+  async #take(peer: NodeId, partition: number, all: readonly string[]): Promise<void> {
+    for (const keys of inParts(all))
       await this.#parts.contents.append(partition, await this.#call(peer, methods.read, jsonOf({ partition, keys })));
   }
 
@@ -471,21 +394,12 @@ export class ReplicaComparer implements Primaries {
     return null;
   }
 
-  async #compareRange(
-    { token, after, until, digest, limit: asked, onlyWhether }: RecordsRequest,
-    from: NodeId,
-  ): Promise<RecordsAnswer> {
+  async #compareRange({ token, ...range }: RecordsRequest, from: NodeId): Promise<RangeAnswer> {
     const { partition } = token;
     this.#checkPrimary(partition, from);
     if (!(await this.#parts.awaitPosition(token, applyMs)))
       throw new EngramError('unavailable', `The replica of partition ${partition} is behind.`);
-    const limit = Math.min(asked, surplus * rangeRecords);
-    const page = this.#parts.contents.fingerprints(partition, after, limit);
-    const records = page.filter(({ key }) => until === undefined || key <= until);
-    if (onlyWhether === true) return { isDifferent: records.length === limit || sumOf(records) !== digest };
-    // The rest of a longer range is compared next.
-    if (records.length === limit) return { records, until: records.at(-1)!.key };
-    return sumOf(records) === digest ? {} : { records };
+    return answerRange((after, limit) => this.#parts.contents.fingerprints(partition, after, limit), range);
   }
 
   #checkPrimary(partition: number, from: NodeId): void {
@@ -505,12 +419,7 @@ function digestsOf(
   return [{ epoch: end.epoch, seq: end.seq, digest: contents.digest(partition) }];
 }
 
-function sumOf(records: readonly KeyFingerprint[]): number {
-  return records.reduce((sum, { fingerprint }) => (sum + fingerprint) % 2 ** 52, 0);
-}
-
-function inParts(records: readonly KeyFingerprint[]): readonly (readonly string[])[] {
-  const keys = records.map(({ key }) => key);
+function inParts(keys: readonly string[]): readonly (readonly string[])[] {
   return Array.from({ length: Math.ceil(keys.length / recordsAtOnce) }, (_, part) =>
     keys.slice(part * recordsAtOnce, (part + 1) * recordsAtOnce),
   );
