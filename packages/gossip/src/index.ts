@@ -8,7 +8,10 @@
  *
  * @packageDocumentation
  */
-export { openSharedMap, type SharedMap, type SharedMapEvents, type SharedMapOptions } from './node/shared-map.js';
+export { openSharedMap } from './node/open-shared-map.js';
+export type { LiveMap, LiveMapEvents, SharedMap, SharedMapEvents, SharedMapOptions } from './node/shared-map.js';
+export type { SwimCarrier } from './node/swim-link.js';
+export type { DataType, Mergeable } from './node/value-codec.js';
 
 // The pure core: for sets of your own, and other ways to send messages.
 export * from './core/index.js';

@@ -227,6 +227,9 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
       const tree = this.#trees.get(part.tree);
       if (tree) answers.push(...this.#answer(from, part, tree, now));
     }
+    // One equal tree does not end the exchange while another one differs.
+    if (decoded.parts.every(({ kind }) => kind === 'equal') && this.#effects.some(({ kind }) => kind === 'equal'))
+      this.#equal(from, now);
     if (peer?.waiting && decoded.parts.some(({ kind }) => kind === 'records')) {
       const hasChanged = [...this.#trees.values()].some(({ sum }, at) => sum !== before[at]);
       if (hasChanged || answers.length > 0) peer.nextAt = plusMs(now, continuesMs);
@@ -244,7 +247,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
           ? [{ kind: 'equal', tree: name, root: part.root }]
           : [this.#described(name, tree, { level: 0, index: 0 })];
       case 'equal':
-        if (part.root === tree.root) this.#equal(from, name, now);
+        if (part.root === tree.root) this.#effects.push({ kind: 'equal', peer: from, tree: name });
         return [];
       case 'children': {
         const own = tree.children(part.node);
@@ -356,9 +359,8 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     return each(tree, records);
   }
 
-  #equal(from: string, tree: string, now: Instant): void {
+  #equal(from: string, now: Instant): void {
     const peer = this.#peers.get(from);
-    this.#effects.push({ kind: 'equal', peer: from, tree });
     if (!peer?.waiting) return;
     peer.fruitless = undefined;
     peer.quietMs = Math.min(2 * peer.quietMs, this.#options.quietMaxMs);

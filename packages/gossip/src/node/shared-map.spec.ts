@@ -39,7 +39,7 @@ test('what one process sets, all others get, also through each other', async () 
   await until(() => expect(a.get('beta')).toEqual({ on: true, version: 2 }));
 });
 
-test('a process that returns gets what it missed, and a deleted key stays deleted', async () => {
+test('a process that returns gets what it missed, and its set loses against a delete that it has not seen', async () => {
   const a = await start();
   const b = await start({ peers: [a.address] });
   b.set('old', { on: true, version: 1 });

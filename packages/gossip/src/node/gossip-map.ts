@@ -1,0 +1,201 @@
+import { describeValue, Driver, EngramError, msBetween, OptionsError, type Instant } from '@engram/kernel';
+import { backgroundClock, systemRandom, within } from '@engram/kernel/node';
+import type { GossipOptions } from '../core/index.js';
+import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
+import type { MapRecords, MapTree } from '../core/map-records.js';
+import type { Link } from './link.js';
+import type { MapFile } from './map-file.js';
+import type { LiveMap, LiveMapEvents } from './shared-map.js';
+
+type Listeners = { readonly [Name in keyof LiveMapEvents]: Set<(about: LiveMapEvents[Name]) => void> };
+
+interface Parts<Value> {
+  readonly records: MapRecords<Value>;
+  readonly link: Link;
+  readonly file: MapFile | undefined;
+  readonly timing: GossipOptions;
+  /** What `update` starts from. */
+  readonly empty: Value | undefined;
+}
+
+/** The same reason is reported once in this time. */
+const reportedMs = 60_000;
+const reportsMax = 1_000;
+const catchUpMs = 2_000;
+const closeMs = 5_000;
+
+/** Drives the core of a shared map: connects it to the caller, the link and the file. */
+export class GossipMap<Value> implements LiveMap<Value> {
+  readonly #records: MapRecords<Value>;
+  readonly #link: Link;
+  readonly #file: MapFile | undefined;
+  readonly #empty: Value | undefined;
+  readonly #core: MapCore;
+  readonly #driver: Driver<MapEvent, MapEffect>;
+  readonly #listeners: Listeners = {
+    received: new Set(),
+    equal: new Set(),
+    'peer-reported': new Set(),
+    'not-saved': new Set(),
+  };
+  /** When each reason was reported the last time. */
+  readonly #reported = new Map<string, Instant>();
+  /** The first peers, until each was equal or out of reach. */
+  #awaited: Set<string> | undefined;
+  #onProgress: (() => void) | undefined;
+  #closed: Promise<void> | undefined;
+
+  constructor({ records, link, file, timing, empty }: Parts<Value>) {
+    this.#records = records;
+    this.#link = link;
+    this.#file = file;
+    this.#empty = empty;
+    this.#core = new MapCore(link.self, records, systemRandom(), timing);
+    this.#driver = new Driver(this.#core, backgroundClock, (effect) => this.#perform(effect));
+    if (file) file.onFailure = (error) => this.#emit('not-saved', { error });
+  }
+
+  async start({ catchesUp }: { readonly catchesUp: boolean }): Promise<void> {
+    for (const [tree, key] of this.#records.all()) this.#dispatch({ kind: 'loaded', tree, key });
+    this.#link.start({
+      received: (from, bytes) => this.#dispatch({ kind: 'received', from, bytes }),
+      peersChanged: (peers, compared) => {
+        this.#awaited ??= new Set(compared);
+        this.#dispatch({ kind: 'peers', peers, compared });
+      },
+      refused: (peer, reason) => this.#report(peer, reason),
+    });
+    if (catchesUp) await this.#until(() => this.#awaited?.size === 0, catchUpMs);
+  }
+
+  get address(): string {
+    return this.#link.address;
+  }
+
+  get size(): number {
+    return this.#records.size;
+  }
+
+  get(key: string): Value | undefined {
+    return this.#records.value(key);
+  }
+
+  has(key: string): boolean {
+    return this.get(key) !== undefined;
+  }
+
+  [Symbol.iterator](): IterableIterator<readonly [key: string, value: Value]> {
+    return this.#records.entries();
+  }
+
+  *keys(): IterableIterator<string> {
+    for (const [key] of this) yield key;
+  }
+
+  set(key: string, value: Value): Value {
+    this.#checkWritable(key);
+    this.#written(this.#records.set(key, value), key);
+    return this.get(key) as Value;
+  }
+
+  update(key: string, change: (present: Value | undefined) => Value): Value {
+    if (typeof change !== 'function')
+      throw new OptionsError('change', `must be a function, not ${describeValue(change)}`);
+    return this.set(key, change(this.get(key) ?? this.#empty));
+  }
+
+  delete(key: string): void {
+    this.#checkWritable(key);
+    for (const tree of this.#records.delete(key)) this.#written(tree, key);
+  }
+
+  async saved(): Promise<void> {
+    if (!this.#file) throw new OptionsError('directory', 'is needed to save the map');
+    await this.#file.saved();
+  }
+
+  setPeers(peers: readonly string[]): void {
+    this.#link.setPeers(peers);
+  }
+
+  on<Name extends keyof LiveMapEvents>(name: Name, listener: (about: LiveMapEvents[Name]) => void): () => void {
+    const listeners = this.#listeners[name];
+    if (!listeners) throw new OptionsError(name, `is no event; there are ${Object.keys(this.#listeners).join(', ')}`);
+    listeners.add(listener);
+    return () => void listeners.delete(listener);
+  }
+
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    await this.#until(() => this.#core.isSettled, closeMs);
+    this.#driver.stop();
+    await this.#link.close();
+    await this.#file?.close();
+  }
+
+  async #until(holds: () => boolean, ms: number): Promise<void> {
+    if (!holds()) await within(ms, new Promise<void>((resolve) => (this.#onProgress = () => holds() && resolve())));
+    this.#onProgress = undefined;
+  }
+
+  #checkWritable(key: string): void {
+    if (typeof key !== 'string') throw new OptionsError('key', `must be a text, not ${describeValue(key)}`);
+    if (this.#closed || this.#driver.stopped)
+      throw new EngramError('shutting_down', 'The map is closed, so nobody would get the change.');
+  }
+
+  #written(tree: MapTree, key: string): void {
+    this.#file?.changed(tree, key);
+    this.#dispatch({ kind: 'written', tree, key });
+  }
+
+  #dispatch(event: MapEvent): void {
+    this.#driver.dispatch(event);
+    this.#onProgress?.();
+  }
+
+  #perform(effect: MapEffect): void {
+    switch (effect.kind) {
+      case 'send':
+        return void this.#link.send(effect.to, effect.bytes).then((isDelivered) => {
+          if (!isDelivered && this.#awaited?.delete(effect.to)) this.#onProgress?.();
+        });
+      case 'push':
+        return void this.#link
+          .send(effect.to, effect.bytes)
+          .then((isDelivered) => this.#dispatch({ kind: 'pushed', to: effect.to, isDelivered }));
+      case 'await-turn':
+        return backgroundClock.soon(() => this.#dispatch({ kind: 'turn-ended' }));
+      case 'merged':
+        for (const { tree, key } of effect.records) this.#file?.changed(tree as MapTree, key);
+        return this.#emit('received', { keys: [...new Set(effect.records.map(({ key }) => key))], from: effect.from });
+      case 'equal':
+        this.#awaited?.delete(effect.peer);
+        return this.#emit('equal', { peer: effect.peer });
+      case 'peer-reported':
+        return this.#report(effect.peer, effect.reason);
+    }
+  }
+
+  #report(peer: string, reason: string): void {
+    const name = `${peer} ${reason}`;
+    const now = backgroundClock.now();
+    const last = this.#reported.get(name);
+    if (last !== undefined && msBetween(last, now) < reportedMs) return;
+    if (this.#reported.size === reportsMax) this.#reported.clear();
+    this.#reported.set(name, now);
+    this.#emit('peer-reported', { peer, reason });
+  }
+
+  #emit<Name extends keyof LiveMapEvents>(name: Name, about: LiveMapEvents[Name]): void {
+    // After the core has handled its event, so that a listener may change the map.
+    for (const listener of this.#listeners[name]) queueMicrotask(() => listener(about));
+  }
+}

@@ -1,0 +1,200 @@
+import { Agent, createServer, request, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
+import { sealOf, unsealed, type Seal } from './message-seal.js';
+
+const path = '/gossip';
+const fromHeader = 'x-gossip-from';
+const nameHeader = 'x-gossip-map';
+
+interface HttpLinkOptions {
+  readonly listen?: string;
+  readonly peers?: readonly string[];
+  readonly key?: string;
+  readonly allowUnauthenticated?: boolean;
+}
+
+/** Carries messages over a port of the map's own. A response contains the messages that its request has caused. */
+export class HttpLink implements Link {
+  address = '';
+  readonly #name: string;
+  readonly #seal: Seal;
+  readonly #server: Server = createServer((incoming, response) => void this.#answer(incoming, response));
+  readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
+  #peers: readonly string[];
+  #listener: LinkListener | undefined;
+  /** The request that is being answered: messages for its sender are the answer. */
+  #answering: { readonly to: string; readonly replies: Uint8Array[] } | undefined;
+
+  private constructor(name: string, seal: Seal, peers: readonly string[]) {
+    this.#name = name;
+    this.#seal = seal;
+    this.#peers = peers;
+    this.#server.requestTimeout = requestMs;
+  }
+
+  static async open(name: string, options: HttpLinkOptions): Promise<HttpLink> {
+    const { listen = '127.0.0.1:0', peers = [], key, allowUnauthenticated = false } = options;
+    const { host } = addressOf('listen', listen);
+    if (key === undefined && !allowUnauthenticated && !isLoopback(host))
+      throw new OptionsError('key', `is needed, because ${listen} can be reached from other machines`);
+    const link = new HttpLink(name, key === undefined ? unsealed : sealOf(key, name), checked(peers));
+    await link.#listen(listen);
+    return link;
+  }
+
+  get self(): string {
+    return this.address;
+  }
+
+  start(listener: LinkListener): void {
+    this.#listener = listener;
+    this.setPeers(this.#peers);
+  }
+
+  setPeers(peers: readonly string[]): void {
+    this.#peers = checked(peers).filter((peer) => peer !== this.address);
+    this.#listener?.peersChanged(this.#peers, this.#peers);
+  }
+
+  send(to: string, message: Uint8Array): Promise<boolean> {
+    if (to !== this.#answering?.to) return this.#post(to, message).catch(() => false);
+    this.#answering.replies.push(message);
+    return Promise.resolve(true);
+  }
+
+  async close(): Promise<void> {
+    this.#agent.destroy();
+    this.#server.closeAllConnections();
+    await new Promise<void>((resolve) => this.#server.close(() => resolve()));
+  }
+
+  #listen(listen: string): Promise<void> {
+    const { host, port } = addressOf('listen', listen);
+    return new Promise((resolve, reject) => {
+      this.#server.once('error', (cause: NodeJS.ErrnoException) =>
+        reject(
+          new EngramError(
+            cause.code === 'EADDRINUSE' ? 'address_in_use' : 'invalid_options',
+            `Cannot listen on ${listen}: ${cause.message}`,
+            { cause },
+          ),
+        ),
+      );
+      this.#server.listen(port, withoutBrackets(host), () => {
+        this.address = `${host}:${(this.#server.address() as AddressInfo).port}`;
+        resolve();
+      });
+    });
+  }
+
+  async #post(to: string, message: Uint8Array): Promise<boolean> {
+    const { host, port } = addressOf('peers', to);
+    const headers = {
+      'content-type': 'application/octet-stream',
+      [fromHeader]: this.address,
+      [nameHeader]: this.#name,
+    };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const sent = request(
+        { host: withoutBrackets(host), port, path, method: 'POST', headers, agent: this.#agent, timeout: requestMs },
+        resolve,
+      );
+      sent.on('timeout', () => sent.destroy());
+      sent.on('error', reject);
+      sent.end(frame([this.#seal.seal(message)]));
+    });
+    const body = await bodyOf(response);
+    if (response.statusCode === 200) return this.#receive(to, body);
+    this.#listener?.refused(to, `it answered ${response.statusCode}: ${body.toString()}`);
+    return false;
+  }
+
+  async #answer(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const refuse = (status: number, reason: string): void => void response.writeHead(status).end(reason);
+    const claimed = incoming.headers[fromHeader];
+    const name = incoming.headers[nameHeader];
+    if (incoming.method !== 'POST' || incoming.url !== path || typeof claimed !== 'string')
+      return refuse(404, 'This port keeps a map equal with other processes; only they call it.');
+    if (name !== this.#name) return refuse(409, `This is the map ${this.#name}, not ${String(name)}.`);
+    try {
+      const from = this.#senderOf(claimed, incoming.socket.remoteAddress ?? '');
+      const body = await bodyOf(incoming);
+      const replies: Uint8Array[] = [];
+      this.#answering = { to: from, replies };
+      if (!this.#receive(from, body)) return refuse(403, 'The message was not made with the key of this map.');
+      response.writeHead(200).end(frame(replies.map((reply) => this.#seal.seal(reply))));
+    } catch (error) {
+      refuse(413, error instanceof Error ? error.message : 'The message cannot be read.');
+    } finally {
+      this.#answering = undefined;
+    }
+  }
+
+  /** Where pushes for the sender go. It may listen on `0.0.0.0`, and its header must not direct them to a third host. */
+  #senderOf(claimed: string, remoteAddress: string): string {
+    const { host, port } = addressOf(fromHeader, claimed);
+    const remote = remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
+    if (this.#peers.includes(claimed) || (isLoopback(host) && isLoopback(remote))) return claimed;
+    return `${remote.includes(':') ? `[${remote}]` : remote}:${port}`;
+  }
+
+  /** Whether all messages could be opened. */
+  #receive(from: string, body: Buffer): boolean {
+    const messages = framesOf(body).map((sealed) => this.#seal.open(sealed));
+    for (const bytes of messages) if (bytes) this.#listener?.received(from, bytes);
+    return messages.every((bytes) => bytes !== undefined);
+  }
+}
+
+const isLoopback = (host: string): boolean => /^(127\.[\d.]+|localhost|\[?::1\]?)$/.test(host);
+const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
+
+function checked(peers: readonly string[]): readonly string[] {
+  if (!Array.isArray(peers))
+    throw new OptionsError('peers', `must be a list of addresses, not ${describeValue(peers)}`);
+  for (const peer of peers) addressOf('peers', peer);
+  return peers;
+}
+
+/** Each message with its length before it. */
+function frame(messages: readonly Uint8Array[]): Buffer {
+  return Buffer.concat(
+    messages.flatMap((message) => {
+      const length = Buffer.alloc(4);
+      length.writeUInt32BE(message.length);
+      return [length, message];
+    }),
+  );
+}
+
+function framesOf(body: Buffer): readonly Buffer[] {
+  const messages: Buffer[] = [];
+  for (let at = 0; at + 4 <= body.length; ) {
+    const end = at + 4 + body.readUInt32BE(at);
+    messages.push(body.subarray(at + 4, end));
+    at = end;
+  }
+  return messages;
+}
+
+async function bodyOf(message: IncomingMessage): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const part of message as AsyncIterable<Buffer>) {
+    bytes += part.length;
+    if (bytes > messageBytesMax)
+      throw new EngramError('payload_too_large', `A message has at most ${messageBytesMax} bytes.`);
+    parts.push(part);
+  }
+  return Buffer.concat(parts);
+}
+
+function addressOf(option: string, address: string): { readonly host: string; readonly port: number } {
+  const at = typeof address === 'string' ? address.lastIndexOf(':') : -1;
+  const port = Number(at < 0 ? NaN : address.slice(at + 1));
+  if (at <= 0 || !Number.isInteger(port) || port < 0 || port > 65_535)
+    throw new OptionsError(option, `must be like "127.0.0.1:7950", not ${describeValue(address)}`);
+  return { host: address.slice(0, at), port };
+}

@@ -1,0 +1,24 @@
+/** Other processes would refuse a larger message. It has room for the largest value. */
+export const messageBytesMax = 16 * 1024 * 1024;
+export const requestMs = 10_000;
+
+/** What a link tells its map. */
+export interface LinkListener {
+  received(from: string, message: Uint8Array): void;
+  /** @param compared Those of the peers with which the map begins comparisons. */
+  peersChanged(peers: readonly string[], compared: readonly string[]): void;
+  /** A peer cannot be kept equal. */
+  refused(peer: string, reason: string): void;
+}
+
+/** Carries the messages of one map. */
+export interface Link {
+  /** The name of this process among its peers. */
+  readonly self: string;
+  readonly address: string;
+  start(listener: LinkListener): void;
+  setPeers(peers: readonly string[]): void;
+  /** Resolves with whether the peer has got the message. Never rejects. */
+  send(to: string, message: Uint8Array): Promise<boolean>;
+  close(): Promise<void>;
+}

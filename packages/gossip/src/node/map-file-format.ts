@@ -1,0 +1,75 @@
+import { crc32 } from 'node:zlib';
+import { EngramError } from '@engram/kernel';
+import { isMapTree, type MapTree } from '../core/map-records.js';
+
+/**
+ * The file of a map is text: a header, then one line per change with the CRC-32 of its JSON. A line has the whole record, so
+ * the last line of a key counts.
+ *
+ * ```text
+ * engram-gossip 1 "flags"
+ * 5b3c0a1e ["records","dark-mode",{"on":true}]
+ * ```
+ */
+export type StoredRecord = readonly [tree: MapTree, key: string, record: unknown];
+
+const format = 1;
+const checksumLength = 8;
+
+export const headerOf = (name: string): string => `engram-gossip ${format} ${JSON.stringify(name)}\n`;
+
+export function lineOf(record: StoredRecord): string {
+  const json = JSON.stringify(record);
+  return `${checksumOf(json)} ${json}\n`;
+}
+
+/**
+ * The latest record of each key. A crash can cut off the last line, which was then not reported as saved, and is left out.
+ *
+ * @throws EngramError `store_damaged` for any other damage, and for a file that is not that of this map
+ */
+export function recordsOf(content: Buffer, name: string, path: string): Iterable<StoredRecord> {
+  const header = Buffer.from(headerOf(name));
+  if (!content.subarray(0, header.length).equals(header)) throw foreign(content, name, path);
+  const records = new Map<string, StoredRecord>();
+  for (let at = header.length, line = 2; at < content.length; line++) {
+    const end = content.indexOf('\n', at);
+    // Without its end, a line may still be whole, or have a damaged byte in the place of the line break.
+    const record =
+      end < 0
+        ? (recordOf(content.subarray(at)) ?? recordOf(content.subarray(at, -1)))
+        : recordOf(content.subarray(at, end));
+    if (record) records.set(`${record[0]} ${record[1]}`, record);
+    if (end < 0) break;
+    if (!record)
+      throw new EngramError('store_damaged', `Line ${line} of ${path} is damaged.`, {
+        hint: 'Keep a copy, and delete that line or the file. The map gets from its peers what they have.',
+      });
+    at = end + 1;
+  }
+  return records.values();
+}
+
+const checksumOf = (json: string | Buffer): string => crc32(json).toString(16).padStart(checksumLength, '0');
+
+function recordOf(line: Buffer): StoredRecord | undefined {
+  const json = line.subarray(checksumLength + 1);
+  if (line.toString('latin1', 0, checksumLength + 1) !== `${checksumOf(json)} `) return undefined;
+  try {
+    const record = JSON.parse(json.toString()) as StoredRecord;
+    return record.length === 3 && isMapTree(record[0]) && typeof record[1] === 'string' ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function foreign(content: Buffer, name: string, path: string): EngramError {
+  const found = Number(/^engram-gossip (\d+) /.exec(content.toString('latin1', 0, 32))?.[1]);
+  return found > format
+    ? new EngramError('store_damaged', `${path} has format ${found}, and this release reads format ${format}.`, {
+        hint: 'Open it with the release that wrote it.',
+      })
+    : new EngramError('store_damaged', `${path} is not the file of the shared map ${name}.`, {
+        hint: 'Move the file away, or give the map another directory or name.',
+      });
+}

@@ -1,0 +1,172 @@
+import { mkdir, open, readFile, type FileHandle } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { isDiskFull, nextTurn, removePath, replaceFile, syncDirectory } from '@engram/kernel/node';
+import type { MapRecords, MapTree } from '../core/map-records.js';
+import { lockFile } from './file-lock.js';
+import { headerOf, lineOf, recordsOf } from './map-file-format.js';
+
+type RecordKey = readonly [tree: MapTree, key: string];
+
+/** The file is rewritten when it has grown to twice its size, and by this much. */
+const growthBytesMin = 1024 * 1024;
+/** Characters that one turn encodes. */
+const chunkLength = 64 * 1024;
+
+/** Keeps the records of a map in one file. Changes that arrive during a write share the next one, and its `fsync`. */
+export class MapFile {
+  /** Called when a write fails. The next change, or `saved`, tries again. */
+  onFailure: (error: EngramError) => void = () => undefined;
+  readonly #path: string;
+  readonly #name: string;
+  readonly #records: MapRecords<unknown>;
+  readonly #unlock: () => Promise<void>;
+  /** Undefined if the end of the file is unknown, so that the next write must replace it. */
+  #file: FileHandle | undefined;
+  #bytes = 0;
+  #rewriteAtBytes = 0;
+  #unsaved = new Map<string, RecordKey>();
+  /** The latest write, which may be over. */
+  #last: Promise<void> = Promise.resolve();
+  #isWriteQueued = false;
+  #isClosed = false;
+
+  private constructor(path: string, name: string, records: MapRecords<unknown>, unlock: () => Promise<void>) {
+    this.#path = path;
+    this.#name = name;
+    this.#records = records;
+    this.#unlock = unlock;
+  }
+
+  /** Reads the file of a map into `records`, or creates it. */
+  static async open(directory: string, name: string, records: MapRecords<unknown>): Promise<MapFile> {
+    if (typeof directory !== 'string' || directory === '')
+      throw new OptionsError('directory', `must be a path, not ${describeValue(directory)}`);
+    const path = join(resolve(directory), `${encodeURIComponent(name)}.map`);
+    let unlock: (() => Promise<void>) | undefined;
+    try {
+      await createDirectory(dirname(path));
+      unlock = await lockFile(`${path}.lock`);
+      if (!unlock) throw new EngramError('data_directory_locked', `${path} is in use by another open map.`);
+      const file = new MapFile(path, name, records, unlock);
+      await file.#load();
+      await file.#rewrite();
+      return file;
+    } catch (error) {
+      await unlock?.();
+      if (error instanceof EngramError) throw error;
+      throw failure('invalid_options', `Cannot keep the map in ${path}`, error);
+    }
+  }
+
+  changed(tree: MapTree, key: string): void {
+    this.#unsaved.set(`${tree} ${key}`, [tree, key]);
+    this.#queueWrite();
+  }
+
+  /** Resolves when all changes so far are on the disk. */
+  saved(): Promise<void> {
+    if (this.#file === undefined && !this.#isClosed) this.#queueWrite();
+    return this.#last;
+  }
+
+  async close(): Promise<void> {
+    const saved = this.saved();
+    this.#isClosed = true;
+    try {
+      await saved;
+    } finally {
+      await this.#file?.close();
+      await this.#unlock();
+    }
+  }
+
+  async #load(): Promise<void> {
+    const content = await readFile(this.#path).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error;
+    });
+    if (!content) return;
+    for (const [tree, key, record] of recordsOf(content, this.#name, this.#path)) {
+      try {
+        this.#records.merge(tree, key, record);
+      } catch (error) {
+        throw failure(
+          'invalid_options',
+          `The value of ${key} in ${this.#path} does not fit the type of the map`,
+          error,
+        );
+      }
+    }
+  }
+
+  #queueWrite(): void {
+    if (this.#isWriteQueued) return;
+    this.#isWriteQueued = true;
+    const write = (): Promise<void> => this.#write();
+    this.#last = this.#last.then(write, write);
+    this.#last.catch((error: EngramError) => this.onFailure(error));
+  }
+
+  async #write(): Promise<void> {
+    await nextTurn();
+    const [file, changed] = [this.#file, this.#unsaved];
+    this.#unsaved = new Map();
+    this.#isWriteQueued = false;
+    try {
+      if (file === undefined || this.#bytes > this.#rewriteAtBytes) return await this.#rewrite();
+      this.#bytes += await this.#append(file, '', changed.values());
+    } catch (error) {
+      await this.#file?.close().catch(() => undefined);
+      this.#file = undefined;
+      throw failure('unavailable', `Cannot write ${this.#path}`, error);
+    }
+  }
+
+  async #rewrite(): Promise<void> {
+    const temporary = `${this.#path}.new`;
+    const file = await open(temporary, 'w', 0o600);
+    try {
+      this.#bytes = await this.#append(file, headerOf(this.#name), this.#records.all()).finally(() => file.close());
+    } catch (error) {
+      await removePath(temporary, { force: true });
+      throw error;
+    }
+    // Windows does not replace a file that is open.
+    await this.#file?.close();
+    await replaceFile(temporary, this.#path);
+    await syncDirectory(dirname(this.#path));
+    this.#file = await open(this.#path, 'a');
+    this.#rewriteAtBytes = 2 * this.#bytes + growthBytesMin;
+  }
+
+  /** Returns the number of bytes, when they are on the disk. */
+  async #append(file: FileHandle, start: string, keys: Iterable<RecordKey>): Promise<number> {
+    let [chunk, bytes] = [start, 0];
+    const writeChunk = async (): Promise<void> => {
+      bytes += Buffer.byteLength(chunk);
+      await file.appendFile(chunk);
+      chunk = '';
+    };
+    for (const [tree, key] of keys) {
+      chunk += lineOf([tree, key, this.#records.get(tree, key)]);
+      if (chunk.length >= chunkLength) await writeChunk();
+    }
+    await writeChunk();
+    await file.datasync();
+    return bytes;
+  }
+}
+
+async function createDirectory(path: string): Promise<void> {
+  const first = await mkdir(path, { recursive: true });
+  if (first === undefined) return;
+  for (let created = path; created.length >= first.length; created = dirname(created))
+    await syncDirectory(dirname(created));
+}
+
+function failure(code: 'invalid_options' | 'unavailable', what: string, cause: unknown): EngramError {
+  return new EngramError(isDiskFull(cause) ? 'disk_full' : code, `${what}: ${(cause as Error).message}`, {
+    cause,
+    hint: 'Check the option directory, and the disk that it is on.',
+  });
+}

@@ -1,0 +1,68 @@
+import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
+import { MapRecords } from '../core/map-records.js';
+import { GossipMap } from './gossip-map.js';
+import { HttpLink } from './http-link.js';
+import type { Link } from './link.js';
+import { MapFile } from './map-file.js';
+import type { LiveMap, SharedMapOptions } from './shared-map.js';
+import { SwimLink } from './swim-link.js';
+import { codecOf, isDataType, type DataType, type Merge, type Mergeable } from './value-codec.js';
+
+/**
+ * Opens a map that is kept equal in several processes, with values of a class such as `Counter` of `@engram/conflict`.
+ * Over `swim` it resolves when it has the content of the other members, or after 2 s.
+ *
+ * @throws EngramError `invalid_options`, `address_in_use`, `data_directory_locked`, `store_damaged`
+ */
+export function openSharedMap<Value extends Mergeable<Value>>(
+  type: DataType<Value>,
+  options?: SharedMapOptions,
+): Promise<LiveMap<Value, never>>;
+/**
+ * Opens a map that is kept equal in several processes. Values are JSON, and may be or contain a `Uint8Array`.
+ * Over `swim` it resolves when it has the content of the other members, or after 2 s.
+ *
+ * @param merge Makes one value of two. It must give the same result whatever the order and the number of merges: check it
+ *   with `mergeLaws` of `@engram/conflict`.
+ * @throws EngramError `invalid_options`, `address_in_use`, `data_directory_locked`, `store_damaged`
+ */
+export function openSharedMap<Value>(
+  merge: (present: Value, other: Value) => Value,
+  options?: SharedMapOptions,
+): Promise<LiveMap<Value>>;
+export async function openSharedMap<Value>(
+  type: Merge<Value> | DataType<Value>,
+  options: SharedMapOptions = {},
+): Promise<LiveMap<Value>> {
+  const records = new MapRecords(codecOf(type));
+  checkOptions<SharedMapOptions>('openSharedMap', options, {
+    name: true,
+    listen: true,
+    peers: true,
+    key: true,
+    allowUnauthenticated: true,
+    swim: true,
+    directory: true,
+    intervalMs: true,
+    quietMaxMs: true,
+    answerMs: true,
+    messageBytesMax: true,
+  });
+  const { name = 'map', listen, peers, key, allowUnauthenticated, swim, directory, ...timing } = options;
+  if (typeof name !== 'string') throw new OptionsError('name', `must be a text, not ${describeValue(name)}`);
+  for (const [option, value] of Object.entries({ listen, peers, key, allowUnauthenticated }))
+    if (swim !== undefined && value !== undefined)
+      throw new OptionsError(option, 'has no use beside swim, whose port, members and keyring the map uses');
+
+  const file = directory === undefined ? undefined : await MapFile.open(directory, name, records);
+  let link: Link | undefined;
+  try {
+    link = swim === undefined ? await HttpLink.open(name, options) : new SwimLink(name, swim);
+    const map = new GossipMap({ records, link, file, timing, empty: isDataType(type) ? type.empty() : undefined });
+    await map.start({ catchesUp: swim !== undefined });
+    return map;
+  } catch (error) {
+    await Promise.all([link?.close(), file?.close()]);
+    throw error;
+  }
+}

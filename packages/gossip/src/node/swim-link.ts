@@ -1,0 +1,123 @@
+import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { neighboursOf } from '../core/map-core.js';
+import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
+
+/** What a shared map uses of a node of `@engram/swim`. */
+export interface SwimCarrier {
+  readonly name: string;
+  readonly address: string;
+  readonly members: { readonly reachable: readonly { readonly name: string }[] };
+  on(type: 'change', listener: () => void): () => void;
+  request(member: string, bytes: Uint8Array, options: { topic: string; timeoutMs: number }): Promise<Uint8Array>;
+  handle(
+    handler: (bytes: Uint8Array, about: { readonly from: string }) => void,
+    options: { topic: string },
+  ): () => void;
+}
+
+/** Well below swim's limit for a request, so that a large value does not hold up the other topics. */
+const chunkBytesMax = 64_000;
+/** A chunk begins with the length of its message and its offset in it. */
+const headerBytes = 8;
+/** Messages that wait for one member. A comparison finds again what further ones would have carried. */
+const waitingMax = 64;
+
+interface Lane {
+  last: Promise<unknown>;
+  waiting: number;
+}
+
+/** Carries messages as requests of a swim node, under a topic of the map's own. The members are the peers. */
+export class SwimLink implements Link {
+  readonly #swim: SwimCarrier;
+  readonly #topic: string;
+  /** By member. Its messages go one after the other, so it has one to put together at a time. */
+  readonly #lanes = new Map<string, Lane>();
+  readonly #incomplete = new Map<string, { readonly chunks: Uint8Array[]; bytes: number }>();
+  readonly #stops: (() => void)[] = [];
+  #listener: LinkListener | undefined;
+
+  constructor(name: string, swim: SwimCarrier) {
+    if (typeof swim?.request !== 'function' || typeof swim.handle !== 'function')
+      throw new OptionsError('swim', `must be what createSwim resolves with, not ${describeValue(swim)}`);
+    this.#swim = swim;
+    this.#topic = `gossip/${name}`;
+  }
+
+  get self(): string {
+    return this.#swim.name;
+  }
+
+  get address(): string {
+    return this.#swim.address;
+  }
+
+  start(listener: LinkListener): void {
+    this.#listener = listener;
+    this.#stops.push(this.#swim.handle((chunk, { from }) => this.#receive(from, chunk), { topic: this.#topic }));
+    this.#stops.push(this.#swim.on('change', () => this.#membersChanged()));
+    this.#membersChanged();
+  }
+
+  setPeers(): void {
+    throw new OptionsError('peers', 'cannot be set: the peers of this map are the members of its swim node');
+  }
+
+  send(to: string, message: Uint8Array): Promise<boolean> {
+    const lane = this.#lanes.get(to) ?? { last: Promise.resolve(), waiting: 0 };
+    if (lane.waiting === waitingMax) return Promise.resolve(false);
+    this.#lanes.set(to, lane);
+    lane.waiting += 1;
+    const sent = lane.last.then(async () => {
+      const isDelivered = await this.#sendChunks(to, message);
+      lane.waiting -= 1;
+      if (lane.waiting === 0) this.#lanes.delete(to);
+      return isDelivered;
+    });
+    lane.last = sent;
+    return sent;
+  }
+
+  close(): Promise<void> {
+    this.#listener = undefined;
+    for (const stop of this.#stops.splice(0)) stop();
+    this.#incomplete.clear();
+    return Promise.resolve();
+  }
+
+  #membersChanged(): void {
+    const peers = this.#swim.members.reachable.map(({ name }) => name).filter((name) => name !== this.self);
+    for (const name of this.#incomplete.keys()) if (!peers.includes(name)) this.#incomplete.delete(name);
+    this.#listener?.peersChanged(peers, neighboursOf(this.self, peers));
+  }
+
+  async #sendChunks(to: string, message: Uint8Array): Promise<boolean> {
+    try {
+      for (let at = 0; at < message.length; at += chunkBytesMax) {
+        if (!this.#listener) return false;
+        const chunk = Buffer.concat([Buffer.alloc(headerBytes), message.subarray(at, at + chunkBytesMax)]);
+        chunk.writeUInt32BE(message.length, 0);
+        chunk.writeUInt32BE(at, 4);
+        await this.#swim.request(to, chunk, { topic: this.#topic, timeoutMs: requestMs });
+      }
+      return true;
+    } catch (error) {
+      const { code, message: reason } = error as EngramError;
+      if (code === 'payload_too_large') this.#listener?.refused(to, reason);
+      return false;
+    }
+  }
+
+  #receive(from: string, chunk: Uint8Array): void {
+    const header = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
+    const [length, at] = chunk.length > headerBytes ? [header.getUint32(0), header.getUint32(4)] : [0, -1];
+    const message = at === 0 ? { chunks: [], bytes: 0 } : this.#incomplete.get(from);
+    this.#incomplete.delete(from);
+    if (message?.bytes !== at || length > messageBytesMax || at + chunk.length - headerBytes > length)
+      throw new EngramError('invalid_argument', `The topic ${this.#topic} belongs to a shared map.`);
+    message.chunks.push(chunk.subarray(headerBytes));
+    message.bytes += chunk.length - headerBytes;
+    if (message.bytes < length) this.#incomplete.set(from, message);
+    else this.#listener?.received(from, Buffer.concat(message.chunks));
+  }
+}

@@ -1,0 +1,94 @@
+import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
+import type { ValueCodec } from '../core/map-records.js';
+
+/** An immutable value that merges with others of its class. */
+export interface Mergeable<Value> {
+  /** Must give the same result whatever the order and the number of merges. */
+  merge(other: Value): Value;
+  /** JSON, which may contain bytes. Equal values must give equal JSON. */
+  toJSON(): unknown;
+}
+
+/** A class of mergeable values, such as `Counter`, `ObservedSet` or `Evidence` of `@engram/conflict`. */
+export interface DataType<Value> {
+  /** The value that `update` starts from. */
+  empty(): Value;
+  /** Reads what `toJSON` returned. */
+  from(json: never): Value;
+}
+
+export type Merge<Value> = (present: Value, other: Value) => Value;
+
+/** Begins a text that stands for bytes. A text of the user that begins with it gets a second one. */
+const tag = '~';
+/** That of `frozenJson`, which refuses what is deeper. */
+const depthMax = 100;
+
+export function isDataType<Value>(type: Merge<Value> | DataType<Value>): type is DataType<Value> {
+  const { from, empty } = (type ?? {}) as Partial<DataType<Value>>;
+  return typeof from === 'function' && typeof empty === 'function';
+}
+
+export function codecOf<Value>(type: Merge<Value> | DataType<Value>): ValueCodec<Value> {
+  if (!isDataType(type)) {
+    if (typeof type !== 'function' || /^class\b/.test(Function.prototype.toString.call(type)))
+      throw new OptionsError(
+        'merge',
+        `must be a function, or a class with the static methods from and empty, not ${describeValue(type)}`,
+      );
+    return { merge: (present, other) => type(present, other), encode, decode: decode as ValueCodec<Value>['decode'] };
+  }
+  const { constructor } = type.empty() as object;
+  return {
+    merge: (present, other) => (present as Mergeable<Value>).merge(other),
+    encode(value, name, isTagged) {
+      if (!(value instanceof constructor))
+        throw new OptionsError(name, `must be of the class ${constructor.name}, not ${describeValue(value)}`);
+      return encode((value as unknown as Mergeable<Value>).toJSON(), name, isTagged);
+    },
+    decode: (json, isTagged) => type.from(decode(json, isTagged) as never),
+  };
+}
+
+function encode(value: unknown, name: string, isTagged: boolean): unknown {
+  if (value === undefined || value === null)
+    throw new OptionsError(name, `must be JSON and not ${describeValue(value)}; delete removes a key`);
+  if (!isTagged) return hasBytes(value, 0) ? undefined : frozenJson(value, name);
+  const tagged = mapLeaves(value, 0, (leaf) => {
+    if (leaf instanceof Uint8Array)
+      return `${tag}b${Buffer.from(leaf.buffer, leaf.byteOffset, leaf.length).toString('base64')}`;
+    return typeof leaf === 'string' && leaf.startsWith(tag) ? tag + leaf : leaf;
+  });
+  return frozenJson(tagged, name);
+}
+
+function decode(json: unknown, isTagged: boolean): unknown {
+  if (!isTagged) return json;
+  return mapLeaves(json, 0, (leaf) => {
+    if (typeof leaf !== 'string' || !leaf.startsWith(tag)) return leaf;
+    return leaf[1] === tag ? leaf.slice(1) : new Uint8Array(Buffer.from(leaf.slice(2), 'base64'));
+  });
+}
+
+/** Says yes for what is too deep, so that a value that contains itself ends the search, and is refused when it is encoded. */
+function hasBytes(value: unknown, depth: number): boolean {
+  if (value instanceof Uint8Array || depth > depthMax) return true;
+  return isContainer(value) && Object.values(value).some((inner) => hasBytes(inner, depth + 1));
+}
+
+function mapLeaves(value: unknown, depth: number, map: (leaf: unknown) => unknown): unknown {
+  if (!isContainer(value)) return map(value);
+  if (depth === depthMax) throw new OptionsError('value', 'is nested too deeply, or contains itself');
+  const inner = (item: unknown): unknown => mapLeaves(item, depth + 1, map);
+  return Object.freeze(
+    Array.isArray(value)
+      ? value.map(inner)
+      : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, inner(item)])),
+  );
+}
+
+function isContainer(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
+}
