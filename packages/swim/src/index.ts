@@ -17,6 +17,13 @@
 // The node.
 export { createSwim, type CreateSwimOptions, type SwimMachine } from './node/create-swim.js';
 export type { Joined, Payload, SwimNode, Waiting } from './node/swim-node.js';
+export type {
+  QueryResult,
+  RequestContext,
+  RequestHandler,
+  RequestOptions,
+  SwimRequests,
+} from './node/swim-requests.js';
 
 // Members, changes and events.
 export {

@@ -37,6 +37,7 @@ import { Seal, sealOverheadBytes } from './seal.js';
 import { checkSeeds, Seeds, type SeedSource } from './seeds.js';
 import { SwimDriver } from './swim-driver.js';
 import type { SwimNode } from './swim-node.js';
+import type { SwimRequests } from './swim-requests.js';
 
 /** Identity, addresses, seeds and protocol options of a node. */
 export interface CreateSwimOptions<M = Uint8Array> {
@@ -123,7 +124,7 @@ export interface SwimMachine {
  */
 export async function createSwim<M = Uint8Array>(
   options: CreateSwimOptions<M>,
-): Promise<SwimNode<M> & Required<DeprecatedNodeMethods>> {
+): Promise<SwimNode<M> & SwimRequests & Required<DeprecatedNodeMethods>> {
   checkOptions<CreateSwimOptions<M>>('createSwim', options, {
     cluster: true,
     name: true,

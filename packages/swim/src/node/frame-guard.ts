@@ -108,7 +108,9 @@ class SealedConversation implements FrameGuard {
    * others to the first.
    */
   #context(side: Side, index: number): Uint8Array {
-    const head = Uint8Array.of(side === 'opener' ? 1 : 2, index >>> 24, index >>> 16, index >>> 8, index);
+    // A kept stream can outlast 32 bits of position. The first byte has room for more.
+    const first = (side === 'opener' ? 1 : 2) + 2 * Math.floor(index / 2 ** 32);
+    const head = Uint8Array.of(first, index >>> 24, index >>> 16, index >>> 8, index);
     return Buffer.concat(side === 'opener' ? [head, this.#challenge] : [head, this.#challenge, this.#firstNonce]);
   }
 }

@@ -27,6 +27,8 @@ import {
   type SwimEvent,
   type SwimOptions,
 } from '../core/index.js';
+import { bytesOf, callOptionsOf, nameOf } from './call-arguments.js';
+import { CallDriver } from './call-driver.js';
 import { ChangeFeed } from './change-feed.js';
 import type { DatagramGuard } from './datagram-guard.js';
 import type { GenerationFile } from './generation-file.js';
@@ -35,7 +37,9 @@ import { Histogram } from './histogram.js';
 import type { HostResolver } from './host-resolver.js';
 import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './member-view.js';
 import { callIsolated, EventDispatcher } from './event-dispatcher.js';
+import { OutgoingMessages } from './outgoing-messages.js';
 import { RejectionLog, type RejectionReason } from './rejection-log.js';
+import { RoundTrips } from './round-trips.js';
 import type { ResolvedSeeds, Seeds } from './seeds.js';
 import {
   swimEventTypes,
@@ -48,6 +52,7 @@ import {
 } from './swim-events.js';
 import { rttBoundsSeconds, swimMetrics, type SwimMetrics } from './swim-metrics.js';
 import type { Joined, Payload, SwimNode, Waiting } from './swim-node.js';
+import type { QueryResult, RequestHandler, RequestOptions, SwimRequests } from './swim-requests.js';
 import type { TcpTransport } from './tcp-transport.js';
 import type { UdpTransport } from './udp-transport.js';
 
@@ -57,7 +62,7 @@ export type Datagrams = Pick<
   'port' | 'received' | 'reaches' | 'send' | 'countUnresolved' | 'counters' | 'close'
 >;
 /** The part of the TCP transport that a node uses. */
-export type Streams = Pick<TcpTransport, 'received' | 'open' | 'send' | 'end' | 'counters' | 'close'>;
+export type Streams = Pick<TcpTransport, 'received' | 'open' | 'keep' | 'send' | 'end' | 'counters' | 'close'>;
 
 /** The parts that `createSwim` assembles. */
 export interface SwimParts<M> {
@@ -98,7 +103,7 @@ const notThere =
 /**
  * Runs a core on real sockets. In addition to `SwimNode`, it has the methods that the transports and the seeds call.
  */
-export class SwimDriver<M> implements SwimNode<M> {
+export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   readonly cluster: ClusterId;
   readonly name: NodeId;
   readonly address: Address;
@@ -106,6 +111,9 @@ export class SwimDriver<M> implements SwimNode<M> {
   readonly #parts: SwimParts<M>;
   readonly #core: SwimCore;
   readonly #driver: Driver<SwimEvent, SwimEffect>;
+  readonly #calls: CallDriver;
+  readonly #outgoing: OutgoingMessages;
+  readonly #roundTrips = new RoundTrips();
   readonly #stalls: EventLoopStalls;
   readonly #views: MemberViews<M>;
   readonly #outbox: EventDispatcher<SwimEvents<M>>;
@@ -153,6 +161,25 @@ export class SwimDriver<M> implements SwimNode<M> {
       received: () => udp.received + tcp.received,
       onStalled: (ms) => this.#dispatch({ kind: 'loop-stalled', ms }),
       onDrained: () => this.#dispatch({ kind: 'inbound-drained' }),
+    });
+    this.#calls = new CallDriver({
+      cluster,
+      membership: this.#core,
+      clock: catching(parts.clock, (error) => this.#fail(error)),
+      open: (stream, to, frame) => this.#openStream(stream, to, frame),
+      keep: (stream) => tcp.keep(stream),
+      send: (stream, frame) => tcp.send(stream, frame),
+      end: (stream) => this.#closeStream(stream),
+      sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),
+      onMessage: (from, bytes) => this.#outbox.put('message', { from, bytes, reliable: true }),
+      onRejected: (reason, from) => this.reject(reason, from),
+      onError: (error) => this.#fail(error),
+    });
+    this.#outgoing = new OutgoingMessages({
+      core: this.#core,
+      calls: this.#calls,
+      clock: parts.clock,
+      request: (eventOf) => this.#request(eventOf, undefined),
     });
     parts.signal?.addEventListener('abort', this.#onAbort, { once: true });
     this.#driver = new Driver(
@@ -291,7 +318,7 @@ export class SwimDriver<M> implements SwimNode<M> {
 
   async broadcast(topic: string, payload: Payload, { signal }: Waiting = {}): Promise<void> {
     this.#checkOpen(signal);
-    return this.#request((request) => ({ kind: 'broadcast', request, topic, bytes: bytesOf(payload) }), signal);
+    return this.#outgoing.broadcast(topic, bytesOf(payload), signal);
   }
 
   async send(
@@ -301,10 +328,37 @@ export class SwimDriver<M> implements SwimNode<M> {
   ): Promise<void> {
     this.#checkOpen(signal);
     const id = parseNodeId(to);
-    return this.#request(
-      (request) => ({ kind: 'send-message', request, to: id, bytes: bytesOf(payload), reliable }),
-      signal,
-    );
+    const bytes = bytesOf(payload);
+    if (reliable) return this.#outgoing.send(id, bytes, signal);
+    return this.#request((request) => ({ kind: 'send-message', request, to: id, bytes, reliable }), signal);
+  }
+
+  async request(
+    member: string | { readonly name: string },
+    payload: Payload,
+    options: RequestOptions = {},
+  ): Promise<Uint8Array> {
+    const checked = callOptionsOf('request', options);
+    this.#checkOpen(checked.signal);
+    return this.#calls.call(nameOf(member), bytesOf(payload), checked);
+  }
+
+  handle(handler: RequestHandler, options: { readonly topic?: string } = {}): () => void {
+    return this.#calls.handlers.add(handler, options);
+  }
+
+  async query(payload: Payload, options: RequestOptions = {}): Promise<QueryResult> {
+    const checked = callOptionsOf('query', options);
+    this.#checkOpen(checked.signal);
+    const names = this.members.reachable.map(({ name }) => name);
+    const result = await this.#calls.query(names, bytesOf(payload), checked);
+    this.#checkOpen(checked.signal);
+    return result;
+  }
+
+  rttMs(member: string | { readonly name: string }): number | undefined {
+    const name = nameOf(member);
+    return name === this.name ? 0 : this.#roundTrips.get(name);
   }
 
   doubt(name: string): void {
@@ -341,13 +395,14 @@ export class SwimDriver<M> implements SwimNode<M> {
 
   /** Called by the transport when a frame arrives. */
   receiveFrame(stream: StreamId, from: Address, bytes: Uint8Array): void {
+    if (this.#calls.takesFrame(stream, from, bytes)) return;
     this.#stalls.beforeInput();
     this.#dispatch({ kind: 'stream-received', stream, from, bytes });
   }
 
   /** Called by the transport when a stream has ended and the core did not close it. */
   streamClosed(stream: StreamId, reason: string): void {
-    this.#dispatch({ kind: 'stream-closed', stream, reason });
+    if (!this.#calls.takesClose(stream, reason)) this.#dispatch({ kind: 'stream-closed', stream, reason });
   }
 
   /** Called by the transport when input is dropped before it reaches the core. */
@@ -390,6 +445,7 @@ export class SwimDriver<M> implements SwimNode<M> {
       case 'refuted':
         return this.#outbox.put('refuted', { incarnation: effect.incarnation, by: effect.by });
       case 'superseded':
+        this.#stopCalls(`a newer process runs as ${this.name}`);
         return this.#outbox.put('superseded', withEpoch({ generation: effect.generation, address: effect.address }));
       case 'health-changed':
         return this.#outbox.put('health', { score: effect.score });
@@ -398,7 +454,7 @@ export class SwimDriver<M> implements SwimNode<M> {
       case 'message-received':
         return this.#outbox.put('message', { from: effect.from, bytes: effect.bytes, reliable: effect.reliable });
       case 'probe-finished':
-        return this.#countProbe(effect.outcome, effect.rttMs);
+        return this.#countProbe(effect.member, effect.outcome, effect.rttMs);
       case 'rejected':
         return this.#rejections.add(effect.reason, effect.from);
       case 'join-finished':
@@ -406,6 +462,7 @@ export class SwimDriver<M> implements SwimNode<M> {
       case 'inquiry-finished':
         return this.#settle(effect.request)?.resolve(effect.namesake as never);
       case 'leave-finished':
+        this.#stopCalls('the node has left');
         return this.#settle(effect.request)?.resolve({ confirmed: effect.confirmed } as never);
       case 'request-completed':
         return this.#settle(effect.request)?.resolve(undefined as never);
@@ -425,7 +482,16 @@ export class SwimDriver<M> implements SwimNode<M> {
     }
   }
 
-  #memberChanged({ kind, member, version }: CoreMemberChange): void {
+  #stopCalls(reason: string): void {
+    this.#calls.stop(reason);
+    this.#outgoing.rejectAll(new EngramError('shutting_down', reason));
+  }
+
+  #memberChanged(change: CoreMemberChange): void {
+    const { kind, member, version } = change;
+    this.#roundTrips.memberChanged(change);
+    // The calls of a node that is leaving end once it has left.
+    if (member.id !== this.name) this.#calls.memberChanged(member);
     const type = kind.slice('member-'.length) as MemberChangeType;
     this.#outbox.put('change', { type, member: this.#views.member(member), version });
   }
@@ -451,6 +517,7 @@ export class SwimDriver<M> implements SwimNode<M> {
     const endpoint = this.#parts.hosts.cached(to);
     if (endpoint) this.#parts.udp.send(endpoint.host, endpoint.port, this.#parts.datagrams.seal(bytes));
     else this.#parts.udp.countUnresolved();
+    this.#outgoing.datagramSent();
   }
 
   #openStream(stream: StreamId, to: Address, bytes: Uint8Array): void {
@@ -476,9 +543,11 @@ export class SwimDriver<M> implements SwimNode<M> {
     this.#outbox.put(kind, {});
   }
 
-  #countProbe(outcome: ProbeOutcome, rttMs: number): void {
+  #countProbe(member: NodeId, outcome: ProbeOutcome, rttMs: number): void {
     this.#probes[outcome] += 1;
-    if (outcome === 'acked') this.#rttSeconds.observe(rttMs / 1_000);
+    if (outcome !== 'acked') return;
+    this.#rttSeconds.observe(rttMs / 1_000);
+    this.#roundTrips.observe(member, rttMs);
   }
 
   #persistGeneration(generation: number): void {
@@ -555,6 +624,8 @@ export class SwimDriver<M> implements SwimNode<M> {
     this.#stopSeedRetry();
     this.#parts.seeds.stop();
     this.#opening.clear();
+    this.#calls.close(closedError(this.name));
+    this.#outgoing.rejectAll(closedError(this.name));
     for (const id of [...this.#requests.keys()]) this.#settle(id)?.reject(closedError(this.name));
     if (this.#outbox.isEmpty) for (const feed of this.#feeds) feed.end();
     await Promise.all([this.#parts.udp.close(), this.#parts.tcp.close()]);
@@ -584,12 +655,4 @@ function catching(clock: Clock, onError: (error: unknown) => void): Clock {
 
 function closedError(name: NodeId): EngramError {
   return new EngramError('shutting_down', `${name} was closed`, { hint: 'Make a new node with createSwim.' });
-}
-
-function bytesOf(payload: Payload): Uint8Array {
-  if (typeof payload === 'string') return new TextEncoder().encode(payload);
-  if (ArrayBuffer.isView(payload)) return payload;
-  throw new EngramError('invalid_argument', `only bytes and text can be sent, not ${describeValue(payload)}`, {
-    hint: 'Write an object as text with JSON.stringify.',
-  });
 }

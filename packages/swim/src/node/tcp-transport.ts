@@ -1,4 +1,6 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { firstCallStream } from '../core/calls/caller.js';
+import { windowBytes } from '../core/calls/connection.js';
 import type { Address, StreamId } from '../core/index.js';
 import type { FrameGuard, FrameGuards } from './frame-guard.js';
 import { addressOf, canonicalHost } from './endpoint.js';
@@ -42,7 +44,7 @@ export interface TcpCounters {
 /** Limit of unsent bytes, in frames. A stream carries few frames, and each is answered before the next. */
 const unsentFramesMax = 4;
 
-/** One connection. It serves one purpose and is then closed. */
+/** One connection. Unless it is kept, it serves one purpose and is then closed. */
 interface Stream {
   readonly id: StreamId;
   readonly from: Address;
@@ -57,6 +59,8 @@ interface Stream {
   proven: boolean;
   /** The core has closed the stream, or was told that it is closed. It receives nothing more from it. */
   over: boolean;
+  /** It carries calls. Their core limits the number, the lifetime and the unsent bytes of such streams. */
+  kept: boolean;
   lifetime?: NodeJS.Timeout;
 }
 
@@ -111,6 +115,16 @@ export class TcpTransport {
     const stream = this.#start(id, to, socket, conversation);
     stream.greeted = conversation.greetingBytes === 0;
     this.#write(stream, frame);
+  }
+
+  /** Exempts a stream of another node from `inboundMax`, `idleMs` and `lifetimeMs`. */
+  keep(id: StreamId): void {
+    const stream = this.#streams.get(id);
+    if (!stream || stream.kept) return;
+    stream.kept = true;
+    this.#inbound -= 1;
+    stream.socket.setTimeout(0);
+    clearTimeout(stream.lifetime);
   }
 
   send(id: StreamId, frame: Uint8Array): void {
@@ -205,6 +219,7 @@ export class TcpTransport {
       waiting: [],
       proven: false,
       over: false,
+      kept: id >= firstCallStream,
     };
     this.#streams.set(id, stream);
     this.#sockets.add(socket);
@@ -255,9 +270,14 @@ export class TcpTransport {
   #put(stream: Stream, bytes: Uint8Array): void {
     if (stream.socket.destroyed) return;
     const unsentMax = unsentFramesMax * (this.#options.frameBytesMax + this.#options.conversations.overheadBytes);
-    if (stream.socket.writableLength + bytes.length > unsentMax)
+    if (stream.socket.writableLength + bytes.length > unsentMax + (stream.kept ? 2 * windowBytes : 0))
       return this.#cut(stream, 'the other side does not read');
     this.#counters.bytesOut += bytes.length;
+    // The frames of many calls share one system call.
+    if (stream.kept && !stream.socket.writableCorked) {
+      stream.socket.cork();
+      process.nextTick(() => stream.socket.uncork());
+    }
     stream.socket.write(bytes);
   }
 
@@ -289,6 +309,6 @@ export class TcpTransport {
     stream.over = true;
     clearTimeout(stream.lifetime);
     this.#streams.delete(stream.id);
-    if (stream.id < 0) this.#inbound -= 1;
+    if (stream.id < 0 && !stream.kept) this.#inbound -= 1;
   }
 }

@@ -108,6 +108,9 @@ class SimulatedStreams implements Streams {
     this.send(id, frame);
   }
 
+  /** Simulated streams have no limits to be exempt from. */
+  keep(): void {}
+
   send(id: StreamId, frame: Uint8Array): void {
     const bytes = framed(frame);
     if (this.#open.get(id)?.write(bytes) === true) this.#counters.bytesOut += bytes.length;

@@ -1,0 +1,80 @@
+import type { ClusterId } from '@engram/kernel';
+import { clusterTagOf, packetHeader } from '../codec.js';
+import type { SwimCore } from '../swim.js';
+import type { CallEffect } from './messages.js';
+
+/** What calls read of the membership protocol. They never change it. */
+export type Membership = Pick<SwimCore, 'phase' | 'clusterId' | 'options' | 'self' | 'member'>;
+
+export interface CallLimits {
+  /** Kept connections in each direction. */
+  readonly connectionsMax: number;
+  /** The caller closes a connection after this time without calls. */
+  readonly idleMs: number;
+  /** Unanswered calls on one connection; more wait at the caller. Both sides must agree on it. */
+  readonly callsPerConnectionMax: number;
+  /** Unfinished calls to one member, so that a stuck member leaves room for the others. */
+  readonly callsPerMemberMax: number;
+  /** Payload that waits for one member. */
+  readonly bytesPerMemberMax: number;
+  /** Unfinished calls of this node. Also the limit of running handlers. */
+  readonly callsMax: number;
+  /** Payload that waits to be sent. Also the limit of what running handlers and unsent answers hold. */
+  readonly bytesMax: number;
+}
+
+export const callLimits: CallLimits = {
+  connectionsMax: 1_024,
+  idleMs: 30_000,
+  callsPerConnectionMax: 1_024,
+  callsPerMemberMax: 16_384,
+  bytesPerMemberMax: 64 * 2 ** 20,
+  callsMax: 65_536,
+  bytesMax: 256 * 2 ** 20,
+};
+
+/** What the calling and the answering side share. */
+export class CallContext {
+  readonly membership: Membership;
+  readonly limits: CallLimits;
+  readonly #cluster: ClusterId;
+  #header: Uint8Array;
+  #headerId: string | undefined;
+  #effects: CallEffect[] = [];
+
+  constructor(cluster: ClusterId, membership: Membership, limits: CallLimits) {
+    this.#cluster = cluster;
+    this.#header = packetHeader(cluster);
+    this.membership = membership;
+    this.limits = limits;
+  }
+
+  get header(): Uint8Array {
+    if (this.#headerId !== this.membership.clusterId) {
+      this.#headerId = this.membership.clusterId;
+      this.#header = packetHeader(this.#cluster, this.#headerId);
+    }
+    return this.#header;
+  }
+
+  /** The hash of the cluster id; 0 while it is unknown. */
+  get tag(): number {
+    return clusterTagOf(this.header);
+  }
+
+  /** False if both this node and a peer know their cluster ids, and they differ. */
+  fits(clusterId: string | undefined): boolean {
+    const own = this.membership.clusterId;
+    return clusterId === undefined || own === undefined || clusterId === own;
+  }
+
+  emit(effect: CallEffect): void {
+    this.#effects.push(effect);
+  }
+
+  takeEffects(): readonly CallEffect[] {
+    const effects = this.#effects;
+    this.#effects = [];
+    return effects;
+  }
+}

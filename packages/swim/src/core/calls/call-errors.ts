@@ -1,0 +1,55 @@
+import type { NodeId } from '@engram/kernel';
+import { isReachable } from '../claims.js';
+import type { Member } from '../member.js';
+import type { Failure } from './frames.js';
+import type { CallError } from './messages.js';
+
+export function unavailable(message: string): CallError {
+  return { code: 'unavailable', message };
+}
+
+/** Why the process of this generation is gone, given the latest state of its member. Undefined if it is not. */
+export function departure(member: Member, generation: number): CallError | undefined {
+  if (member.generation > generation) return unavailable(`${member.id} has restarted`);
+  if (member.generation < generation || isReachable(member)) return undefined;
+  return unavailable(`${member.id} ${member.state === 'left' ? 'has left' : 'is dead'}`);
+}
+
+export function takesNoRequests(to: NodeId): CallError {
+  return {
+    code: 'precondition_failed',
+    message: `${to} runs an earlier release of @engram/swim, which does not answer requests`,
+    hint: 'Upgrade that member, or use send.',
+  };
+}
+
+export function tooLate(to: NodeId, timeoutMs: number): CallError {
+  return { code: 'deadline_exceeded', message: `${to} did not answer within ${timeoutMs} ms` };
+}
+
+/** The caller's error for a failure that a member reported. */
+export function reported(
+  failure: Failure,
+  text: string,
+  { to, topic, timeoutMs }: { to: NodeId; topic: string | undefined; timeoutMs: number },
+): CallError {
+  const handler = topic ? `handler for the topic ${topic}` : 'handler without a topic';
+  switch (failure) {
+    case 'no-handler':
+      return {
+        code: 'route_not_found',
+        message: `${to} has no ${handler}`,
+        hint: 'Call handle on that member before it joins, with the same topic.',
+      };
+    case 'handler-failed':
+      return { code: 'internal', message: `the handler of ${to} failed: ${text}`, hint: `See the ${handler}.` };
+    case 'answer-too-large':
+      return { code: 'payload_too_large', message: `${to} cannot answer: ${text}` };
+    case 'answer-dropped':
+      return unavailable(`${to} dropped its answer, because too many others wait to be sent`);
+    case 'busy':
+      return { code: 'overloaded', message: `${to} handles too many requests already` };
+    case 'late':
+      return tooLate(to, timeoutMs);
+  }
+}

@@ -1,0 +1,47 @@
+/** Checks what applications pass to `send`, `broadcast`, `request`, `handle` and `query`. */
+import { checkOptions, describeValue, EngramError, OptionsError, parseNodeId, type NodeId } from '@engram/kernel';
+import { timeoutMsMax } from '../core/calls/frames.js';
+import { isTopic, topicBytesMax } from '../core/codec.js';
+import type { Payload } from './swim-node.js';
+import type { RequestOptions } from './swim-requests.js';
+
+export const defaultTimeoutMs = 10_000;
+
+export interface CallOptions {
+  /** Empty for the handler without a topic; undefined for a message. */
+  readonly topic: string | undefined;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+const encoder = new TextEncoder();
+
+/** A copy, because the payload may wait while the application reuses its buffer. */
+export function bytesOf(payload: Payload): Uint8Array {
+  if (typeof payload === 'string') return encoder.encode(payload);
+  if (payload instanceof Uint8Array) return new Uint8Array(payload);
+  const view: unknown = payload;
+  if (ArrayBuffer.isView(view)) return new Uint8Array(view.buffer, view.byteOffset, view.byteLength).slice();
+  throw new EngramError('invalid_argument', `only bytes and text can be sent, not ${describeValue(payload)}`, {
+    hint: 'Write an object as text with JSON.stringify.',
+  });
+}
+
+export function nameOf(member: string | { readonly name: string }): NodeId {
+  return parseNodeId(typeof member === 'object' && member !== null && 'name' in member ? member.name : member);
+}
+
+export function topicOf(topic: unknown): string {
+  if (topic === undefined || isTopic(topic)) return topic ?? '';
+  throw new OptionsError('topic', `must have 1 to ${topicBytesMax} bytes of UTF-8, not ${describeValue(topic)}`);
+}
+
+export function callOptionsOf(method: string, options: RequestOptions): CallOptions {
+  checkOptions<RequestOptions>(method, options, { topic: true, timeoutMs: true, signal: true });
+  const { topic, timeoutMs = defaultTimeoutMs, signal } = options;
+  if (typeof timeoutMs !== 'number' || !(timeoutMs > 0 && timeoutMs <= timeoutMsMax))
+    throw new OptionsError('timeoutMs', `must be above 0 and at most ${timeoutMsMax}, not ${describeValue(timeoutMs)}`);
+  if (signal !== undefined && typeof signal?.throwIfAborted !== 'function')
+    throw new OptionsError('signal', 'must be an AbortSignal; that of a controller is controller.signal');
+  return { topic: topicOf(topic), timeoutMs, signal };
+}

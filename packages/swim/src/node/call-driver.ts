@@ -1,0 +1,218 @@
+import { Driver, EngramError, unreachable, type Clock, type ClusterId, type NodeId } from '@engram/kernel';
+import type { Membership } from '../core/calls/call-context.js';
+import { CallCore } from '../core/calls/call-core.js';
+import { firstCallStream } from '../core/calls/caller.js';
+import type { CallEffect, CallError, CallEvent, CallId } from '../core/calls/messages.js';
+import type { Address, Member, Rejection, StreamId } from '../core/index.js';
+import { tooLarge } from '../core/metadata.js';
+import { AbortWatch } from './abort-watch.js';
+import type { CallOptions } from './call-arguments.js';
+import { Handlers } from './handlers.js';
+import type { QueryResult } from './swim-requests.js';
+
+/** What calls use of their node. */
+export interface CallParts {
+  readonly cluster: ClusterId;
+  readonly membership: Membership;
+  readonly clock: Clock;
+  readonly open: (stream: StreamId, to: Address, frame: Uint8Array) => void;
+  readonly keep: (stream: StreamId) => void;
+  readonly send: (stream: StreamId, frame: Uint8Array) => void;
+  readonly end: (stream: StreamId) => void;
+  /** Sends a message on a stream of its own. */
+  readonly sendAlone: (to: NodeId, bytes: Uint8Array, signal: AbortSignal | undefined) => Promise<void>;
+  readonly onMessage: (from: NodeId, bytes: Uint8Array) => void;
+  readonly onRejected: (reason: Rejection, from: Address) => void;
+  /** The core has violated an invariant. */
+  readonly onError: (error: unknown) => void;
+}
+
+interface Pending {
+  readonly to: NodeId;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (bytes: Uint8Array) => void;
+  readonly reject: (error: unknown) => void;
+  readonly unwatch: (() => void) | undefined;
+}
+
+/** Runs a `CallCore` on the transport of a node. */
+export class CallDriver {
+  readonly handlers = new Handlers((outcome) => this.#dispatch(outcome));
+  readonly #parts: CallParts;
+  readonly #core: CallCore;
+  readonly #driver: Driver<CallEvent, CallEffect>;
+  readonly #pending = new Map<CallId, Pending>();
+  readonly #aborts = new AbortWatch();
+  /** Streams of other members that began with a hello. */
+  readonly #accepted = new Set<StreamId>();
+  /** Both ends of this node's connection to itself. Their ids differ in the sign. */
+  readonly #local = new Set<StreamId>();
+  #nextCall: CallId = 1;
+
+  constructor(parts: CallParts) {
+    this.#parts = parts;
+    this.#core = new CallCore(parts.cluster, parts.membership);
+    this.#driver = new Driver(this.#core, parts.clock, (effect) => this.#perform(effect));
+  }
+
+  isConnected(name: NodeId): boolean {
+    return this.#core.isConnected(name);
+  }
+
+  call(to: NodeId, bytes: Uint8Array, { topic, timeoutMs, signal }: CallOptions): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      const call = this.#nextCall++;
+      const unwatch =
+        signal &&
+        this.#aborts.add(signal, () => {
+          this.#settle(call)?.reject(signal.reason);
+          this.#dispatch({ kind: 'cancel', call });
+        });
+      this.#pending.set(call, { to, signal, resolve, reject, unwatch });
+      this.#dispatch({ kind: 'call', call, to, topic, bytes, timeoutMs });
+    });
+  }
+
+  async query(members: readonly NodeId[], bytes: Uint8Array, options: CallOptions): Promise<QueryResult> {
+    const {
+      phase,
+      options: { messageBytesMax },
+    } = this.#parts.membership;
+    if (phase !== 'joined') throw new EngramError('not_ready', 'join before a query');
+    if (bytes.length > messageBytesMax)
+      throw new EngramError('payload_too_large', tooLarge('a query', bytes.length, messageBytesMax));
+    const outcomes = await Promise.allSettled(members.map((name) => this.call(name, bytes, options)));
+    const answers = new Map<string, Uint8Array>();
+    const failed = new Map<string, EngramError>();
+    for (const [index, outcome] of outcomes.entries()) {
+      if (outcome.status === 'fulfilled') answers.set(members[index]!, outcome.value);
+      else failed.set(members[index]!, outcome.reason as EngramError);
+    }
+    return { answers, failed };
+  }
+
+  /** Returns false if the frame belongs to the membership protocol. */
+  takesFrame(stream: StreamId, from: Address, bytes: Uint8Array): boolean {
+    if (this.#owns(stream)) {
+      this.#dispatch({ kind: 'stream-received', stream, bytes });
+      return true;
+    }
+    const caller = stream < 0 && this.#parts.membership.phase === 'joined' && this.#core.helloFrom(bytes);
+    if (!caller) return false;
+    this.#accepted.add(stream);
+    this.#parts.keep(stream);
+    this.#dispatch({ kind: 'hello-received', stream, from, caller });
+    return true;
+  }
+
+  /** Returns false if the stream belongs to the membership protocol. */
+  takesClose(stream: StreamId, reason: string): boolean {
+    if (!this.#owns(stream)) return false;
+    this.#dispatch({ kind: 'stream-closed', stream, reason });
+    return true;
+  }
+
+  memberChanged(member: Member): void {
+    this.#dispatch({ kind: 'member-changed', member });
+  }
+
+  /** Ends all calls and connections. New ones are possible after the next join. */
+  stop(reason: string): void {
+    this.#dispatch({ kind: 'stopped', reason });
+  }
+
+  close(error: Error): void {
+    this.#driver.stop();
+    for (const call of this.#pending.keys()) this.#settle(call)?.reject(error);
+    // Listeners of the signals may use the node, which must know by then that it is closed.
+    queueMicrotask(() => this.handlers.abortAll(error));
+  }
+
+  #owns(stream: StreamId): boolean {
+    return stream >= firstCallStream || this.#accepted.has(stream);
+  }
+
+  #perform(effect: CallEffect): void {
+    switch (effect.kind) {
+      case 'open-stream':
+        return this.#open(effect.stream, effect.to, effect.bytes);
+      case 'send-stream':
+        return this.#send(effect.stream, effect.bytes);
+      case 'close-stream':
+        return this.#end(effect.stream);
+      case 'call-answered':
+        return this.#settle(effect.call)?.resolve(plain(effect.bytes));
+      case 'call-failed': {
+        const pending = this.#settle(effect.call);
+        return pending?.reject(errorOf(effect.error, { member: pending.to, mayHaveRun: effect.mayHaveRun }));
+      }
+      case 'message-returned': {
+        const pending = this.#settle(effect.call);
+        return void (
+          pending &&
+          this.#parts
+            .sendAlone(pending.to, effect.bytes, pending.signal)
+            .then(() => pending.resolve(new Uint8Array(0)), pending.reject)
+        );
+      }
+      case 'run-handler':
+        return this.handlers.run({ ...effect, bytes: plain(effect.bytes) });
+      case 'abort-handler':
+        return this.handlers.abort(effect.run, errorOf(effect.error));
+      case 'message-received':
+        return this.#parts.onMessage(effect.from, effect.bytes);
+      case 'rejected':
+        return this.#parts.onRejected(effect.reason, effect.from);
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #open(stream: StreamId, to: Address | undefined, hello: Uint8Array): void {
+    if (to !== undefined) return this.#parts.open(stream, to, hello);
+    const self = this.#parts.membership.self();
+    this.#local.add(stream).add(-stream);
+    this.#locally({ kind: 'hello-received', stream: -stream, from: self.address, caller: self });
+  }
+
+  #send(stream: StreamId, frame: Uint8Array): void {
+    if (!this.#local.has(stream)) return this.#parts.send(stream, frame);
+    // The encoder writes all frames into one buffer, which the application must not see.
+    this.#locally({ kind: 'stream-received', stream: -stream, bytes: new Uint8Array(frame) });
+  }
+
+  #end(stream: StreamId): void {
+    this.#accepted.delete(stream);
+    if (!this.#local.delete(stream)) return this.#parts.end(stream);
+    this.#locally({ kind: 'stream-closed', stream: -stream, reason: 'ended by the other side' });
+  }
+
+  /** Takes a turn of the event loop, so that a loop of requests to this node itself does not starve its probes. */
+  #locally(event: CallEvent): void {
+    this.#parts.clock.soon(() => this.#dispatch(event));
+  }
+
+  #settle(call: CallId): Pending | undefined {
+    const pending = this.#pending.get(call);
+    this.#pending.delete(call);
+    pending?.unwatch?.();
+    return pending;
+  }
+
+  #dispatch(event: CallEvent): void {
+    try {
+      this.#driver.dispatch(event);
+    } catch (error) {
+      this.#parts.onError(error);
+    }
+  }
+}
+
+function errorOf({ code, message, hint }: CallError, details: Record<string, unknown> = {}): EngramError {
+  return new EngramError(code, message, { details, ...(hint !== undefined && { hint }) });
+}
+
+/** Decryption yields a Buffer, whose `toString` and `slice` differ. A keyring must not change what programs get. */
+function plain(bytes: Uint8Array): Uint8Array {
+  return bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}
