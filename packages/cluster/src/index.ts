@@ -24,6 +24,7 @@ export type { ClusterNodeEvents } from './node/node-events.js';
 export type { Durability } from './node/replicated-log.js';
 export type { ReplicatedValue, ValueOptions } from './node/replicated-value.js';
 export type { Entry, KeyRange, StateMachine } from './node/state-machine.js';
+export type { TakesTurns, Turn, TurnOptions } from './node/turn.js';
 
 // The pure cores that decide: formation, the cluster map, replica maintenance and failover.
 export * from './core/index.js';

@@ -59,6 +59,7 @@ import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
+import { Turns } from './turns/turns.js';
 
 /** Replicas on a node that has sent nothing for this long do not count as live. */
 const silentPeerMs = 5_000;
@@ -112,6 +113,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #hasLostVote = false;
   readonly #duties: ControllerDuties;
   readonly #writer: MapWriter;
+  readonly #turns: Turns;
 
   constructor(random: Random, checksum: Checksum, start: ClusterCoreStart, options: ClusterCoreOptions) {
     this.#options = resolveCoreOptions(options);
@@ -242,6 +244,16 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       writer: this.#writer,
       handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
     });
+    this.#turns = new Turns(random.fork('turns'), lease, {
+      id: this.#id,
+      coordinator: this.#coordinator,
+      lease: this.#lease,
+      neighbours: this.#neighbours,
+      writer: this.#writer,
+      outbox: this.#outbox,
+      ticks: this.#ticks,
+      hasLost: (node) => this.#replication?.hasLost(node) === true,
+    });
     const answer = (request: number, answer: AdminAnswer): void =>
       this.#outbox.push({ kind: 'admin-answered', request, answer });
     this.#commands = new AdminCommandQueue(answer);
@@ -366,6 +378,16 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return !this.#steppingDown.refusesWrites && this.#isCurrentPrimary(partition, now);
   }
 
+  /** Whether a turn of this node is in force at `now`. Call it immediately before each use. */
+  hasTurn(name: string, token: number, now: Instant): boolean {
+    return this.#turns.has(name, token, now);
+  }
+
+  /** Whether the map still has this process in the queue for any name. */
+  get hasClaims(): boolean {
+    return this.#turns.hasClaims;
+  }
+
   handle(event: ClusterEvent | Wake, now: Instant): readonly ClusterEffect[] {
     this.#now = now;
     const effects = this.#outbox.open();
@@ -377,6 +399,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#tick(now);
       if (effects.length > before) this.#ticks.stir(now);
     }
+    this.#turns.review(now);
     return effects;
   }
 
@@ -387,6 +410,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#lease.nextWake,
       this.#replication?.nextWake(),
       this.#failovers.nextWake,
+      this.#turns.nextWake,
     ]) {
       if (at !== undefined && (next === undefined || at < next)) next = at;
     }
@@ -426,6 +450,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         return this.#lease.handle({ kind: 'slept' }, now);
       case 'minority-mode-set':
         return this.#steppingDown.setMinorityMode(event.isOn, now);
+      case 'turn-wanted':
+        return this.#turns.want(event.name, event.isWanted, event.generation, now);
+      case 'turn-finished':
+        return this.#turns.finished(event.name, event.token, now);
       case 'leave':
         this.#commands.abandon();
         return this.#steppingDown.leave(this.#map !== undefined, now);
@@ -437,6 +465,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #leaseAnswered(from: Voter, reply: Extract<ControlMessage, { kind: 'lease-reply' }>['reply'], now: Instant): void {
     this.#lease.handle({ kind: 'reply-received', from, reply }, now);
     this.#failovers.leaseAnswered(from, reply, now);
+    this.#turns.leaseAnswered(from, reply, now);
     if (this.#map) this.#assignments.activateHeldBack(this.#map, now);
   }
 
@@ -444,6 +473,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#coordinator.wake(wake, now);
     if ((this.#lease.nextWake ?? Infinity) <= now) this.#lease.handle(wake, now);
     this.#failovers.wake(now);
+    this.#turns.wake(now);
     if (this.#replication && (this.#replication.nextWake() ?? Infinity) <= now)
       this.#perform(this.#replication.handle(wake, now), now);
   }
@@ -513,6 +543,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (!this.#lease.isHeld(now)) return;
     this.#relieve(this.#map, now);
     this.#duties.perform(this.#map, now);
+    this.#turns.propose(this.#map, now);
   }
 
   /** Starts the failover of partitions whose primary is alive, but unreachable for most of their replicas. */
@@ -598,6 +629,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#assignments.mapChanged(this.#map, before, now);
+    this.#turns.mapChanged(map, now);
     this.#lease.ask(this.#state, now);
     this.#assignments.activateHeldBack(this.#map, now);
     this.#failovers.learned(map);

@@ -18,6 +18,8 @@ export interface SeenNode {
   readonly card?: NodeInfo;
   /** The newest format of a cluster that it reads. Absent until membership has received it. */
   readonly newestFormat?: number;
+  /** Rises with each start of its process. */
+  readonly generation?: number;
 }
 
 /** Inputs of a cluster node. */
@@ -48,6 +50,10 @@ export type ClusterEvent =
   | { readonly kind: 'minority-mode-set'; readonly isOn: boolean }
   /** The node must stop. It hands over its partitions, then requests no more leases. */
   | { readonly kind: 'leave' }
+  /** This node wants a turn with a name, or no longer. `generation` is that of this process in membership. */
+  | { readonly kind: 'turn-wanted'; readonly name: string; readonly isWanted: boolean; readonly generation: number }
+  /** The work of a turn is over, so the next node may begin. Must follow each `turn-began`. */
+  | { readonly kind: 'turn-finished'; readonly name: string; readonly token: number }
   | DeprecatedClusterEvent;
 
 /** Outputs of a cluster node. */
@@ -64,6 +70,10 @@ export type ClusterEffect =
   | { readonly kind: 'admin-answered'; readonly request: number; readonly answer: AdminAnswer }
   /** Follows `leave` and `minority-mode-set`: all partitions that could be handed over have been. */
   | { readonly kind: 'handed-over' }
+  /** No other node has this name until the turn has ended or is finished. Follows `turn-wanted`. */
+  | { readonly kind: 'turn-began'; readonly name: string; readonly token: number }
+  /** The turn is lost. Its work must be told before any later effect is performed. */
+  | { readonly kind: 'turn-ended'; readonly name: string; readonly token: number }
   /** A message for the operator. */
   | {
       readonly kind: 'report';

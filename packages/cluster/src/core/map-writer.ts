@@ -50,12 +50,12 @@ export class MapWriter {
     content: MapContent,
     voters: readonly Voter[] | undefined,
     now: Instant,
-    then?: (outcome: RegisterOutcome) => void,
+    then?: (outcome: RegisterOutcome, now: Instant) => void,
   ): void {
     this.#isChanging = true;
     const finished = (outcome: RegisterOutcome, at: Instant): void => {
       this.#isChanging = false;
-      then?.(outcome);
+      then?.(outcome, at);
       this.#finished(outcome, at);
     };
     this.#ports.coordinator.change(this.#ports.map().version, content, voters, finished, now);

@@ -52,6 +52,11 @@ export class NodeDirectory {
   newestFormatOf(id: NodeId): number | undefined {
     return this.#seen.get(id)?.newestFormat;
   }
+  /** The generation of another node, while it is alive. */
+  generationOf(id: NodeId): number | undefined {
+    const seen = this.#seen.get(id);
+    return seen?.alive === true ? seen.generation : undefined;
+  }
   /** Whether the roster has this node with its current disk. */
   get isInRoster(): boolean {
     return this.#storages.get(this.#self.id) === this.#self.storageId;

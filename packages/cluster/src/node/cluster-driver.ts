@@ -72,6 +72,7 @@ import { reportReplication } from './replication-reports.js';
 import { FormatRecorder } from './format-recorder.js';
 import { ClusterRumour } from './cluster-rumour.js';
 import { CoreWaiters } from './core-waiters.js';
+import { TurnChannel } from './turn-channel.js';
 
 /** Parts that exist once the node belongs to a cluster. */
 interface Running {
@@ -89,6 +90,8 @@ interface Running {
 export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly moves = new MoveProgress();
   readonly links: PeerLinks;
+  /** For `lead` and `lock`. @internal */
+  readonly turns: TurnChannel;
   readonly #parts: ReplicatedParts;
   readonly #options: ReplicatedNodeOptions;
   readonly #state: StateStore;
@@ -133,6 +136,12 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     const { nodeId: id, zone, rack, log, ports, random } = options;
     this.#clock = ports?.clock ?? backgroundClock;
     this.#sleep = new SleepWatch(this.#clock, ports?.wallClockMs ?? wallClockMs);
+    this.turns = new TurnChannel({
+      clock: this.#clock,
+      wallClockMs: ports?.wallClockMs ?? wallClockMs,
+      core: () => (this.#isWorking ? this.core : undefined),
+      dispatch: (event) => this.#dispatch(event),
+    });
     this.#parts = parts;
     this.#options = options;
     this.#state = state;
@@ -670,6 +679,9 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         return this.#waiters.answered(effect.request, effect.answer);
       case 'handed-over':
         return this.#waiters.handedOver();
+      case 'turn-began':
+      case 'turn-ended':
+        return this.turns.performed(effect);
       case 'lease-changed':
         this.#leaseLostAt = effect.held ? undefined : this.#clock.now();
         return this.#options.onLeaseChanged(effect.held);

@@ -135,11 +135,12 @@ export class ClusterMembership {
     const others = this.#swim.members.all.filter(({ name }) => name !== this.#swim.name);
     // A suspect may still refute the suspicion, so it counts as alive. Failover also waits until its lease has expired.
     this.#options.driver.members(
-      others.map(({ name, state, metadata }) => {
+      others.map(({ name, state, metadata, generation }) => {
         const card = metadata && nodeInfoOf(name, metadata);
         return {
           id: name,
           alive: state === 'alive' || state === 'suspect',
+          generation,
           ...(state === 'suspect' && { suspect: true }),
           ...(card && { card }),
           ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),

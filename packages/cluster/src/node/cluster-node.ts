@@ -59,11 +59,10 @@ export interface RunningNode extends AsyncDisposable {
   /** Why this node takes no part in the cluster any more. Undefined while it does. */
   readonly failure: string | undefined;
   /**
-   * A small value that a majority of the cluster agrees on, such as a leader, a lock or a setting. Every node sees each
-   * change of it.
+   * A small value that a majority of the cluster agrees on, such as a setting. Every node sees each change of it.
    *
    * ```ts
-   * const owner = await node.value<string>('nightly-job').change((present) => present ?? node.id);
+   * const rate = await node.value<number>('rate').change((present = 0) => present + 1);
    * ```
    */
   value<Value>(name: string): ReplicatedValue<Value>;
@@ -81,7 +80,7 @@ export interface RunningNode extends AsyncDisposable {
    * is expected back.
    */
   leave(): Promise<void>;
-  /** Closes without a hand-over. Everything that was acknowledged is on disk. */
+  /** Closes without a hand-over of partitions. Everything that was acknowledged is on disk. */
   close(): Promise<void>;
 }
 

@@ -3,9 +3,10 @@ import type { ClusterMember, ListsMembers, RunningNode } from './cluster-node.js
 import type { ClusterNodeEvents } from './node-events.js';
 import type { ReplicatedValue } from './replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
+import type { TakesTurns, Turn, TurnOptions } from './turn.js';
 
 /** What every running node offers. Subclasses add what they replicate, and close it. */
-export abstract class NodeHandle implements RunningNode, ListsMembers {
+export abstract class NodeHandle implements RunningNode, ListsMembers, TakesTurns {
   /** Membership and replication of the node. */
   protected readonly node: ReplicatingNode;
   #closing: Promise<void> | undefined;
@@ -42,6 +43,18 @@ export abstract class NodeHandle implements RunningNode, ListsMembers {
     return this.node.value(name);
   }
 
+  lead(name: string, work: (turn: Turn) => unknown, options?: TurnOptions): Promise<void> {
+    return this.node.turns.lead(name, work, options);
+  }
+
+  lock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: TurnOptions,
+  ): Promise<Result> {
+    return this.node.turns.lock(name, work, options);
+  }
+
   on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void {
     return this.node.on(name, listener);
   }
@@ -51,12 +64,16 @@ export abstract class NodeHandle implements RunningNode, ListsMembers {
   }
 
   async leave(): Promise<void> {
+    const turnsEnded = this.node.turns.close();
+    if (turnsEnded) await turnsEnded;
     if (!this.isClosing) await this.node.handOver();
     await this.close();
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.runClose().finally(() => this.node.calls.end());
+    this.#closing ??= (this.node.turns.close()?.then(() => this.runClose()) ?? this.runClose()).finally(() =>
+      this.node.calls.end(),
+    );
     return this.#closing;
   }
 

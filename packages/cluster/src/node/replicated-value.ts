@@ -1,6 +1,7 @@
 import { describeValue, EngramError, nowMs, OptionsError, type Clock, type Random } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { labelLengthMax } from '@engram/placement';
+import { queuePrefix } from '../core/turns/turn-queue.js';
 import type { ClusterDriver } from './cluster-driver.js';
 import { markIndeterminate } from './indeterminate.js';
 import { checkTimeout, type OpenCalls } from './open-calls.js';
@@ -12,7 +13,7 @@ export interface ValueOptions {
 }
 
 /**
- * A small value that a majority of the cluster agrees on, such as the owner of a lock, a leader or a setting. It is
+ * A small value that a majority of the cluster agrees on, such as a setting. It is
  * encoded as JSON, and at most 1024 characters long. All values of a cluster together have at most 65536.
  */
 export interface ReplicatedValue<Value> {
@@ -80,6 +81,7 @@ export class ReplicatedValues {
   named<Value>(name: string): ReplicatedValue<Value> {
     if (typeof name !== 'string' || name === '' || name.length > labelLengthMax)
       throw new OptionsError('name', `must be a text of 1 to ${labelLengthMax} characters, not ${describeValue(name)}`);
+    if (name.startsWith(queuePrefix)) throw new OptionsError('name', 'must not begin with the character U+0000');
     return {
       read: (options) => this.#within(options, false, async () => (await this.#read<Value>(name)).value),
       change: (next, options) => {

@@ -27,6 +27,7 @@ import { Readiness } from './readiness.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { ReplicatedValues, type ReplicatedValue } from './replicated-value.js';
 import type { ReplicatedParts } from './replication-performer.js';
+import { TurnCalls } from './turn-calls.js';
 
 /** What a node replicates: its log, the state behind it, and the directory with the votes and the cluster id. */
 export interface ReplicatingNodeParts {
@@ -66,6 +67,8 @@ export class ReplicatingNode {
   readonly calls: OpenCalls;
   /** SWIM, discovery and the keys. @internal */
   readonly peers: NodeMembership;
+  /** The calls of `lead` and `lock`. @internal */
+  readonly turns: TurnCalls;
   readonly #host: Host;
   readonly #settings: NodeSettings;
   readonly #events: NodeEvents;
@@ -166,6 +169,14 @@ export class ReplicatingNode {
     this.#settings = settings;
     this.#events = events;
     this.#values = new ReplicatedValues(driver, host.clock, this.calls, host.random.fork('values'));
+    this.turns = new TurnCalls({
+      channel: driver.turns,
+      clock: host.clock,
+      log: settings.log,
+      failure: () => this.failure,
+      generation: () => peers.swim.self.generation,
+      mapChanged: (limitMs) => driver.mapChanged(limitMs),
+    });
     this.#readiness = new Readiness(this.id, driver, this.membership);
     peers.observe({ onJoined: () => events.changed(), onMembers: (others) => events.membersSeen(others) });
   }

@@ -21,6 +21,7 @@ import { ReplicatingNode } from './replicating-node.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
 import { RequestStreams } from './transport/request-streams.js';
+import type { TakesTurns } from './turn.js';
 
 /**
  * Starts a node that replicates a state machine with the other nodes of its cluster.
@@ -32,7 +33,7 @@ import { RequestStreams } from './transport/request-streams.js';
 export function startClusterNode(
   options: ClusterNodeOptions,
   state: StateMachine,
-): Promise<ClusterNode & ListsMembers> {
+): Promise<ClusterNode & ListsMembers & TakesTurns> {
   return startClusterNodeOn(machineHost(), options, state);
 }
 
@@ -42,7 +43,7 @@ export async function startClusterNodeOn(
   options: ClusterNodeOptions,
   state: StateMachine,
   tuning: NodeTuning = {},
-): Promise<ClusterNode & ListsMembers & { readonly driver: ClusterDriver }> {
+): Promise<ClusterNode & ListsMembers & TakesTurns & { readonly driver: ClusterDriver }> {
   const resolved = resolveClusterNodeOptions(options);
   checkStateMachineMethods(state);
   const directory = await host.openDirectory(options.dataDirectory, resolved.id, tuning.formats);

@@ -7,6 +7,7 @@ import type { ClusterNodeEvents } from '../node/node-events.js';
 import type { NodeTuning } from '../node/node-tuning.js';
 import { startClusterNodeOn } from '../node/start-cluster-node.js';
 import type { StateMachine } from '../node/state-machine.js';
+import type { TakesTurns, Turn, TurnOptions } from '../node/turn.js';
 import { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
 import { Simulation } from './simulation.js';
 
@@ -38,11 +39,14 @@ export type SimulatedEvent = { readonly atMs: number; readonly node: string } & 
 );
 
 /** A cluster in virtual time. Time passes only in `run` and `settle`, so a plain `await` of a node would never end. */
-export interface SimulatedCluster<State extends StateMachine> {
-  readonly nodes: readonly SimulatedNode<State>[];
+export interface SimulatedCluster<
+  State extends StateMachine,
+  Node extends SimulatedNode<State> = SimulatedNode<State>,
+> {
+  readonly nodes: readonly Node[];
   readonly nowMs: number;
   /** Starts another machine. Its node joins the cluster and receives replicas while writes continue. */
-  addNode(): SimulatedNode<State>;
+  addNode(): Node;
   /** Lets time pass. Resolves to whether `until` became true; it is evaluated every 10 ms. */
   run(forMs: number, until?: () => boolean): Promise<boolean>;
   /**
@@ -55,7 +59,7 @@ export interface SimulatedCluster<State extends StateMachine> {
   /** Resolves after that much simulated time, for clients that wait between two requests. */
   sleep(ms: number): Promise<void>;
   /** The node that takes writes for a key. Undefined while there is none. */
-  primaryOf(key: string): SimulatedNode<State> | undefined;
+  primaryOf(key: string): Node | undefined;
   /** Splits the network: only nodes of the same group reach each other, until `heal`. */
   partition(...groups: readonly (readonly SimulatedNode<State>[])[]): void;
   /** Blocks packets in one direction, until `heal`. */
@@ -115,7 +119,7 @@ export interface SimulatedNode<State extends StateMachine> {
  */
 export async function simulateCluster<State extends StateMachine>(
   options: SimulateClusterOptions<State>,
-): Promise<SimulatedCluster<State>> {
+): Promise<SimulatedCluster<State, SimulatedNode<State> & TakesTurns>> {
   checkOptions('simulateCluster', options, {
     seed: true,
     nodes: true,
@@ -171,7 +175,7 @@ export class Cluster<State extends StateMachine> extends Simulation implements S
     return node;
   }
 
-  primaryOf(key: string): SimulatedNode<State> | undefined {
+  primaryOf(key: string): Machine<State> | undefined {
     return this.nodes.find(({ node }) => node?.replica(key).isPrimary === true);
   }
 
@@ -212,7 +216,7 @@ interface Process<State> {
 /** The node behind a `SimulatedNode`. */
 export class Machine<State extends StateMachine>
   extends SimulatedMachine<Process<State>>
-  implements SimulatedNode<State>
+  implements SimulatedNode<State>, TakesTurns
 {
   readonly #stateMachine: () => State;
   readonly #settings: Partial<ClusterNodeOptions>;
@@ -252,6 +256,31 @@ export class Machine<State extends StateMachine>
 
   append(key: string, payload: Uint8Array, options?: AppendOptions): Promise<Durability> {
     return this.within((node) => node.append(key, payload, options));
+  }
+
+  lead(name: string, work: (turn: Turn) => unknown, options?: TurnOptions): Promise<void> {
+    return this.within((node) => node.lead(name, this.#inProcess(work), options));
+  }
+
+  lock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: TurnOptions,
+  ): Promise<Result> {
+    return this.within((node) => node.lock(name, this.#inProcess(work), options));
+  }
+
+  /** A function may wait for the time of the world, which goes on while its process is paused or dead. The node must not notice. */
+  #inProcess<Result>(work: (turn: Turn) => Result | PromiseLike<Result>): (turn: Turn) => Promise<Result> {
+    const clock = this.latest?.env.clock;
+    if (typeof work !== 'function') return work;
+    return async (turn) => {
+      try {
+        return await work(turn);
+      } finally {
+        await new Promise<void>((arrived) => clock?.soon(arrived));
+      }
+    };
   }
 
   /** Runs work as an event of the node: a paused process runs it later, and a killed one never. */

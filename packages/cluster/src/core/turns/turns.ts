@@ -1,0 +1,314 @@
+import { beatMs, msBetween, plusMs, type Instant, type NodeId, type Random } from '@engram/kernel';
+import {
+  contentOf,
+  resolveLeaseOptions,
+  votersMax,
+  type ClusterMap,
+  type LeaseOptions,
+  type LeaseReply,
+  type Voter,
+} from '@engram/placement/core';
+import { caretakersOf, isKeptOutside, type Coordinator } from '../coordinator.js';
+import type { MapWriter } from '../map-writer.js';
+import type { NodeDirectory } from '../node-directory.js';
+import type { NodeLease } from '../node-lease.js';
+import type { Outbox } from '../outbox.js';
+import type { Ticks } from '../rest.js';
+import { LapseWatch } from './lapse-watch.js';
+import {
+  decodeQueue,
+  queuePrefix,
+  QueueValues,
+  withDeposed,
+  type Claim,
+  type Deposed,
+  type TurnQueue,
+} from './turn-queue.js';
+
+/** How much longer each further node waits before it removes the claims of a failed one. Changes at once would collide. */
+const staggerMs = 600;
+/** Maximum pause between two changes of this node. */
+const restMsMax = 500;
+
+interface TurnsPorts {
+  readonly id: NodeId;
+  readonly coordinator: Pick<Coordinator, 'askLease' | 'lastUntil' | 'withoutLeaseForMs'>;
+  readonly lease: Pick<NodeLease, 'isHeld' | 'haveExpired'>;
+  readonly neighbours: Pick<NodeDirectory, 'isLost' | 'isSuspect' | 'generationOf' | 'isInRoster'>;
+  readonly writer: Pick<MapWriter, 'isReady' | 'change'>;
+  readonly outbox: Outbox;
+  readonly ticks: Pick<Ticks, 'dueAt' | 'next'>;
+  /** Whether replication has lost its connection to the node. */
+  hasLost(node: NodeId): boolean;
+}
+
+/**
+ * Gives each name to one node at a time. Nodes queue for it in the map, and the first one has its turn while it holds
+ * its lease, the same lease that a primary needs. So a turn costs no messages while it lasts.
+ *
+ * A node that has finished removes its own claim, and the next one begins at once. The claim of a failed node is removed
+ * by another, which records it as deposed: nobody begins until its lease has certainly expired.
+ */
+export class Turns {
+  readonly #ports: TurnsPorts;
+  readonly #run: string;
+  readonly #longestLeaseMs: number;
+  readonly #lapses: LapseWatch;
+  #generation = 0;
+  #map: ClusterMap | undefined;
+  #queues: ReadonlyMap<string, { readonly text: string; readonly queue: TurnQueue | undefined }> = new Map();
+  /** When this node learned of each deposition that the map still has, by its version. */
+  #deposedAt: ReadonlyMap<number, Instant> = new Map();
+  readonly #wanted = new Set<string>();
+  /** Wanted names whose queue this node heads with an unused claim. */
+  readonly #due = new Set<string>();
+  /** The tokens of the turns in force. */
+  readonly #current = new Map<string, number>();
+  /** Claims that have had their turn and are still in the map. One stays there until its work has finished. */
+  readonly #used = new Map<string, { readonly token: number; isFinished: boolean }>();
+  #restsUntil: Instant | undefined;
+  #hasReportedFull = false;
+
+  constructor(random: Random, lease: LeaseOptions, ports: TurnsPorts) {
+    const { durationMs, stretch } = resolveLeaseOptions(lease);
+    this.#ports = ports;
+    this.#run = random.below(36 ** 6).toString(36);
+    this.#longestLeaseMs = durationMs * stretch;
+    this.#lapses = new LapseWatch({
+      coordinator: ports.coordinator,
+      voters: () => this.#map?.voters ?? [],
+      doubts: (node, now) => this.#doubts(node, now),
+    });
+  }
+
+  get nextWake(): Instant | undefined {
+    return this.#lapses.nextWake;
+  }
+
+  /** Whether a claim of this process is in the map. */
+  get hasClaims(): boolean {
+    return [...this.#queues.values()].some(({ queue }) => queue?.claims.some((claim) => this.#isMine(claim)));
+  }
+
+  has(name: string, token: number, now: Instant): boolean {
+    return this.#current.get(name) === token && this.#ports.lease.isHeld(now);
+  }
+
+  want(name: string, isWanted: boolean, generation: number, now: Instant): void {
+    this.#generation = generation;
+    if (isWanted) this.#wanted.add(name);
+    else this.#wanted.delete(name);
+    this.#updateDue(name);
+    this.#changeSoon(now);
+  }
+
+  finished(name: string, token: number, now: Instant): void {
+    const used = this.#used.get(name);
+    if (used?.token !== token) return;
+    used.isFinished = true;
+    this.#current.delete(name);
+    this.#changeSoon(now);
+  }
+
+  /** Must be called before a lease is requested under this map: the request tells the voters that lost turns have ended. */
+  mapChanged(map: ClusterMap, now: Instant): void {
+    const before = this.#queues;
+    this.#map = map;
+    this.#queues = new Map(
+      Object.entries(map.values ?? {}).flatMap(([key, text]) => {
+        if (!key.startsWith(queuePrefix)) return [];
+        const name = key.slice(queuePrefix.length);
+        const known = before.get(name);
+        return [[name, known?.text === text ? known : { text, queue: decodeQueue(text) }]];
+      }),
+    );
+    this.#deposedAt = new Map(
+      [...this.#queues.values()].flatMap(({ queue }) =>
+        queue?.deposed ? [[queue.deposed.since, this.#deposedAt.get(queue.deposed.since) ?? now]] : [],
+      ),
+    );
+    for (const [name, { token }] of this.#used) {
+      if (this.#headOf(name)?.token === token) continue;
+      this.#end(name);
+      this.#used.delete(name);
+    }
+    for (const name of this.#wanted) this.#updateDue(name);
+    this.#lapses.watch(this.#nodesToWatch(map), now);
+    if (this.#wanted.size > 0 || this.hasClaims) this.#changeSoon(now);
+  }
+
+  leaseAnswered(from: Voter, reply: LeaseReply, now: Instant): void {
+    if (this.#lapses.answered(from, reply, now)) this.#ports.ticks.dueAt(now);
+  }
+
+  wake(now: Instant): void {
+    this.#lapses.wake(now);
+  }
+
+  /** Begins and ends turns. Called after every event. */
+  review(now: Instant): void {
+    if (this.#current.size + this.#due.size === 0) return;
+    if (!this.#ports.lease.isHeld(now)) {
+      for (const name of this.#current.keys()) this.#end(name);
+      return;
+    }
+    for (const name of this.#due) {
+      const { claims, deposed } = this.#queues.get(name)?.queue as TurnQueue;
+      if (deposed && !this.haveStopped(deposed, now)) continue;
+      const { token } = claims[0] as Claim;
+      this.#due.delete(name);
+      this.#used.set(name, { token, isFinished: false });
+      this.#current.set(name, token);
+      this.#ports.outbox.push({ kind: 'turn-began', name, token });
+    }
+  }
+
+  /** Proposes everything that this node has to change in the queues, as one change of the map. Needs a lease. */
+  propose(map: ClusterMap, now: Instant): void {
+    const { writer, neighbours } = this.#ports;
+    if (this.#queues.size + this.#wanted.size === 0 || !neighbours.isInRoster || !writer.isReady(now)) return;
+    if (this.#restsUntil !== undefined && now < this.#restsUntil) return this.#changeSoon(now);
+    const values = this.#nextValues(map, now);
+    if (!values.isChanged) return;
+    const { values: _, ...content } = contentOf(map);
+    const record = values.toRecord();
+    writer.change(record ? { ...content, values: record } : content, undefined, now, (outcome, at) => {
+      if (outcome.kind === 'completed') this.#restsUntil = plusMs(at, this.#restMs(map, msBetween(now, at), at));
+    });
+  }
+
+  /** Whether the deposed nodes can no longer be at work. Not private, so that tests can plant a bug. */
+  haveStopped(deposed: Deposed, now: Instant): boolean {
+    if (msBetween(this.#deposedAt.get(deposed.since) ?? now, now) >= this.#longestLeaseMs) return true;
+    // The voters know one lease for each node id, so they cannot vouch for an earlier process with the id of this one.
+    const { nodes } = deposed;
+    return nodes.length > 0 && !nodes.includes(this.#ports.id) && this.#ports.lease.haveExpired(deposed, now);
+  }
+
+  #nextValues(map: ClusterMap, now: Instant): QueueValues {
+    const { id, outbox } = this.#ports;
+    const version = map.version + 1;
+    const values = new QueueValues(map.values);
+    const tidies = this.#tidies(map, now);
+    const queues = new Map<string, TurnQueue | undefined>();
+    for (const [name, { queue }] of this.#queues) {
+      const next = queue && this.#withoutEnded(name, queue, version, tidies, now);
+      queues.set(name, next);
+      if (next && next !== queue) values.put(name, next);
+    }
+    const claim = { token: version, node: id, generation: this.#generation, run: this.#run };
+    let leftOut = 0;
+    for (const name of this.#wanted) {
+      const queue = queues.has(name) ? queues.get(name) : { claims: [] };
+      if (queue === undefined || queue.claims.some((each) => this.#isMine(each))) continue;
+      if (!values.grow(name, { ...queue, claims: [...queue.claims, claim] })) leftOut += 1;
+    }
+    if (leftOut > 0 && !this.#hasReportedFull)
+      outbox.report('warn', 'calls of lead or lock wait for room in the cluster map', { names: leftOut });
+    this.#hasReportedFull = leftOut > 0 || (this.#hasReportedFull && this.#wanted.size > 0);
+    return values;
+  }
+
+  /** The queue without the claims that this node may remove. The same object if there is nothing to change. */
+  #withoutEnded(name: string, queue: TurnQueue, version: number, tidies: boolean, now: Instant): TurnQueue {
+    const isInvolved = tidies || this.#wanted.has(name);
+    const claims = queue.claims.filter((claim) => {
+      if (this.#isMine(claim)) return this.#isNeeded(name, claim);
+      if (claim.node === this.#ports.id) return false;
+      return !this.#lapses.hasLapsed(claim.node, now) && !(isInvolved && this.#hasRestarted(claim));
+    });
+    const isUnchanged = claims.length === queue.claims.length;
+    if (isUnchanged && !(tidies && claims.length === 0)) return queue;
+    const earlier = queue.deposed && !this.haveStopped(queue.deposed, now) ? queue.deposed : undefined;
+    const [head] = queue.claims;
+    if (head === undefined || head === claims[0] || this.#isMine(head)) return { claims, deposed: earlier };
+    const isReplaced = head.node === this.#ports.id || this.#hasRestarted(head);
+    return { claims, deposed: withDeposed(earlier, isReplaced ? undefined : head.node, version) };
+  }
+
+  #isNeeded(name: string, { token }: Claim): boolean {
+    const used = this.#used.get(name);
+    return used?.token === token ? !used.isFinished : this.#wanted.has(name);
+  }
+
+  #isMine({ node, run }: Claim): boolean {
+    return node === this.#ports.id && run === this.#run;
+  }
+
+  /** A node that came back with a release without turns holds a lease, and never removes its old claims. */
+  #hasRestarted({ node, generation }: Claim): boolean {
+    return (this.#ports.neighbours.generationOf(node) ?? 0) > generation;
+  }
+
+  #headOf(name: string): Claim | undefined {
+    return this.#queues.get(name)?.queue?.claims[0];
+  }
+
+  #updateDue(name: string): void {
+    const head = this.#headOf(name);
+    if (head && this.#isMine(head) && this.#wanted.has(name) && !this.#used.has(name)) this.#due.add(name);
+    else this.#due.delete(name);
+  }
+
+  #end(name: string): void {
+    const token = this.#current.get(name);
+    if (token === undefined) return;
+    this.#current.delete(name);
+    this.#ports.outbox.push({ kind: 'turn-ended', name, token });
+  }
+
+  #changeSoon(now: Instant): void {
+    // Not within this event, so that the calls that a program makes together share one change.
+    const soon = plusMs(now, 0.001);
+    const at = this.#restsUntil !== undefined && this.#restsUntil > soon ? this.#restsUntil : soon;
+    if (at < this.#ports.ticks.next) this.#ports.ticks.dueAt(at);
+  }
+
+  /** Failovers change the same map, and each change makes all nodes renew their leases. The pause leaves time for both. */
+  #restMs({ roster, table }: ClusterMap, tookMs: number, now: Instant): number {
+    const { id, neighbours } = this.#ports;
+    const primaries = new Set(table.map(({ primary }) => primary).filter((node) => node !== id));
+    if (
+      [...primaries].some(
+        (node) => neighbours.isSuspect(node) || neighbours.isLost(node, now) || this.#ports.hasLost(node),
+      )
+    )
+      return restMsMax;
+    const rivals = new Set(
+      [...this.#queues.values()].flatMap(({ queue }) => queue?.claims.map(({ node }) => node) ?? []),
+    );
+    return Math.min(restMsMax, tookMs * Math.min(roster.length - 1, Math.max(1, rivals.size)));
+  }
+
+  /** Whether this node is the one that removes what nobody waits for. */
+  #tidies(map: ClusterMap, now: Instant): boolean {
+    const { id } = this.#ports;
+    return caretakersOf(map).find((node) => node === id || !this.#doubts(node, now)) === id;
+  }
+
+  /** The next in line watches a node most closely. Caretakers watch all, so that no claim outlives its node. */
+  #nodesToWatch(map: ClusterMap): ReadonlyMap<NodeId, number> {
+    const { id } = this.#ports;
+    const watched = new Map<NodeId, number>();
+    const place = caretakersOf(map).slice(0, votersMax).indexOf(id);
+    for (const { queue } of this.#queues.values()) {
+      const claims = queue?.claims ?? [];
+      const mine = claims.findIndex((claim) => this.#isMine(claim));
+      for (const [at, { node }] of claims.entries()) {
+        const steps = Math.min(at < mine ? mine - at - 1 : Infinity, place < 0 ? Infinity : place + 1);
+        if (node !== id && steps * staggerMs < (watched.get(node) ?? Infinity)) watched.set(node, steps * staggerMs);
+      }
+    }
+    return watched;
+  }
+
+  #doubts(node: NodeId, now: Instant): boolean {
+    const { id, neighbours, coordinator } = this.#ports;
+    if (neighbours.isSuspect(node) || neighbours.isLost(node, now) || this.#ports.hasLost(node)) return true;
+    const map = this.#map as ClusterMap;
+    if (!isKeptOutside(map) && !map.voters.some((voter) => voter.id === id)) return false;
+    // A lease with less than a beat left has missed a renewal.
+    const until = coordinator.lastUntil(node);
+    return until === undefined ? coordinator.withoutLeaseForMs(node, now) > 0 : msBetween(now, until) < beatMs;
+  }
+}

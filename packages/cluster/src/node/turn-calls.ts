@@ -1,0 +1,291 @@
+import {
+  after,
+  beatMs,
+  checkOptions,
+  describeValue,
+  EngramError,
+  nextStep,
+  OptionsError,
+  type Clock,
+  type Log,
+} from '@engram/kernel';
+import { turnNameLengthMax } from '../core/turns/turn-queue.js';
+import { checkedController } from './checked-signal.js';
+import { checkTimeout } from './open-calls.js';
+import type { TakesTurns, Turn, TurnOptions } from './turn.js';
+import type { TurnChannel } from './turn-channel.js';
+
+/** How long a function may take to settle after its signal has aborted. Then the name goes to the next node. */
+export const settleMs = 3_000;
+/** How long a node that closes waits until the map is rid of its claims. Otherwise they end with its lease. */
+const releaseMs = 1_500;
+/** Maximum number of calls that wait or run on one node. */
+const callsMax = 10_000;
+
+interface TurnCallsPorts {
+  readonly channel: TurnChannel;
+  readonly clock: Clock;
+  readonly log: Pick<Log, 'warn'>;
+  /** Why the node takes no part in the cluster any more. */
+  failure(): string | undefined;
+  /** The generation of this process in membership. */
+  generation(): number;
+  mapChanged(limitMs: number): Promise<void>;
+}
+
+interface Call {
+  readonly kind: 'lead' | 'lock';
+  readonly work: (turn: Turn) => unknown;
+  readonly signal: AbortSignal | undefined;
+  readonly cancelTimeout: () => void;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Running {
+  readonly call: Call;
+  readonly token: number;
+  readonly controller: AbortController;
+  /** Set once the signal has aborted. */
+  cancelDeadline: (() => void) | undefined;
+  /** Whether the function has not settled by that deadline. */
+  isOverdue: boolean;
+}
+
+/** The calls of this process for one name. */
+interface Line {
+  readonly name: string;
+  readonly waiting: Set<Call>;
+  running: Running | undefined;
+  /** What the core was told last: the generation with which the name is wanted. Undefined if it is not wanted. */
+  wantedAs: number | undefined;
+}
+
+type Outcome = { readonly result: unknown } | { readonly error: unknown };
+
+/** The calls of `lead` and `lock` in this process. Runs their functions in the turns that the core gives to this node. */
+export class TurnCalls implements TakesTurns {
+  readonly #ports: TurnCallsPorts;
+  readonly #lines = new Map<string, Line>();
+  #calls = 0;
+  #cancelBeat: (() => void) | undefined;
+  /** Why no call is accepted any more. */
+  #stopped: EngramError | undefined;
+  #closed: Promise<void> | undefined;
+  #onIdle: (() => void) | undefined;
+
+  constructor(ports: TurnCallsPorts) {
+    this.#ports = ports;
+    ports.channel.listen(({ kind, name, token }) =>
+      // A function begins outside of the event of the core. Its signal aborts inside, before the core sends anything.
+      kind === 'turn-began' ? queueMicrotask(() => this.#begin(name, token)) : this.#check(this.#lines.get(name)),
+    );
+  }
+
+  async lead(name: string, work: (turn: Turn) => unknown, options?: TurnOptions): Promise<void> {
+    await this.#call('lead', name, work, options);
+  }
+
+  lock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: TurnOptions,
+  ): Promise<Result> {
+    return this.#call('lock', name, work, options) as Promise<Result>;
+  }
+
+  /** Ends all calls, and hands their names over. Undefined if there is nothing to wait for. */
+  close(): Promise<void> | undefined {
+    const isIdle = this.#lines.size === 0 && !this.#ports.channel.hasClaims;
+    this.#stop(new EngramError('shutting_down', 'This node is closed.'));
+    return isIdle ? this.#closed : (this.#closed ??= this.#handOver());
+  }
+
+  async #handOver(): Promise<void> {
+    const { channel, clock } = this.#ports;
+    if (this.#lines.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
+    let isLate = false;
+    const cancel = after(clock, releaseMs, () => (isLate = true));
+    while (!isLate && channel.hasClaims && channel.holdsLease) await this.#ports.mapChanged(100);
+    cancel();
+  }
+
+  async #call(kind: Call['kind'], name: string, work: Call['work'], options: TurnOptions = {}): Promise<unknown> {
+    checkCall(kind, name, work, options);
+    const { signal, timeoutMs } = options;
+    signal?.throwIfAborted();
+    if (this.#stopped) throw this.#stopped;
+    if (this.#calls >= callsMax)
+      throw new EngramError('overloaded', `${callsMax} calls of lead and lock are open on this node already.`);
+    const line = this.#lines.get(name) ?? { name, waiting: new Set(), running: undefined, wantedAs: undefined };
+    this.#lines.set(name, line);
+    let call!: Call;
+    const giveUp = (reason: unknown): void => {
+      if (line.running?.call === call) return this.#abort(line, reason);
+      line.waiting.delete(call);
+      call.reject(reason);
+      this.#tell(line);
+    };
+    const late = (): void =>
+      giveUp(
+        new EngramError('deadline_exceeded', `This node did not get ${describeValue(name)} within ${timeoutMs} ms.`),
+      );
+    const cancelTimeout =
+      timeoutMs === undefined || timeoutMs === Infinity ? () => undefined : after(this.#ports.clock, timeoutMs, late);
+    const onAbort = (): void => giveUp(signal?.reason);
+    signal?.addEventListener('abort', onAbort, { once: true });
+    this.#calls += 1;
+    try {
+      return await new Promise((resolve, reject) => {
+        call = { kind, work, signal, cancelTimeout, resolve, reject };
+        line.waiting.add(call);
+        this.#tell(line);
+        this.#keepBeat();
+      });
+    } finally {
+      this.#calls -= 1;
+      cancelTimeout();
+      signal?.removeEventListener('abort', onAbort);
+    }
+  }
+
+  /** Tells the core whether the name is wanted. It is not while a function runs, so that no second one can begin. */
+  #tell(line: Line): void {
+    const { name, waiting, running } = line;
+    if (this.#lines.get(name) !== line) return;
+    if (!running && waiting.size === 0) this.#forget(line);
+    const generation = this.#ports.generation();
+    const wantedAs = !running && waiting.size > 0 ? generation : undefined;
+    if (wantedAs === line.wantedAs || !this.#ports.channel.isOpen) return;
+    line.wantedAs = wantedAs;
+    this.#ports.channel.want(name, wantedAs !== undefined, generation);
+  }
+
+  #forget({ name }: Line): void {
+    this.#lines.delete(name);
+    if (this.#lines.size > 0) return;
+    this.#cancelBeat?.();
+    this.#cancelBeat = undefined;
+    this.#onIdle?.();
+  }
+
+  #begin(name: string, token: number): void {
+    const { channel } = this.#ports;
+    const line = this.#lines.get(name);
+    const [call] = line?.waiting ?? [];
+    if (!line || !call || line.running || !this.#has(name, token)) return channel.finish(name, token);
+    line.waiting.delete(call);
+    call.cancelTimeout();
+    const controller = checkedController(() => line.running === running && this.#check(line));
+    const running: Running = { call, token, controller, cancelDeadline: undefined, isOverdue: false };
+    line.running = running;
+    this.#tell(line);
+    void new Promise((resolve) => resolve(call.work({ signal: controller.signal, token }))).then(
+      (result) => this.#settled(line, running, { result }),
+      (error: unknown) => this.#settled(line, running, { error }),
+    );
+  }
+
+  #has(name: string, token: number): boolean {
+    return this.#ports.failure() === undefined && this.#ports.channel.has(name, token);
+  }
+
+  #check(line: Line | undefined): void {
+    if (line?.running && !line.running.cancelDeadline && !this.#has(line.name, line.running.token))
+      this.#abort(line, lost(line.name));
+  }
+
+  #abort(line: Line, reason: unknown): void {
+    const { running, name } = line;
+    if (!running || running.cancelDeadline) return;
+    running.cancelDeadline = after(this.#ports.clock, settleMs, () => {
+      running.isOverdue = true;
+      this.#ports.log.warn({ name, token: running.token }, `a function of ${running.call.kind} ignores its signal`);
+      this.#ports.channel.finish(name, running.token);
+      if (this.#stopped) this.#forget(line);
+    });
+    running.controller.abort(reason);
+  }
+
+  #settled(line: Line, running: Running, outcome: Outcome): void {
+    const { call, token, controller } = running;
+    const { aborted: wasAborted } = controller.signal;
+    const isKept = this.#has(line.name, token);
+    running.cancelDeadline?.();
+    line.running = undefined;
+    if (!wasAborted)
+      controller.abort(new EngramError('precondition_failed', 'The function of this turn has returned.'));
+    if (call.kind === 'lead' && wasAborted) {
+      if ('error' in outcome && !isAbort(outcome.error, controller.signal))
+        this.#ports.log.warn({ name: line.name, err: outcome.error }, 'a function of lead has thrown after its turn');
+      if (call.signal?.aborted) call.reject(call.signal.reason);
+      else if (this.#stopped) endEarly(call, this.#stopped);
+      else line.waiting.add(call);
+    } else if ('error' in outcome) call.reject(outcome.error);
+    else if (call.kind === 'lock' && !isKept) call.reject(lost(line.name));
+    else if (wasAborted && call.signal?.aborted) call.reject(call.signal.reason);
+    else call.resolve(outcome.result);
+    this.#tell(line);
+    this.#ports.channel.finish(line.name, token);
+  }
+
+  #stop(reason: EngramError): void {
+    if (this.#stopped?.code === 'shutting_down') return;
+    this.#stopped = reason;
+    for (const line of [...this.#lines.values()]) {
+      for (const call of line.waiting) endEarly(call, reason);
+      line.waiting.clear();
+      this.#abort(line, reason);
+      if (line.running?.isOverdue) this.#forget(line);
+      this.#tell(line);
+    }
+  }
+
+  /** Notices what no event reports: that the node has joined its cluster, that it has failed, and that the machine has slept. */
+  #keepBeat(): void {
+    const { clock } = this.#ports;
+    if (this.#cancelBeat || this.#lines.size === 0) return;
+    this.#cancelBeat = clock.schedule(nextStep(clock.now(), beatMs), () => {
+      this.#cancelBeat = undefined;
+      const failure = this.#ports.failure();
+      if (failure !== undefined) return this.#stop(new EngramError('not_ready', failure));
+      for (const line of [...this.#lines.values()]) {
+        this.#check(line);
+        this.#tell(line);
+      }
+      this.#keepBeat();
+    });
+  }
+}
+
+/** To lead until the node closes is the normal end of `lead`. */
+function endEarly(call: Call, reason: EngramError): void {
+  if (call.kind === 'lead' && reason.code === 'shutting_down') call.resolve(undefined);
+  else call.reject(reason);
+}
+
+function lost(name: string): EngramError {
+  return new EngramError('unavailable', `This node has lost ${describeValue(name)}; another one may have it now.`, {
+    details: { indeterminate: true },
+    hint: 'The node was paused, or reached no majority. Check what the function has done before you repeat it.',
+  });
+}
+
+/** Whether an error only passes on that the signal has aborted. */
+function isAbort(error: unknown, signal: AbortSignal): boolean {
+  return error === signal.reason || (error instanceof Error && error.name === 'AbortError');
+}
+
+function checkCall(kind: Call['kind'], name: unknown, work: unknown, options: TurnOptions): void {
+  // A lone surrogate would come back from the map as another character.
+  if (typeof name !== 'string' || name === '' || name.length > turnNameLengthMax || /\p{Surrogate}/u.test(name))
+    throw new OptionsError(
+      'name',
+      `must be a text of 1 to ${turnNameLengthMax} characters, not ${describeValue(name)}`,
+    );
+  if (typeof work !== 'function') throw new OptionsError('work', `must be a function, not ${describeValue(work)}`);
+  checkOptions(kind, options, { signal: true, timeoutMs: true });
+  if (options.timeoutMs !== undefined) checkTimeout(options.timeoutMs);
+  if (options.signal !== undefined && !(options.signal instanceof AbortSignal))
+    throw new OptionsError('signal', `must be an AbortSignal, not ${describeValue(options.signal)}`);
+}
