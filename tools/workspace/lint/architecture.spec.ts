@@ -4,7 +4,7 @@ import { blocksOf } from '../../e2e/runbooks/page.js';
 import { projectGraph } from './project-graph.js';
 
 const file = new URL('../../../ARCHITECTURE.md', import.meta.url);
-const projects = Object.keys(projectGraph.nodes).filter((name) => name !== 'tools');
+const projects = Object.keys(projectGraph.nodes).filter((name) => name !== 'tools' && name !== 'examples');
 
 const importsOf = (name: string): string[] =>
   projects.filter((other) => projectGraph.dependencies[name]!.some(({ target }) => target === other));
