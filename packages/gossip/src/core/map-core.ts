@@ -1,4 +1,4 @@
-import { canonicalJson, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
+import { canonicalJson, plusMs, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
 import { decodeMessage, encodePart, type Part } from './gossip-messages.js';
 import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions, type GossipRecords } from './gossip.js';
 import { isMapTree, mapTrees } from './map-records.js';
@@ -13,7 +13,9 @@ export type MapEvent =
   | { readonly kind: 'received'; readonly from: string; readonly bytes: Uint8Array }
   /** The result of a `push`. */
   | { readonly kind: 'pushed'; readonly to: string; readonly isDelivered: boolean }
-  | { readonly kind: 'turn-ended' };
+  | { readonly kind: 'turn-ended' }
+  /** The last chance for peers that were down. */
+  | { readonly kind: 'closing' };
 
 export type MapEffect =
   /** A message of the comparison, which may be lost. */
@@ -29,6 +31,8 @@ export type MapEffect =
 const callersMax = 256;
 /** A comparison that brings more is a process catching up, and its peers probably have the records. */
 const repairsPushedMax = 32;
+/** The silence after which an unfinished comparison begins again. */
+const followUpMs = 100;
 
 /** Keeps a shared map equal to those of its peers: pushes changes at once, and repairs the rest by comparisons. */
 export class MapCore implements Core<MapEvent, MapEffect> {
@@ -39,6 +43,12 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   #compared: readonly string[] = [];
   /** Processes that list this one, and are not listed here. They get pushes until these fail. */
   readonly #callers = new Set<string>();
+  /**
+   * Comparisons that overlap bring the same records, and the later one gives up before the maps are equal. So a repair
+   * entitles each compared peer to one follow-up.
+   */
+  #mayFollowUp = new Set<string>();
+  readonly #followUps = new Map<string, Instant>();
   #awaitsTurn = false;
   #effects: MapEffect[] = [];
 
@@ -87,11 +97,16 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         } else if (this.#queue.fail(event.to, now) && this.#callers.delete(event.to)) this.#updateTargets();
         this.#awaitTurn();
         break;
+      case 'closing':
+        this.#queue.retryNow();
+        this.#push(now);
+        break;
       case 'turn-ended':
         this.#awaitsTurn = false;
         this.#push(now);
         break;
       case 'wake':
+        this.#followUp(now);
         this.#compare(event, now);
         this.#push(now);
         break;
@@ -100,8 +115,10 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   }
 
   nextWake(): Instant | undefined {
-    const [comparison, retry] = [this.#comparison.nextWake(), this.#queue.nextWake()];
-    return comparison === undefined || (retry !== undefined && retry < comparison) ? retry : comparison;
+    let next = this.#comparison.nextWake();
+    for (const at of [this.#queue.nextWake(), ...this.#followUps.values()])
+      if (at !== undefined && (next === undefined || at < next)) next = at;
+    return next;
   }
 
   #awaitTurn(): void {
@@ -125,12 +142,28 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     if (parts[0]?.kind === 'root') this.#calledBy(from);
 
     const effects = this.#compare({ kind: 'received', from, bytes }, now);
-    const equal = effects.flatMap((effect) => (effect.kind === 'equal' ? [effect.tree] : []));
-    if (equal.length > 0 && equal.length === parts.length) this.#effects.push({ kind: 'equal', peer: from });
     const records = effects.flatMap((effect) =>
       effect.kind === 'merged' ? effect.keys.map((key) => ({ tree: effect.tree, key })) : [],
     );
-    if (records.length === 0) return;
+    if (records.length > 0) this.#repaired(from, records, now);
+    if (parts.length > 0 && effects.filter(({ kind }) => kind === 'equal').length === parts.length) {
+      this.#effects.push({ kind: 'equal', peer: from });
+      this.#mayFollowUp.delete(from);
+      this.#followUps.delete(from);
+    } else if (this.#mayFollowUp.has(from)) this.#followUps.set(from, plusMs(now, followUpMs));
+  }
+
+  #followUp(now: Instant): void {
+    for (const [name, at] of this.#followUps) {
+      if (at > now) continue;
+      this.#followUps.delete(name);
+      this.#mayFollowUp.delete(name);
+      this.#compareWith(name, now);
+    }
+  }
+
+  #repaired(from: string, records: readonly RecordId[], now: Instant): void {
+    this.#mayFollowUp = new Set(this.#compared);
     this.#effects.push({ kind: 'merged', from, records });
     if (records.length > repairsPushedMax) return void this.#compare({ kind: 'hurry' }, now);
     this.#queue.passOn(records, from, undefined);

@@ -77,9 +77,11 @@ export class PushQueue {
     return this.#entries.length;
   }
 
-  /** Whether every peer has confirmed everything, or has failed repeatedly. */
+  /** Whether every peer has confirmed everything, or has failed repeatedly and is not being tried. */
   get isSettled(): boolean {
-    return [...this.#peers.values()].every(({ cursor, failures }) => cursor >= this.#end || failures > 1);
+    return [...this.#peers.values()].every(
+      ({ cursor, failures, retryAt }) => cursor >= this.#end || (failures > 1 && retryAt !== undefined),
+    );
   }
 
   get #end(): number {
@@ -171,12 +173,18 @@ export class PushQueue {
     return true;
   }
 
-  /** A peer that was down is back, so its next push need not wait. Returns whether it was waiting. */
+  /** A peer that was down is back, so its next push need not wait. Returns whether it was down. */
   heardFrom(name: string): boolean {
     const peer = this.#peers.get(name);
-    if (peer?.retryAt === undefined || peer.failures < retryMs.length) return false;
+    if (peer === undefined || peer.failures < 2) return false;
+    peer.failures = 1;
     peer.retryAt = undefined;
     return true;
+  }
+
+  /** Ends all pauses after failures. */
+  retryNow(): void {
+    for (const peer of this.#peers.values()) peer.retryAt = undefined;
   }
 
   nextWake(): Instant | undefined {

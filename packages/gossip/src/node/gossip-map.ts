@@ -134,6 +134,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   async #close(): Promise<void> {
+    this.#dispatch({ kind: 'closing' });
     await this.#until(() => this.#core.isSettled, closeMs);
     this.#driver.stop();
     await this.#link.close();

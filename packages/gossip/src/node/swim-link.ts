@@ -15,6 +15,8 @@ export interface SwimCarrier {
   ): () => void;
 }
 
+/** A topic has 64 bytes. */
+const nameBytesMax = 57;
 /** Well below swim's limit for a request, so that a large value does not hold up the other topics. */
 const chunkBytesMax = 64_000;
 /** A chunk begins with the length of its message and its offset in it. */
@@ -40,6 +42,8 @@ export class SwimLink implements Link {
   constructor(name: string, swim: SwimCarrier) {
     if (typeof swim?.request !== 'function' || typeof swim.handle !== 'function')
       throw new OptionsError('swim', `must be what createSwim resolves with, not ${describeValue(swim)}`);
+    if (Buffer.byteLength(name) > nameBytesMax)
+      throw new OptionsError('name', `must have at most ${nameBytesMax} bytes for a map over swim`);
     this.#swim = swim;
     this.#topic = `gossip/${name}`;
   }
