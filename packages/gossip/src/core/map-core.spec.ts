@@ -1,0 +1,87 @@
+import { expect, test } from 'vitest';
+import { MapWorld, peerLists } from '../../test/map-world.js';
+
+test.each(Object.entries(peerLists(100)))(
+  'a change reaches 100 processes within a second and n log n pushes, if %s',
+  (_name, peersOf) => {
+    const world = new MapWorld({ seed: 1, nodes: 100, ...(peersOf && { peersOf }) });
+    world.processes[50]!.set('key', 1);
+    expect(world.msUntilAllHave('key', 1)).toBeLessThanOrEqual(1_000);
+    world.world.runFor(500);
+    expect(world.pushes).toBeLessThan(100 * Math.log2(100));
+    expect(world.processes.map(({ core }) => core.queued)).toEqual(Array(100).fill(0));
+  },
+);
+
+test('a process that the writer cannot reach gets the change from another one', () => {
+  const world = new MapWorld({ seed: 1, nodes: 5 });
+  world.loses = (from, to) => from === 0 && to === 3;
+  world.processes[0]!.set('key', 1);
+  expect(world.msUntilAllHave('key', 1)).toBeLessThan(100);
+});
+
+test('a lost push is sent again', () => {
+  const world = new MapWorld({ seed: 1, nodes: 2 });
+  world.loses = () => world.pushes < 3;
+  world.processes[0]!.set('key', 1);
+  expect(world.msUntilAllHave('key', 1)).toBeLessThan(1_000);
+  expect(world.pushes).toBe(3);
+});
+
+test('the writes of one turn share a push, with the last value of each key', () => {
+  const world = new MapWorld({ seed: 1, nodes: 2 });
+  for (let value = 1; value <= 1_000; value++) world.processes[0]!.set(`key ${value % 3}`, value);
+  expect(world.processes[0]!.core.queued).toBe(3);
+  expect(world.msUntilAllHave('key 1', 1_000)).toBeLessThan(100);
+  expect(world.pushes).toBe(1);
+});
+
+test('a burst goes in small pushes, and leaves nothing in the queue', () => {
+  const world = new MapWorld({ seed: 1, nodes: 2 });
+  for (let key = 1; key <= 10_000; key++) world.processes[0]!.set(`key ${key}`, 1);
+  expect(world.msUntilAllHave('key 10000', 1)).toBeLessThan(1_000);
+  world.world.runFor(50);
+  expect(world.processes.map(({ records, core }) => [records.size, core.queued])).toEqual(Array(2).fill([10_000, 0]));
+  expect(world.pushes).toBe(40);
+  expect(world.pushBytesMax).toBeLessThan(10_000);
+});
+
+test('nothing stays queued for a peer that is down, and the next push makes it catch up', () => {
+  const world = new MapWorld({ seed: 1, nodes: 2 });
+  const [a, b] = world.processes;
+  world.loses = () => true;
+  a!.set('missed', 1);
+  world.world.runFor(60_000);
+  expect([a!.core.queued, a!.core.isSettled, b!.records.size]).toEqual([0, true, 0]);
+  world.loses = () => false;
+  a!.set('next', 1);
+  expect(world.msUntilAllHave('missed', 1)).toBeLessThan(100);
+});
+
+test('a map that closes tries once more to reach a peer that was down', () => {
+  const world = new MapWorld({ seed: 1, nodes: 2 });
+  const [a] = world.processes;
+  world.loses = () => true;
+  a!.set('key', 1);
+  while (!a!.core.isSettled) world.world.runFor(1);
+  world.loses = () => false;
+  a!.driver.dispatch({ kind: 'closing' });
+  expect(a!.core.isSettled).toBe(false);
+  expect(world.msUntilAllHave('key', 1)).toBeLessThan(25);
+});
+
+test('a new process that compares with several peers at once finds each of them equal', () => {
+  const world = new MapWorld({ seed: 1, nodes: 3, peersOf: () => [] });
+  for (const { set } of world.processes.slice(1)) for (let key = 0; key < 20; key++) set(`${key}`, 1);
+  world.processes[0]!.driver.dispatch({ kind: 'peers', peers: ['n1', 'n2'], compared: ['n1', 'n2'] });
+  world.world.runFor(200);
+  expect([...world.equal].sort()).toEqual(['n0 n1', 'n0 n2']);
+});
+
+test('the pushes of a merge that never settles come to an end', () => {
+  const world = new MapWorld({ seed: 1, nodes: 10, merge: (a, b) => a + b, peersOf: (index) => [(index + 1) % 10] });
+  world.processes[0]!.set('key', 1);
+  world.processes[5]!.set('key', 2);
+  world.world.runFor(1_000);
+  expect(world.pushes).toBeLessThan(100);
+});

@@ -1,0 +1,125 @@
+import { cp, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { openSharedMap, type LiveMap, type SharedMapOptions } from '../index.js';
+import { recordsOf } from './map-file-format.js';
+
+const larger = <Value>(a: Value, b: Value): Value => (a > b ? a : b);
+let directory: string;
+let path: string;
+const maps: LiveMap<unknown>[] = [];
+
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'gossip-'));
+  path = join(directory, 'map.map');
+});
+afterEach(async () => {
+  for (const map of maps.splice(0)) await map.close();
+  await rm(directory, { recursive: true });
+});
+async function start(options: SharedMapOptions = { directory }): Promise<LiveMap<unknown>> {
+  maps.push(await openSharedMap<unknown>(larger, options));
+  return maps.at(-1)!;
+}
+async function written(): Promise<Buffer> {
+  const map = await start();
+  map.set('a', 1);
+  map.set('b', 2);
+  await map.close();
+  return readFile(path);
+}
+
+test('what is saved is there after a crash: own writes, deletes, bytes, and what peers sent', async () => {
+  const map = await start({ directory: join(directory, 'a/b') });
+  const peer = await start({ peers: [map.address] });
+  peer.set('theirs', 1);
+  await vi.waitFor(() => expect(map.has('theirs')).toBe(true), 20_000);
+  map.set('bytes', Uint8Array.of(1));
+  map.set('again', 9);
+  await map.saved();
+  map.delete('gone');
+  map.delete('again');
+  map.set('again', 2);
+  await map.saved();
+
+  await cp(join(directory, 'a/b/map.map'), path);
+  const restarted = await start();
+  expect(Object.fromEntries(restarted)).toEqual({ theirs: 1, bytes: Uint8Array.of(1), again: 2 });
+  const stale = await start({ peers: [restarted.address] });
+  stale.set('gone', 1);
+  await vi.waitFor(() => expect(Object.fromEntries(stale)).toEqual(Object.fromEntries(restarted)), 20_000);
+  expect(restarted.has('gone')).toBe(false);
+});
+
+test('the file does not grow with the number of writes', async () => {
+  const map = await start();
+  for (let round = 10; round < 30; round++) {
+    map.set('key', `${round}`.repeat(100_000));
+    await map.saved();
+    expect((await stat(path)).size).toBeLessThan(2_000_000);
+  }
+  await map.close();
+  expect((await start()).get('key')).toBe('29'.repeat(100_000));
+});
+
+test('a write that a crash has cut off is left out, and later writes are readable', async () => {
+  await writeFile(path, (await written()).subarray(0, -4));
+  await writeFile(`${path}.new`, 'half a rewrite');
+  const map = await start();
+  map.set('c', 3);
+  await map.close();
+  expect(Object.fromEntries(await start())).toEqual({ a: 1, c: 3 });
+});
+
+test('whichever bit is damaged, the file is refused or nothing is lost', async () => {
+  const content = await written();
+  for (let bit = 0; bit < 8 * content.length; bit++) {
+    const damaged = Buffer.from(content);
+    damaged[bit >> 3]! ^= 1 << (bit & 7);
+    const read = () => [...recordsOf(damaged, 'map', path)];
+    if (bit >> 3 === content.length - 1) expect(read()).toHaveLength(2);
+    else expect(read).toThrow(path);
+  }
+});
+
+test.each<[string, (text: string) => string, string]>([
+  ['damaged', (text) => text.replace('"a",1', '"a",7'), 'Line 2 of'],
+  ['foreign', () => 'something else', 'is not the file of the shared map map'],
+  ['empty', () => '', 'is not the file of'],
+  ['of another map', (text) => text.replace('"map"', '"Map"'), 'is not the file of'],
+  ['of a later release', (text) => text.replace(' 1 ', ' 2 '), 'has format 2'],
+])('a file that is %s is refused, and left as it is', async (_name, change, message) => {
+  const text = change((await written()).toString());
+  await writeFile(path, text);
+  await expect(start()).rejects.toMatchObject({ code: 'store_damaged', message: expect.stringContaining(message) });
+  expect(await readFile(path, 'utf8')).toBe(text);
+  await rm(path);
+  expect((await start()).size).toBe(0);
+});
+
+test('maps share a directory, but not a file', async () => {
+  await start();
+  await start({ directory, name: '../other' });
+  expect((await stat(join(directory, '..%2Fother.map'))).isFile()).toBe(true);
+  await expect(start()).rejects.toMatchObject({ code: 'data_directory_locked' });
+});
+
+test('a write that fails is reported, and made up for when the disk works again', async () => {
+  const map = await start();
+  const errors: Error[] = [];
+  map.on('not-saved', ({ error }) => errors.push(error));
+  map.set('large', 'x'.repeat(1_100_000));
+  await map.saved();
+  await mkdir(`${path}.new`);
+  map.set('key', 1);
+  await expect(map.saved()).rejects.toThrow(`Cannot write ${path}`);
+  await vi.waitFor(() => expect(errors).toHaveLength(1));
+  await rm(`${path}.new`, { recursive: true });
+  await map.close();
+  expect((await start()).get('key')).toBe(1);
+});
+
+test('without a directory, saved says that nothing is saved', async () => {
+  await expect((await start({})).saved()).rejects.toThrow('directory is needed');
+});
