@@ -1,5 +1,6 @@
 /**
- * @engram/conflict: merges what was changed in several places at once, without losing anything.
+ * @engram/conflict: data types that merge what was changed in several places at once. `Counter`, `ObservedSet`, `Register` and
+ * `ObservedMap` hold the current state; `Evidence` keeps every value that was written.
  *
  * ```ts
  * const hall = Evidence.empty<number>().write('hall', 19, Date.now());

@@ -27,8 +27,8 @@ const contains = (all: Evidence<number>, part: Evidence<number>): boolean => {
     ['equal', 'after'].includes(known.compare(part.known))
   );
 };
-/** Cases of each of the six checks. `LAW_RUNS=200000 npm test -w @engram/conflict` runs more than a million in all. */
-const runs = Number(process.env['LAW_RUNS'] ?? 20_000);
+/** Histories, each with two cases of every law. `LAW_RUNS=200000 npm test -w @engram/conflict` runs more. */
+const runs = Number(process.env['LAW_RUNS'] ?? 10_000);
 const laws = (): void => mergeLaws(merge, pasts, { equals, contains, runs, seed: 5 });
 
 describe('evidence', () => {

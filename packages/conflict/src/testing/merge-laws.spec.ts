@@ -97,3 +97,60 @@ test.each([
 ])('%s is refused with its reason', (_name, merge, options, message) => {
   expect(() => mergeLaws(merge as (a: Cart, b: Cart) => Cart, carts, options as { runs?: number })).toThrow(message);
 });
+
+describe('a history', () => {
+  const merge = (a: string[], b: string[]): string[] => [...new Set([...a, ...b])].sort();
+  const set = {
+    empty: [] as string[],
+    merge,
+    operations: fc.constantFrom('add', 'remove'),
+    apply: (all: string[], operation: string) => (operation === 'add' ? merge(all, ['tea']) : []),
+  };
+
+  test('that breaks a law is shrunk, and told as who did what', () => {
+    expect(() => mergeLaws(merge, histories(set), { seed: 42 })).toThrow(
+      new RegExp(
+        [
+          "^An operation does not survive a merge with its past: merge\\(s2, s1\\) gives \\[ 'tea' ], not s2\\. .*",
+          '  All replicas start with s0 = \\[]',
+          "  (replica-.) applies 'add' and has s1 = \\[ 'tea' ]",
+          "  \\1 applies 'remove' and has s2 = \\[]",
+          'Repeat with { seed: 42 }\\.$',
+        ].join('\n'),
+      ),
+    );
+  });
+
+  test('ends with the operation that has thrown', () => {
+    const apply = (): never => {
+      throw new Error('full');
+    };
+    expect(() => mergeLaws(merge, histories({ ...set, apply }))).toThrow(
+      /^apply has thrown for s0: full\n.*\n {2}replica-. applies '\w+'\nRepeat/,
+    );
+  });
+
+  test('with large times that depend on each other is shrunk in a bounded number of steps', () => {
+    interface Write {
+      readonly at: number;
+      readonly actor: string;
+    }
+    const later = (a: Write, b: Write): Write => (a.at >= b.at ? a : b);
+    const writes = histories<Write, number>({
+      empty: { at: 0, actor: '' },
+      merge: later,
+      operations: fc.integer({ min: 1, max: 2e12 }),
+      apply: (old, at, actor) => ({ at: Math.max(at, old.at + 1), actor }),
+    });
+    expect(() => mergeLaws(later, writes, { seed: 1 })).toThrow('merge is not commutative');
+  });
+
+  test('whose triples are filtered has only its merge checked', () => {
+    const triples = histories(set).triples.filter(([first]) => first.length > 0);
+    expect(() => mergeLaws(merge, { triples }, { runs: 50 })).not.toThrow();
+  });
+
+  test.each(['apply', 'merge', 'operations', 'succeeded', 'stepsMax'])('with a wrong %s is refused', (name) => {
+    expect(() => histories({ ...set, [name]: ['add'] })).toThrow(`option ${name} must be`);
+  });
+});

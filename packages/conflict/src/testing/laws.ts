@@ -1,0 +1,106 @@
+import { inspect } from 'node:util';
+import { snapshot, text } from './states.js';
+
+/** The merge under test, and how its states are compared. */
+export interface Subject<State> {
+  readonly merge: (a: State, b: State) => State;
+  readonly equals: (a: State, b: State) => boolean;
+  readonly contains: ((merged: State, part: State) => boolean) | undefined;
+}
+
+/** A state, with the name that it has in a story. */
+export interface Named<State> {
+  readonly state: State;
+  readonly name?: string;
+}
+
+export type Three<Item> = readonly [Item, Item, Item];
+
+/** Tells a broken law from an error in the definition of the states. */
+export class BrokenLaw extends Error {}
+
+/** A law about the first `arity` of three states. `check` throws a `BrokenLaw`. */
+export interface Law<State> {
+  readonly arity: 1 | 2 | 3;
+  readonly check: (states: Three<Named<State>>) => void;
+}
+
+/** A state, or the merge of two. */
+type Term<State> = Named<State> | readonly [Term<State>, Term<State>];
+
+function formula<State>(term: Term<State>): string {
+  return 'state' in term ? (term.name ?? text(term.state)) : `merge(${term.map(formula).join(', ')})`;
+}
+
+/** The laws of a merge, the simplest first. */
+export function lawsOf<State>({ merge, equals, contains }: Subject<State>): readonly Law<State>[] {
+  const valueOf = (term: Term<State>): State =>
+    'state' in term ? term.state : merge(valueOf(term[0]), valueOf(term[1]));
+  const law = (arity: 1 | 2 | 3, problemOf: (states: Three<Named<State>>) => string | undefined): Law<State> => ({
+    arity,
+    check: (states) => {
+      const problem = attempt(
+        () => problemOf(states),
+        () => `merge has thrown for ${states.slice(0, arity).map(formula).join(' and ')}`,
+      );
+      if (problem !== undefined) throw new BrokenLaw(problem);
+    },
+  });
+  const same = (name: string, left: Term<State>, right: Term<State>, harm: string): string | undefined => {
+    const [result, expected] = [valueOf(left), valueOf(right)];
+    if (equals(result, expected)) return undefined;
+    const other = 'state' in right ? '' : `, and ${formula(right)} gives ${text(expected)}`;
+    return `merge is not ${name}: ${formula(left)} gives ${text(result)}${other}. ${harm}`;
+  };
+  const laws = [
+    law(1, ([a]) => same('idempotent', [a, a], a, 'A state that arrives twice would count twice.')),
+    law(2, ([a, b]) =>
+      same('commutative', [a, b], [b, a], 'Two replicas that merge each other would end up different.'),
+    ),
+    law(3, ([a, b, c]) =>
+      same(
+        'associative',
+        [[a, b], c],
+        [a, [b, c]],
+        'Replicas that merge the same states in another order would end up different.',
+      ),
+    ),
+    law(2, ([a, b]) => same('monotone', [[a, b], a], [a, b], 'A replica that hears an old state again would go back.')),
+  ];
+  if (!contains) return laws;
+  const dropsNothing = law(2, ([a, b]) => {
+    const both = merge(a.state, b.state);
+    const lost = [a, b].find((part) => !contains(both, part.state));
+    return (
+      lost && `merge drops something: ${formula([a, b])} gives ${text(both)}, which lacks a part of ${formula(lost)}.`
+    );
+  });
+  return [...laws, dropsNothing];
+}
+
+/** Calls the user's function, which must return a state at once, and leave its arguments as they are. */
+export function callPure<State>(name: 'merge' | 'apply', given: readonly Named<State>[], call: () => State): State {
+  const before = given.map(({ state }) => snapshot(state));
+  const result = attempt(call, () => `${name} has thrown for ${given.map(formula).join(' and ')}`);
+  if (result instanceof Promise) {
+    result.catch(() => undefined);
+    throw new BrokenLaw(`${name} returns a promise. It must return the state itself.`);
+  }
+  const changed = given.findIndex(({ state }, index) => snapshot(state) !== before[index]);
+  if (changed < 0) return result;
+  throw changedArgument(name, given[changed]!);
+}
+
+/** The error for a state that was changed in place. */
+export function changedArgument<State>(by: 'merge' | 'apply', { state, name }: Named<State>): BrokenLaw {
+  return new BrokenLaw(`${by} changes its arguments: ${name} became ${text(state)}. Return a new state.`);
+}
+
+/** Runs the user's code. Its error becomes a broken law that begins with `context`. */
+export function attempt<Result>(run: () => Result, context: () => string): Result {
+  try {
+    return run();
+  } catch (error) {
+    throw new BrokenLaw(`${context()}: ${error instanceof Error ? error.message : inspect(error)}`, { cause: error });
+  }
+}

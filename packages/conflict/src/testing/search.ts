@@ -1,0 +1,38 @@
+import * as fc from 'fast-check';
+import { BrokenLaw } from './laws.js';
+
+/** Cases, and what must hold for each. `check` throws a `BrokenLaw`. */
+export interface Property<Case> {
+  readonly cases: fc.Arbitrary<Case>;
+  readonly check: (one: Case) => void;
+  /** Smaller cases that fast-check may not have reached. */
+  readonly smaller?: (one: Case) => Iterable<Case>;
+}
+
+/** Two large numbers that must stay close shrink in turns, by a little each time, and would take hours. */
+const shrinksMax = 1_000;
+
+/** Looks for a case that breaks the property. Throws with a shrunk one, and the seed that finds it again. */
+export function search<Case>({ cases, check, smaller }: Property<Case>, runs: number, seed: number | undefined): void {
+  let failure: { readonly one: Case; readonly error: BrokenLaw } | undefined;
+  const holds = (one: Case): boolean => {
+    try {
+      check(one);
+      return true;
+    } catch (error) {
+      if (!(error instanceof BrokenLaw)) throw error;
+      failure = { one, error };
+      return false;
+    }
+  };
+  let shrinks = 0;
+  const property = fc.property(cases, (one) => (failure !== undefined && ++shrinks > shrinksMax) || holds(one));
+  const { errorInstance, seed: drawn } = fc.check(property, { numRuns: runs, ...(seed !== undefined && { seed }) });
+  if (failure === undefined) {
+    if (errorInstance === null) return;
+    throw errorInstance;
+  }
+  let isSmallest = fc.readConfigureGlobal().endOnFailure === true;
+  while (smaller && !isSmallest) isSmallest = [...smaller(failure.one)].every(holds);
+  throw new Error(`${failure.error.message}\nRepeat with { seed: ${drawn} }.`, { cause: failure.error.cause });
+}
