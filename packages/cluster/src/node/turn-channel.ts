@@ -58,9 +58,9 @@ export class TurnChannel {
     const now = this.#ports.clock.now();
     if (core?.hasTurn(name, token, now) !== true) return false;
     if (core.hasTurn(name, token, plusMs(now, this.#sleptMs(now / 1_000)))) return true;
-    this.#ports.dispatch({ kind: 'slept' });
     // From within an event of the core, the dispatch has to wait. Until then, every check must find the sleep.
-    if (!core.holdsLease(now)) this.#readings = undefined;
+    queueMicrotask(() => (this.#readings = undefined));
+    this.#ports.dispatch({ kind: 'slept' });
     return false;
   }
 
