@@ -9,6 +9,7 @@ import { startClusterNodeOn } from '../node/start-cluster-node.js';
 import type { StateMachine } from '../node/state-machine.js';
 import type { TakesTurns, Turn, TurnOptions } from '../node/turn.js';
 import { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
+import { withSignalIn, workIn, type TurnProcess } from './simulated-turns.js';
 import { Simulation } from './simulation.js';
 
 /** The seed of a simulated cluster, its state machine, and the number and network of its nodes. */
@@ -259,7 +260,7 @@ export class Machine<State extends StateMachine>
   }
 
   lead(name: string, work: (turn: Turn) => unknown, options?: TurnOptions): Promise<void> {
-    return this.within((node) => node.lead(name, this.#inProcess(work), options));
+    return this.#callIn(options, (node, process, own) => node.lead(name, workIn(process, work), own));
   }
 
   lock<Result>(
@@ -267,20 +268,18 @@ export class Machine<State extends StateMachine>
     work: (turn: Turn) => Result | PromiseLike<Result>,
     options?: TurnOptions,
   ): Promise<Result> {
-    return this.within((node) => node.lock(name, this.#inProcess(work), options));
+    return this.#callIn(options, (node, process, own) => node.lock(name, workIn(process, work), own));
   }
 
-  /** A function may wait for the time of the world, which goes on while its process is paused or dead. The node must not notice. */
-  #inProcess<Result>(work: (turn: Turn) => Result | PromiseLike<Result>): (turn: Turn) => Promise<Result> {
-    const clock = this.latest?.env.clock;
-    if (typeof work !== 'function') return work;
-    return async (turn) => {
-      try {
-        return await work(turn);
-      } finally {
-        await new Promise<void>((arrived) => clock?.soon(arrived));
-      }
-    };
+  #callIn<Result>(
+    options: TurnOptions | undefined,
+    call: (node: TakesTurns, process: TurnProcess, options: TurnOptions | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    return this.within((node) => {
+      const latest = this.latest as Process<State>;
+      const process = { clock: latest.env.clock, isAlive: () => this.isAlive && this.latest === latest };
+      return withSignalIn(process, options, (own) => call(node, process, own));
+    });
   }
 
   /** Runs work as an event of the node: a paused process runs it later, and a killed one never. */
