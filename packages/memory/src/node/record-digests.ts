@@ -35,6 +35,11 @@ export class RecordDigests {
     return this.#partitions.get(partition) ?? 0;
   }
 
+  /** The digest of a space. 0 without records. */
+  ofSpace(space: SpaceId): number {
+    return this.#spaces.get(space) ?? 0;
+  }
+
   /** Adds the fingerprint of a new record. */
   add(space: SpaceId, fingerprint: number): void {
     this.#change(space, fingerprint);

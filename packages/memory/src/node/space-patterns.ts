@@ -1,5 +1,5 @@
-import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import { LongWork } from '@engram/kernel/node';
+import { EngramError, nowMs, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
+import { backgroundClock, LongWork } from '@engram/kernel/node';
 import { PatternIndex, type Memory, type Pattern } from '../core/index.js';
 
 /** How long the work runs before it yields. */
@@ -8,6 +8,21 @@ const turnMs = 4;
 const bytesMax = 512 * 2 ** 20;
 /** With more waiting changes, reading the space again is better than catching up. */
 const waitingMax = 20_000;
+
+/** In virtual time, work has no duration, so it yields after this many steps. */
+const stepsPerTurn = 64;
+
+type Work = Pick<LongWork, 'step'>;
+
+function workOn(clock: Clock | undefined): Work {
+  if (clock === undefined) return new LongWork(turnMs);
+  let steps = 0;
+  return {
+    async step() {
+      if (++steps % stepsPerTurn === 0) await new Promise<void>((resolve) => clock.soon(resolve));
+    },
+  };
+}
 
 /** Reads the memories of a space, a few at a time. */
 export type MemoryPages = () => Iterable<readonly Memory[]>;
@@ -20,9 +35,16 @@ export class StorePatterns {
   /** The one that was asked for last is the last. */
   readonly #spaces = new Map<SpaceId, SpacePatterns>();
   readonly #bytesMax: number;
+  readonly #clock: Clock | undefined;
 
-  constructor(max = bytesMax) {
+  /** @param clock Only in virtual time. */
+  constructor(max = bytesMax, clock?: Clock) {
     this.#bytesMax = max;
+    this.#clock = clock;
+  }
+
+  recentAgeMs(space: SpaceId): number | undefined {
+    return this.#spaces.get(space)?.recentAgeMs;
   }
 
   added(memory: Memory): void {
@@ -60,7 +82,7 @@ export class StorePatterns {
 
   /** @throws EngramError `capacity_exhausted` when the memories of the space share too many words */
   async of(space: SpaceId, pages: MemoryPages, of: 'now' | 'recent' = 'now'): Promise<readonly Pattern[]> {
-    const patterns = this.#spaces.get(space) ?? new SpacePatterns(pages(), this.#bytesMax);
+    const patterns = this.#spaces.get(space) ?? new SpacePatterns(pages(), this.#bytesMax, this.#clock);
     this.#spaces.delete(space);
     this.#spaces.set(space, patterns);
     try {
@@ -92,6 +114,7 @@ type Change = { readonly add: Memory } | { readonly remove: MemoryId };
 /** The patterns of one space. */
 class SpacePatterns {
   readonly #bytesMax: number;
+  readonly #clock: Clock | undefined;
   #index = new PatternIndex();
   #changes = 0;
   #removals = 0;
@@ -102,11 +125,14 @@ class SpacePatterns {
   /** The result of the last computation, until a memory in it is forgotten. */
   #recent: readonly Pattern[] | undefined;
   #recentAt = 0;
+  /** When the last computation began. */
+  #computedMs: number | undefined;
   /** The work on the index, one part after another. */
   #last: Promise<unknown>;
 
-  constructor(pages: Iterable<readonly Memory[]>, max: number) {
+  constructor(pages: Iterable<readonly Memory[]>, max: number, clock: Clock | undefined) {
     this.#bytesMax = max;
+    this.#clock = clock;
     this.#last = this.#load(pages);
   }
 
@@ -117,6 +143,16 @@ class SpacePatterns {
   /** Whether nothing has changed since `recent`. */
   get isCurrent(): boolean {
     return this.#recent !== undefined && this.#recentAt === this.#changes;
+  }
+
+  get recentAgeMs(): number | undefined {
+    if (this.#computedMs === undefined) return undefined;
+    // Without a recent result, the next question computes one.
+    return this.#recent === undefined || this.isCurrent ? 0 : this.#nowMs() - this.#computedMs;
+  }
+
+  #nowMs(): number {
+    return nowMs(this.#clock ?? backgroundClock);
   }
 
   get bytes(): number {
@@ -162,17 +198,17 @@ class SpacePatterns {
   }
 
   async #load(pages: Iterable<readonly Memory[]>): Promise<void> {
-    const work = new LongWork(turnMs);
+    const work = workOn(this.#clock);
     for (const memories of pages) for (const memory of memories) await this.#apply({ add: memory }, work);
   }
 
   async #applyChanges(): Promise<void> {
-    const work = new LongWork(turnMs);
+    const work = workOn(this.#clock);
     // Changes that come meanwhile belong to the next part of the work.
     for (const change of this.#waiting.splice(0)) await this.#apply(change, work);
   }
 
-  async #apply(change: Change, work: LongWork): Promise<void> {
+  async #apply(change: Change, work: Work): Promise<void> {
     if (this.#failure) return;
     if ('remove' in change) this.#index.remove(change.remove);
     else for (const _ of this.#index.adding(change.add)) await work.step();
@@ -190,7 +226,8 @@ class SpacePatterns {
     await this.#applyChanges();
     if (this.#failure) throw this.#failure;
     if (this.isCurrent) return this.#recent!;
-    const work = new LongWork(turnMs);
+    const work = workOn(this.#clock);
+    const beganMs = this.#nowMs();
     const [changes, removals] = [this.#changes - this.#waiting.length, this.#removals];
     const run = this.#index.patterns();
     let step = run.next();
@@ -199,6 +236,7 @@ class SpacePatterns {
       step = run.next();
     }
     if (removals === this.#removals) [this.#recent, this.#recentAt] = [step.value, changes];
+    this.#computedMs = beganMs;
     return step.value;
   }
 }

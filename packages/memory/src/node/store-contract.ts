@@ -221,6 +221,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   refreshPatterns(): Promise<void>;
   /** The spaces whose patterns somebody asked for, and the number of patterns in them. */
   readonly knownPatterns: { readonly spaces: number; readonly patterns: number };
+  /** What it takes to judge patterns that were computed earlier, or elsewhere. Every store of this package has it. */
+  readonly patternBasis?: PatternBasis;
   /** Vectors for memories that were stored without one. */
   readonly lateVectors: LateVectors;
   /** All spaces ordered by id, always with `default`. */
@@ -235,4 +237,14 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   findIdempotencyRecord(key: string, nowMs: number): IdempotencyRecord | undefined;
   /** Flushes, then closes lmdb even if the flush failed. Rejects with the error of the flush. */
   close(): Promise<void>;
+}
+
+/** What the patterns of a space depend on. */
+export interface PatternBasis {
+  /** Changes with every record of the space, and is equal on replicas with equal records. */
+  digest(space: SpaceId): number;
+  /** Whether the id has a tombstone. Takes no disk access for a memory that exists. */
+  isForgotten(space: SpaceId, id: MemoryId): boolean;
+  /** The age of what `patterns(space, 'recent')` returns: 0 if it is current, undefined until the space was read. */
+  recentAgeMs(space: SpaceId): number | undefined;
 }

@@ -325,14 +325,14 @@ function describe(topics: readonly Topic[]): Pattern {
   const confidences = sources.map(({ confidence }) => confidence).reduce((sum, confidence) => sum + confidence, 0);
   return {
     id: hash64(top.key).toString(16).padStart(16, '0'),
-    label: labelOf(peaks),
+    label: labelOf(peaks, sources),
     sources: sources.map(({ id }) => id),
     strength: Math.round(1_000 - 1_000 / days) / 1_000,
     confidence: Math.round((1_000 * confidences) / (sources.length + 1)) / 1_000,
     firstMs: sources[0]!.whenMs,
     lastMs: sources.at(-1)!.whenMs,
     why: {
-      words: [spellingOf(a), spellingOf(b)],
+      words: [spellingOf(a, sources), spellingOf(b, sources)],
       together: top.sources.size,
       each: [a.sources.size, b.sources.size],
       days: top.days,
@@ -341,7 +341,7 @@ function describe(topics: readonly Topic[]): Pattern {
 }
 
 /** The words of the heaviest pair, then those that most of the other memories contain. */
-function labelOf(peaks: readonly Peak[]): string {
+function labelOf(peaks: readonly Peak[], sources: readonly Source[]): string {
   const top = peaks[0]!;
   const counts = new Map<Term, number>();
   for (const { a, b, sources } of peaks)
@@ -350,7 +350,7 @@ function labelOf(peaks: readonly Peak[]): string {
     .filter(([term]) => term !== top.a && term !== top.b)
     .sort(([x, n], [y, m]) => m - n || (x.text < y.text ? -1 : 1))
     .map(([term]) => term);
-  const words = [...byRarity(top), ...others].slice(0, labelWords).map(spellingOf);
+  const words = [...byRarity(top), ...others].slice(0, labelWords).map((term) => spellingOf(term, sources));
   // The index cuts long words by code units.
   return words.join(' ').replace(/\p{Surrogate}/gu, '');
 }
@@ -360,11 +360,12 @@ function byRarity({ a, b }: Peak): readonly Term[] {
   return a.sources.size < b.sources.size || (a.sources.size === b.sources.size && a.text < b.text) ? [a, b] : [b, a];
 }
 
-/** The most frequent spelling; of several, the first in the alphabet. */
-function spellingOf({ spellings }: Term): string {
-  const [first, ...others] = spellings.values();
-  return others.reduce(
-    (best, one) => (one.count > best.count || (one.count === best.count && one.text < best.text) ? one : best),
-    first!,
-  ).text;
+/**
+ * The most frequent spelling that a source has; of several, the first in the alphabet. A pattern has no word of other memories, so
+ * forgetting them leaves nothing behind in a copy of it.
+ */
+function spellingOf({ spellings }: Term, sources: readonly Source[]): string {
+  return [...spellings.values()]
+    .sort((x, y) => y.count - x.count || (x.text < y.text ? -1 : 1))
+    .find((spelling) => sources.some((source) => source.spellings.includes(spelling)))!.text;
 }
