@@ -41,3 +41,4 @@ export type {
 } from '@engram/cluster';
 export type { GivenCue, InSpace, Memory, MemoryDetails, Pattern } from '@engram/memory';
 export { EngramError } from '@engram/kernel';
+export type { AgedPattern } from './core/patterns/consolidation-record.js';

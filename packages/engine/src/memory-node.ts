@@ -31,10 +31,10 @@ import {
   type ListPage,
   type Memory,
   type MemoryDetails,
-  type Pattern,
   type MemoryFilter,
 } from '@engram/memory';
 import { MemoryDefinition, sessionHeader, SessionTracker, toCallHandler } from '@engram/rpc';
+import type { AgedPattern } from './core/patterns/consolidation-record.js';
 import {
   memoryCalls,
   nothingRecalled,
@@ -134,7 +134,7 @@ export interface MemoryNode extends RunningNode {
    * Returns the topics that keep coming up in a space, the largest first. The first call reads the whole space, and may run
    * into its timeout; the work goes on, and the next call uses it.
    */
-  patterns(options?: PatternsFrom): Promise<readonly Pattern[]>;
+  patterns(options?: PatternsFrom): Promise<readonly AgedPattern[]>;
   /** Lists the spaces of the cluster, and the partitions that could not be read. */
   spaces(options?: WithinTime): Promise<SpaceList>;
 }
@@ -291,7 +291,7 @@ class ClusteredMemories extends NodeHandle implements MemoryNode {
     return (await unlessAbsent(() => page)) ?? { memories: [], partial: false };
   }
 
-  async patterns(given: PatternsFrom = {}): Promise<readonly Pattern[]> {
+  async patterns(given: PatternsFrom = {}): Promise<readonly AgedPattern[]> {
     checkOptions<PatternsFrom>('patterns', given, { space: true, limit: true, timeoutMs: true });
     const { space, limit = patternsLimitDefault } = given;
     if (!(Number.isInteger(limit) && limit >= 1 && limit <= limitMax))

@@ -28,6 +28,8 @@ export class EngramProcess {
   readonly id: string;
   /** Undefined until the node has started, and once it is asked to stop. */
   node: OpenedNode | undefined;
+  /** Its disk. */
+  files!: NodeHost['files'];
   #serving: Serving | undefined;
   readonly #env: SimEnv;
 
@@ -118,6 +120,7 @@ export class EngramProcess {
 
   async #start(machine: Machine): Promise<void> {
     const { log, syncMs, ...host } = machine.hostOf(this.#env);
+    this.files = host.files;
     const directory = {
       ...(await host.openDirectory(dataDirectory, parseNodeId(this.id))),
       storePath: '/data/store',

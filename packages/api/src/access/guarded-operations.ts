@@ -103,9 +103,13 @@ export class GuardedOperations implements MemoryOperations {
     return this.#operations.space(space);
   }
 
-  async patterns(space: SpaceId, limit: number): Answer<'patterns'> {
+  async patterns(
+    space: SpaceId,
+    limit: number,
+    options?: Parameters<MemoryOperations['patterns']>[2],
+  ): Answer<'patterns'> {
     this.#mustRead(space);
-    return this.#operations.patterns(space, limit);
+    return this.#operations.patterns(space, limit, options);
   }
 
   async listConflicts(

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
-import { renderTable } from './tables.js';
+import { readableDuration, renderTable } from './tables.js';
 
 interface PatternsOptions extends RemoteOptions {
   readonly space?: string;
@@ -33,5 +33,7 @@ export async function patterns(cli: Cli, client: ApiClient, options: PatternsOpt
     ]);
     print(cli.stdout, renderTable(['pattern', 'memories', 'first', 'last'], rows));
   }
+  if (options.json !== true && found.age_ms > 0)
+    print(cli.stderr, `computed ${readableDuration(found.age_ms)} ago; later memories may be missing`);
   return exitCodes.ok;
 }

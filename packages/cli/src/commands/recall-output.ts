@@ -3,6 +3,7 @@ import type { Wire } from '@engram/api/http/types';
 import type { Cli } from './cli.js';
 import { excerpt } from './excerpt.js';
 import { fittedTable, windowColumns } from './fitted-table.js';
+import { readableDuration } from './tables.js';
 
 type Answer = Wire<'RecallAnswer'>;
 type Hit = Answer['memories'][number];
@@ -67,8 +68,8 @@ export function renderPatterns(cli: Cli, { patterns }: Answer): string {
   if (patterns.length === 0) return 'no topic in common';
   const columns = Math.min(windowColumns(cli), topicColumnsMax);
   return patterns
-    .flatMap(({ label, memories }) => [
-      ...excerpt(`topic: ${label}`, { columns }),
+    .flatMap(({ label, memories, age_ms }) => [
+      ...excerpt(`topic: ${label}${age_ms > 0 ? ` (computed ${readableDuration(age_ms)} ago)` : ''}`, { columns }),
       ...memories.map(({ content }) => `  ${excerpt(content, { columns: columns - 2 })[0]}`),
     ])
     .join('\n');

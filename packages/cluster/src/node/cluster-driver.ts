@@ -117,6 +117,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   #closed: Promise<void> | undefined;
   #isInMinorityMode: boolean;
   readonly #waiters = new CoreWaiters();
+  readonly #ownCalls = new Map<string, ForwardedCalls['answer']>();
 
   /** Opens the state store of the node. @throws EngramError `store_damaged`. Nothing stays open then. */
   static async open(parts: ReplicatedParts, options: ReplicatedNodeOptions): Promise<ClusterDriver> {
@@ -221,7 +222,15 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   /** Sets who answers the requests that other nodes forward. Those about the replicas of this node are answered here. */
   answerForwarded(forwarded: ForwardedCalls): void {
     const answer = this.#comparer?.answering(forwarded.answer) ?? forwarded.answer;
-    this.links.answerForwarded({ ...forwarded, answer });
+    this.links.answerForwarded({
+      ...forwarded,
+      answer: (method, request, call) => (this.#ownCalls.get(method) ?? answer)(method, request, call),
+    });
+  }
+
+  /** Answers a call that nodes make for themselves, and not for a client. @internal */
+  answerCall(method: string, answer: ForwardedCalls['answer']): void {
+    this.#ownCalls.set(method, answer);
   }
 
   comparisons(): ComparisonReport | undefined {

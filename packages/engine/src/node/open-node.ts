@@ -20,6 +20,7 @@ import type { Clock, Log } from '@engram/kernel';
 import { CloseStack, within } from '@engram/kernel/node';
 import type { StoreDatabase } from '@engram/memory';
 import { openEngine, type Engine, type EngineOptions } from './engine/index.js';
+import { PatternExchange } from './patterns/pattern-exchange.js';
 import { PeerRequests } from './requests/index.js';
 import { clusterViewOf, RoutedEngine, type RoutedEngineOptions } from './routing/index.js';
 import { stopServing, type Serving } from './stop-serving.js';
@@ -116,6 +117,20 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     const clusterId = () => formation.formation().clusterId;
     const requests = stack.use(new PeerRequests({ clusterId, dialer: driver.links.dialer, clock: host.clock }));
 
+    const { consolidator } = engine;
+    consolidator.join(
+      stack.use(
+        new PatternExchange({
+          driver,
+          records: consolidator.records,
+          roundMs: settings.replication.compareEveryMs,
+          random: host.random.fork('patterns'),
+          clock: host.clock,
+          log: reports,
+        }),
+      ),
+    );
+
     const { service, ...routing } = options.routing;
     const routed = new RoutedEngine(options.around?.followRecalls(engine) ?? engine, {
       ...routing,
@@ -130,6 +145,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       partitionOf: settings.replication.partitionOf,
       requests: options.around?.followRequests(requests) ?? requests,
       addressOf: (node) => driver.addressOf(node, service),
+      gossipedPatterns: (space) => consolidator.earlier(space),
       random: host.random.fork('routing'),
       clock: host.clock,
     });

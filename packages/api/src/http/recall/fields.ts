@@ -52,8 +52,9 @@ export function recallFields(answer: RecallAnswer, include: 'embedding' | undefi
       })),
     }),
     ...(patterns && {
-      patterns: patterns.map(({ space, sources, memories: others, ...pattern }) => ({
+      patterns: patterns.map(({ space, sources, memories: others, ageMs = 0, ...pattern }) => ({
         ...pattern,
+        age_ms: ageMs,
         memory_space: space,
         sources: [...sources],
         memories: others.map((memory) => memoryFields(memory, include)),

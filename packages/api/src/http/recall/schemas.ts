@@ -166,6 +166,7 @@ export const RecallAnswer = Type.Object(
         Type.Object({
           memory_space: Type.String(),
           ...patternProperties,
+          age_ms: Type.Integer({ description: 'How long ago the topic was computed. 0 if it is current.' }),
           memories: Type.Array(ref(Memory), {
             description: 'At most three of its memories that are no hits, those first that fit the cue best.',
           }),

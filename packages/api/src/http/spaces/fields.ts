@@ -1,7 +1,7 @@
 import { placementOf, type PlacementView } from '@engram/cluster/node';
-import type { SpaceList } from '@engram/engine/node';
+import type { AgedPattern, SpaceList } from '@engram/engine/node';
 import { parseDuration } from '@engram/kernel';
-import type { Pattern, SpacePolicy, SpaceSummary } from '@engram/memory';
+import type { SpacePolicy, SpaceSummary } from '@engram/memory';
 import { formatTimestamp } from '../rfc3339.js';
 import type { Wire } from '../types.js';
 
@@ -33,7 +33,7 @@ export function spaceFields(summary: SpaceSummary, view: PlacementView, self: st
   };
 }
 
-export function patternFields({ firstMs, lastMs, sources, why, ...pattern }: Pattern): PatternFields {
+export function patternFields({ firstMs, lastMs, sources, why, ageMs: _, ...pattern }: AgedPattern): PatternFields {
   return {
     ...pattern,
     sources: [...sources],

@@ -84,6 +84,7 @@ test('the patterns of a space name their memories and their reason', async () =>
           reason: { words: ['glacier', 'volcano'], together: 3, each: [3, 3], days: 3 },
         },
       ],
+      age_ms: 0,
     },
   });
   const recalled = await node.server.inject('/api/v1/recall?space=iceland&q=glacier&limit=2&expand=patterns');
@@ -98,7 +99,7 @@ test('the patterns of a space name their memories and their reason', async () =>
   expect(later.json()).toMatchObject({ patterns: [] });
   const run = await node.server.inject({ method: 'POST', url: '/api/v1/consolidations/run?space=iceland' });
   expect(run.json()).toMatchObject({ memory_space: 'iceland', patterns: 0 });
-  expect(await get('/api/v1/consolidations?space=letters')).toEqual({ status: 200, body: { patterns: [] } });
+  expect(await get('/api/v1/consolidations?space=letters')).toEqual({ status: 200, body: { patterns: [], age_ms: 0 } });
   expect(await get('/api/v1/consolidations?space=nowhere')).toMatchObject({ status: 404 });
   expect(await get('/api/v1/consolidations?limit=0')).toMatchObject({ status: 400 });
 });

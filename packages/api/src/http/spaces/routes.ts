@@ -80,7 +80,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'Find the patterns of a space',
         description:
-          'The topics that keep coming up, the largest first, each with its memories. They are computed from the memories that the space has now. The first request reads the whole space and may run into its time limit; the work goes on, and the next request uses it.',
+          'The topics that keep coming up, the largest first, each with its memories. They are computed from the memories that the space has now. The first request for a space reads all of it and may run into its time limit; the work goes on, and the next request uses it. While a node reads a large space again, after a restart or a failover, or while no replica can be reached, the answer has the largest patterns of the last run, with `age_ms`. A request with a session token for the space waits for current ones.',
         headers: Type.Object(ReadHeaders),
         querystring: schemas.PatternsQuery,
         response: { 200: { ...ref(schemas.PatternsAnswer), ...tellsPartial } },
@@ -91,9 +91,10 @@ export function routes(server: HttpServer, context: RouteContext): void {
         const { headers, query } = request;
         const memory = memoryFor(request);
         const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
-        const patterns = await memory.patterns(space, query.limit ?? 20);
+        let ageMs = 0;
+        const patterns = await memory.patterns(space, query.limit ?? 20, { onEarlier: (ms) => (ageMs = ms) });
         tellDoubt(reply, memory);
-        return { patterns: patterns.map(patternFields) };
+        return { patterns: patterns.map(patternFields), age_ms: ageMs };
       }),
   );
 
@@ -122,7 +123,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         const { headers, query } = request;
         const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
         const began = performance.now();
-        const patterns = await memoryFor(request).patterns(space, 1_000);
+        const patterns = await memoryFor(request).patterns(space, 1_000, { current: true });
         return { memory_space: space, patterns: patterns.length, took_ms: Math.round(performance.now() - began) };
       }),
   );

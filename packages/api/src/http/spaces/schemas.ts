@@ -9,7 +9,9 @@ export const patternProperties = {
   label: Type.String({ description: 'Up to five words, as the memories spell them.', examples: ['dance studio'] }),
   sources: Type.Array(Type.String(), { description: 'Ids of the memories, by time.' }),
   strength: Unit('Grows with the number of days on which the topic came up.'),
-  confidence: Unit('How sure the writers were, less for a topic with few memories.'),
+  confidence: Unit(
+    'How sure the writers were, less for a topic with few memories, and for one on which the sides of a network partition disagree.',
+  ),
 };
 
 export const SpacePolicy = Type.Object(
@@ -71,6 +73,7 @@ export const PatternsAnswer = Type.Object(
         ),
       }),
     ),
+    age_ms: Type.Integer({ description: 'How long ago the patterns were computed. 0 if they are current.' }),
   },
   { $id: 'Patterns', description: 'The topics that keep coming up in a space, the largest first.' },
 );

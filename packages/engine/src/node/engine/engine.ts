@@ -34,13 +34,14 @@ import {
   type MemoryDraft,
   type MemoryStore,
   type Operation,
-  type Pattern,
   type SpacePolicy,
   type SpaceSummary,
 } from '@engram/memory';
-import type { WalOptions, WriteAheadLog } from '@engram/replication';
+import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/replication';
+import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
+import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, CommitLogFactory, LogWrite } from './commit-log.js';
 import { operationsOf, type Resolution } from './conflict-resolution.js';
@@ -92,6 +93,8 @@ export class Engine {
   readonly recallTimeoutMs: number;
   /** What this node does for backups of its cluster. */
   readonly backup: BackupSource;
+  /** The patterns that this node has computed, or has heard of. @internal */
+  readonly consolidator: Consolidator;
   /** Takes writes while no primary can be reached. Undefined on a node that runs alone. */
   withoutPrimary: WithoutPrimary | undefined;
 
@@ -185,6 +188,18 @@ export class Engine {
       leads: (space) => this.#commitLog.leads?.(this.#partitions.of(space)) ?? true,
       forget: (space, id) => this.forget(space, id),
     });
+    this.consolidator = new Consolidator({
+      nodeId: this.nodeId,
+      store,
+      directory: join(directory.path, 'patterns'),
+      files: fileSystem ?? nodeFileSystem,
+      clock: this.#time,
+      wallClockMs: options.wallClockMs,
+      refreshEveryMs: options.consolidateEveryMs ?? 300_000,
+      leads: (space) => this.#commitLog.leads?.(this.#partitions.of(space)) ?? true,
+      onRun: (tookMs) => this.#upkeep.consolidated(tookMs),
+      log: options.log,
+    });
   }
 
   /** Must be called once, before any other method. */
@@ -209,6 +224,7 @@ export class Engine {
         clock: this.#time,
         log: this.#logger,
       });
+    await this.consolidator.open();
   }
 
   /**
@@ -364,8 +380,12 @@ export class Engine {
     );
     if (request.patterns !== true) return answer;
     // The work goes on after the time limit, and the next recall uses it.
+    const sources: Pick<MemoryStore, 'patterns' | 'recall'> = {
+      patterns: (space) => this.consolidator.recent(space),
+      recall: (...asked) => this.#store.recall(...asked),
+    };
     const patterns = await Promise.race([
-      recalledPatterns(this.#store, request, answer.memories).catch(() => undefined),
+      recalledPatterns(sources, request, answer.memories).catch(() => undefined),
       sleep(this.#time, Math.max(0, timeoutMs / 2 - answer.tookMs)),
     ]);
     return { ...answer, ...(patterns && { patterns }) };
@@ -436,9 +456,9 @@ export class Engine {
   }
 
   /** The topics that keep coming up in a space, the largest first. @throws EngramError `space_not_found`. */
-  async patterns(space: SpaceId, limit: number): Promise<readonly Pattern[]> {
+  async patterns(space: SpaceId, limit: number, options: PatternsOptions = {}): Promise<readonly AgedPattern[]> {
     this.space(space);
-    return (await this.#store.patterns(space)).slice(0, limit);
+    return (await this.consolidator.patterns(space, limit, options)).slice(0, limit);
   }
 
   /**
@@ -530,10 +550,12 @@ export class Engine {
 
   async #runClose(): Promise<void> {
     this.#upkeep.stop();
+    this.consolidator.stop();
     await this.withoutPrimary?.close();
     await this.#locks.settled();
     await this.#commitLog.close();
     await this.#upkeep.finish();
+    await this.consolidator.finish();
     // Both are closed even if one fails. A store that cannot be flushed loses nothing: the log has its entries.
     const outcomes = await Promise.allSettled([this.#log.close(), this.#store.close()]);
     await this.#directory.release();

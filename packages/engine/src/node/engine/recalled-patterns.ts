@@ -1,9 +1,11 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import type { Memory, MemoryStore, Pattern } from '@engram/memory';
+import type { Memory, MemoryStore } from '@engram/memory';
+import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import type { RecalledMemory, RecallRequest } from './gather-recall.js';
 
 /** A topic that several hits of a recall belong to. */
-export interface RecalledPattern extends Pick<Pattern, 'id' | 'label' | 'sources' | 'strength' | 'confidence'> {
+export interface RecalledPattern
+  extends Pick<AgedPattern, 'id' | 'label' | 'sources' | 'strength' | 'confidence' | 'ageMs'> {
   readonly space: SpaceId;
   /** Other memories of the topic, those first that fit the cue best. */
   readonly memories: readonly Memory[];
@@ -26,7 +28,7 @@ export async function recalledPatterns(
   { cue }: Pick<RecallRequest, 'cue'>,
   hits: readonly RecalledMemory[],
 ): Promise<readonly RecalledPattern[]> {
-  const found: { readonly space: SpaceId; readonly pattern: Pattern; readonly weight: number }[] = [];
+  const found: { readonly space: SpaceId; readonly pattern: AgedPattern; readonly weight: number }[] = [];
   const bySpace = new Map<SpaceId, Set<MemoryId>>();
   for (const { memory } of hits)
     bySpace.set(memory.space, (bySpace.get(memory.space) ?? new Set<MemoryId>()).add(memory.id));
@@ -40,12 +42,12 @@ export async function recalledPatterns(
   }
   found.sort((a, b) => b.weight - a.weight || (a.pattern.id < b.pattern.id ? -1 : 1));
   const ranked = new Map<SpaceId, readonly Memory[]>();
-  return found.slice(0, patternsMax).map(({ space, pattern: { id, label, sources, strength, confidence } }) => {
+  return found.slice(0, patternsMax).map(({ space, pattern: { id, label, sources, strength, confidence, ageMs } }) => {
     const others =
       ranked.get(space) ?? store.recall([space], cue, { limit: rankedMax }).hits.map(({ memory }) => memory);
     ranked.set(space, others);
     const wanted = new Set(sources.filter((source) => !bySpace.get(space)!.has(source)));
     const memories = others.filter((memory) => wanted.has(memory.id)).slice(0, memoriesMax);
-    return { id, label, sources, strength, confidence, space, memories };
+    return { id, label, sources, strength, confidence, space, memories, ...(ageMs !== undefined && { ageMs }) };
   });
 }

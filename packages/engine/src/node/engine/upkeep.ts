@@ -46,6 +46,11 @@ export class Upkeep {
     return { ...this.#consolidation, ...this.#parts.store.knownPatterns };
   }
 
+  /** Counts a run that has brought patterns up to date. */
+  consolidated(lastMs: number): void {
+    this.#consolidation = { runs: this.#consolidation.runs + 1, lastMs, lastEndedAtMs: this.#options.wallClockMs() };
+  }
+
   checkpoint(): Promise<void> {
     this.#checkpointing ??= this.#runCheckpoint().finally(() => (this.#checkpointing = undefined));
     return this.#checkpointing;
@@ -87,11 +92,7 @@ export class Upkeep {
     if (store.knownPatterns.spaces === 0) return;
     const began = nowMs(clock);
     await store.refreshPatterns();
-    this.#consolidation = {
-      runs: this.#consolidation.runs + 1,
-      lastMs: nowMs(clock) - began,
-      lastEndedAtMs: this.#options.wallClockMs(),
-    };
+    this.consolidated(nowMs(clock) - began);
   }
 
   async #expire(): Promise<void> {

@@ -207,8 +207,9 @@ export function recallAnswerOf({
     ...(sizes.length > 0 && { sizes: new Map(sizes.map(({ partition, memories }) => [partition, Number(memories)])) }),
     ...(asked.length > 0 && { asked: asked.map(({ node, ...each }) => ({ ...each, node: parseNodeId(node) })) }),
     ...(patterns && {
-      patterns: patterns.patterns.map(({ memorySpace, sources, memories: others, ...pattern }) => ({
+      patterns: patterns.patterns.map(({ memorySpace, sources, memories: others, ageMs, ...pattern }) => ({
         ...pattern,
+        ...(ageMs !== undefined && { ageMs }),
         space: parseSpaceId(memorySpace),
         sources: sources.map(parseMemoryId),
         memories: others.map(memoryOf),

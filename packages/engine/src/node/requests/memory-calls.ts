@@ -115,12 +115,14 @@ export function memoryCalls({
       return { space: spaceMessage(summary) };
     },
 
-    async listPatterns({ memorySpace, limit = patternsLimitDefault }, call) {
+    async listPatterns({ memorySpace, limit = patternsLimitDefault, current = false }, call) {
       requireRange('limit', limit, limitMax);
       const operations = operationsFor(call);
-      const patterns = await operations.patterns(spaceOf(memorySpace), limit);
+      let ageMs: number | undefined;
+      const onEarlier = (ms: number): void => void (ageMs = ms);
+      const patterns = await operations.patterns(spaceOf(memorySpace), limit, { current, onEarlier });
       tellDoubt(call, operations);
-      return { patterns: fitting(patterns, patternMessage, PatternMessage, messageBytesMax) };
+      return { patterns: fitting(patterns, patternMessage, PatternMessage, messageBytesMax), ageMs };
     },
 
     async listConflicts({ limit = listLimitDefault, includeDecided }, call) {

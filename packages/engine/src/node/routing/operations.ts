@@ -1,6 +1,7 @@
 /** Operations that clients can call, implemented by the engine of this node and by the router in front of it. */
 import type { MemoryId, NodeId, SpaceId } from '@engram/kernel';
-import type { Conflict, Memory, Pattern, SpacePolicy, SpaceSummary, MemoryDraft } from '@engram/memory';
+import type { Conflict, Memory, SpacePolicy, SpaceSummary, MemoryDraft } from '@engram/memory';
+import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import type {
   BatchResult,
   ConflictList,
@@ -13,6 +14,7 @@ import type {
   StoreResult,
   WriteOptions,
 } from '../engine/index.js';
+import type { PatternsOptions } from '../patterns/consolidator.js';
 import type { Consistency } from './route.js';
 
 /** Options of a read that only the router needs. */
@@ -84,7 +86,7 @@ export interface MemoryOperations {
   /** Describes one space. */
   space(space: SpaceId): SpaceSummary | Promise<SpaceSummary>;
   /** Returns the topics that keep coming up in a space, the largest first. */
-  patterns(space: SpaceId, limit: number): Promise<readonly Pattern[]>;
+  patterns(space: SpaceId, limit: number, options?: PatternsOptions): Promise<readonly AgedPattern[]>;
   /** Lists the ids under which different memories were stored, on sides of a network partition. */
   listConflicts(request: ConflictsRequest): ConflictList | Promise<ConflictList>;
   /** Resolves such a conflict, or takes the last decision about it back. */

@@ -1,6 +1,7 @@
 import { EngramError, describeValue, type SpaceId } from '@engram/kernel';
 import { partialHeader, sessionHeader } from '@engram/rpc';
 import type { Durability, Engine } from '../engine/index.js';
+import type { EarlierPatterns } from '../patterns/consolidator.js';
 import { clientHeader, ownRequest, provisionalHeader, readForwarded } from '../requests/forwarded.js';
 import type { ForwardedCall, PeerRequests } from '../requests/peer-requests.js';
 import type { RecallSearch } from './recall-search.js';
@@ -40,6 +41,7 @@ export interface OperationsParts {
   readonly router: Router;
   readonly requests: PeerRequests;
   readonly recalls: RecallSearch;
+  readonly gossipedPatterns?: ((space: SpaceId) => EarlierPatterns | undefined) | undefined;
   /** Time limit in milliseconds for a request without a deadline. */
   readonly budgetMs: number;
   /** How long a read waits until the local replica has the writes of the client, in milliseconds. */
@@ -87,6 +89,16 @@ export class RequestContext {
 
   get staleReason(): string | undefined {
     return this.#staleReason;
+  }
+
+  /** Notes why the answer may miss the latest writes. */
+  mayBeStale(reason: string): void {
+    this.#staleReason ??= reason;
+  }
+
+  /** Whether the client has shown a write to the partition of the space, which the answer must then reflect. */
+  mustSeeWrites(space: SpaceId): boolean {
+    return this.#session.covers(this.parts.router.partitionOf(space));
   }
 
   /**

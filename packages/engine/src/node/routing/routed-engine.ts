@@ -30,6 +30,8 @@ export interface RoutedEngineOptions {
   readonly requests: PeerRequests;
   /** Address (`host:port`) of a node for clients that disable forwarding. */
   readonly addressOf: (node: NodeId) => string | undefined;
+  /** The patterns of a space as this node has heard of them, for when no replica answers. */
+  readonly gossipedPatterns?: OperationsParts['gossipedPatterns'];
   readonly metrics?: RoutingMetrics;
   readonly random: Random;
   readonly retry?: RetryOptions;
@@ -69,6 +71,7 @@ export class RoutedEngine {
       partitionOf,
       requests,
       addressOf,
+      gossipedPatterns,
       metrics,
       random,
       clock,
@@ -84,7 +87,7 @@ export class RoutedEngine {
     const router = new Router({ self: engine.nodeId, cluster, partitionOf, addressOf, metrics, random, retry, clock });
     this.#clock = clock ?? systemClock;
     const recalls = new RecallSearch(this.#clock);
-    this.#parts = { engine, router, requests, recalls, budgetMs, sessionWaitMs, batchInFlightMax };
+    this.#parts = { engine, router, requests, recalls, gossipedPatterns, budgetMs, sessionWaitMs, batchInFlightMax };
   }
 
   /**

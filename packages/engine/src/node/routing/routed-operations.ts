@@ -4,11 +4,11 @@ import {
   checkFilter,
   type Conflict,
   type Memory,
-  type Pattern,
   type SpacePolicy,
   type SpaceSummary,
   type MemoryDraft,
 } from '@engram/memory';
+import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import type {
   BatchResult,
   ConflictList,
@@ -23,12 +23,14 @@ import type {
 } from '../engine/index.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { conflictOf, resolutionMessage } from '../messages/conflicts.js';
-import { durabilityOf, memoryOf, patternOf, spaceSummaryOf } from '../messages/from-message.js';
+import { durabilityOf, memoryOf, spaceSummaryOf } from '../messages/from-message.js';
 import { filterMessage, policyMessage } from '../messages/to-message.js';
+import type { PatternsOptions } from '../patterns/consolidator.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import { everySpace, spacesHere } from './every-space.js';
 import type { ListAnswer, MemoryOperations, ReadOptions, RecallOptions, SpaceList } from './operations.js';
 import { RequestContext } from './request-context.js';
+import { patterns } from './routed-patterns.js';
 import { recall } from './routed-recall.js';
 import { store, storeBatch, write } from './routed-writes.js';
 
@@ -128,20 +130,8 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
     );
   }
 
-  patterns(space: SpaceId, limit: number): Promise<readonly Pattern[]> {
-    const { engine, requests } = this.parts;
-    return this.read(
-      { operation: 'patterns', kind: 'read', space },
-      {
-        local: () => engine.patterns(space, limit),
-        remote: async (node, deadlineMs, staleReason) => {
-          const call = this.reading(deadlineMs, staleReason);
-          return (await requests.forward(node, 'listPatterns', { memorySpace: space, limit }, call)).patterns.map(
-            patternOf,
-          );
-        },
-      },
-    );
+  patterns(space: SpaceId, limit: number, options: PatternsOptions = {}): Promise<readonly AgedPattern[]> {
+    return patterns(this, space, limit, options);
   }
 
   setSpacePolicy(

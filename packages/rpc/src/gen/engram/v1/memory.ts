@@ -253,6 +253,8 @@ export interface RecalledPattern {
   confidence: number;
   /** At most three of its memories that are no hits, those first that fit the cue best. */
   memories: StoredMemory[];
+  /** How long ago the topic was computed, in milliseconds. Absent if it is current. */
+  ageMs?: number | undefined;
 }
 
 /** GetRequest asks for one memory. */
@@ -454,7 +456,11 @@ export interface ListPatternsRequest {
   /** Name of the space. Empty means `default`. */
   memorySpace: string;
   /** At most this many patterns, 1 to 1000. Absent means 20. */
-  limit?: number | undefined;
+  limit?:
+    | number
+    | undefined;
+  /** Waits for current patterns, even if the node must read the whole space first. Absent means false. */
+  current?: boolean | undefined;
 }
 
 /** ListPatternsResponse has the patterns of a space. */
@@ -464,6 +470,8 @@ export interface ListPatternsResponse {
    * limit.
    */
   patterns: Pattern[];
+  /** How long ago they were computed, in milliseconds. Absent if they are current. */
+  ageMs?: number | undefined;
 }
 
 /** Pattern is a topic that several memories share. */
@@ -1660,7 +1668,16 @@ export const RecalledPatterns: MessageFns<RecalledPatterns> = {
 };
 
 function createBaseRecalledPattern(): RecalledPattern {
-  return { id: "", memorySpace: "", label: "", sources: [], strength: 0, confidence: 0, memories: [] };
+  return {
+    id: "",
+    memorySpace: "",
+    label: "",
+    sources: [],
+    strength: 0,
+    confidence: 0,
+    memories: [],
+    ageMs: undefined,
+  };
 }
 
 export const RecalledPattern: MessageFns<RecalledPattern> = {
@@ -1685,6 +1702,9 @@ export const RecalledPattern: MessageFns<RecalledPattern> = {
     }
     for (const v of message.memories ?? []) {
       StoredMemory.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.ageMs !== undefined) {
+      writer.uint32(65).double(message.ageMs);
     }
     return writer;
   },
@@ -1758,6 +1778,14 @@ export const RecalledPattern: MessageFns<RecalledPattern> = {
             message.memories.push(StoredMemory.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 65) {
+              break;
+            }
+
+            message.ageMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1782,6 +1810,7 @@ export const RecalledPattern: MessageFns<RecalledPattern> = {
     message.strength = object.strength ?? 0;
     message.confidence = object.confidence ?? 0;
     message.memories = object.memories?.map((e) => StoredMemory.fromPartial(e)) || [];
+    message.ageMs = object.ageMs ?? undefined;
     return message;
   },
 };
@@ -3211,7 +3240,7 @@ export const DecideConflictResponse: MessageFns<DecideConflictResponse> = {
 };
 
 function createBaseListPatternsRequest(): ListPatternsRequest {
-  return { memorySpace: "", limit: undefined };
+  return { memorySpace: "", limit: undefined, current: undefined };
 }
 
 export const ListPatternsRequest: MessageFns<ListPatternsRequest> = {
@@ -3221,6 +3250,9 @@ export const ListPatternsRequest: MessageFns<ListPatternsRequest> = {
     }
     if (message.limit !== undefined) {
       writer.uint32(16).uint32(message.limit);
+    }
+    if (message.current !== undefined) {
+      writer.uint32(24).bool(message.current);
     }
     return writer;
   },
@@ -3254,6 +3286,14 @@ export const ListPatternsRequest: MessageFns<ListPatternsRequest> = {
             message.limit = reader.uint32();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.current = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3273,18 +3313,22 @@ export const ListPatternsRequest: MessageFns<ListPatternsRequest> = {
     const message = createBaseListPatternsRequest();
     message.memorySpace = object.memorySpace ?? "";
     message.limit = object.limit ?? undefined;
+    message.current = object.current ?? undefined;
     return message;
   },
 };
 
 function createBaseListPatternsResponse(): ListPatternsResponse {
-  return { patterns: [] };
+  return { patterns: [], ageMs: undefined };
 }
 
 export const ListPatternsResponse: MessageFns<ListPatternsResponse> = {
   encode(message: ListPatternsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.patterns ?? []) {
       Pattern.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.ageMs !== undefined) {
+      writer.uint32(17).double(message.ageMs);
     }
     return writer;
   },
@@ -3310,6 +3354,14 @@ export const ListPatternsResponse: MessageFns<ListPatternsResponse> = {
             message.patterns.push(Pattern.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.ageMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3328,6 +3380,7 @@ export const ListPatternsResponse: MessageFns<ListPatternsResponse> = {
   fromPartial(object: DeepPartial<ListPatternsResponse>): ListPatternsResponse {
     const message = createBaseListPatternsResponse();
     message.patterns = object.patterns?.map((e) => Pattern.fromPartial(e)) || [];
+    message.ageMs = object.ageMs ?? undefined;
     return message;
   },
 };
