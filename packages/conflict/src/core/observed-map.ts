@@ -93,7 +93,10 @@ export class ObservedMap extends Replicated<Content> {
     return types().some((own) => (this[state].content.get(idOf(own, key))?.dots.length ?? 0) > 0);
   }
 
-  /** The value of a key, if it has one of this type: `cart.get('tea', Counter)`. To change it, use `update`. */
+  /**
+   * The value of a key, if it has one of this type: `cart.get('tea', Counter)`, or with the type of its items,
+   * `cart.get<ObservedSet<string>>('coupons', ObservedSet)`. To change it, use `update`.
+   */
   get<Value extends Replicated>(key: string, type: { empty(): Value }): Value | undefined {
     const field = this[state].content.get(idOf(rulesOf(type), key));
     return field && field.dots.length > 0 ? (this.#open(field) as Value) : undefined;

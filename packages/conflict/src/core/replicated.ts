@@ -42,6 +42,7 @@ export abstract class Replicated<Content = unknown> {
   /** @internal */
   readonly [state]: State<Content>;
 
+  /** @internal */
   protected constructor(initial: State<Content>) {
     this[state] = initial;
   }
