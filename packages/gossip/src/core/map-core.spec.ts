@@ -5,7 +5,7 @@ test.each(Object.entries(peerLists(100)))(
   'a change reaches 100 processes within a second and n log n pushes, if %s',
   (_name, peersOf) => {
     const world = new MapWorld({ seed: 1, nodes: 100, ...(peersOf && { peersOf }) });
-    world.processes[50]!.set('key', 1);
+    world.processes[0]!.set('key', 1);
     expect(world.msUntilAllHave('key', 1)).toBeLessThanOrEqual(1_000);
     world.world.runFor(500);
     expect(world.pushes).toBeLessThan(100 * Math.log2(100));

@@ -41,7 +41,7 @@ const keptPartBytesMax = 256;
 /** The pause after each failure in a row. After the last, what is queued for the peer is left to the comparison. */
 const retryMs = [20, 50, 100, 200, 400, 1_000];
 /** Ends the journey of a record whose merge never settles. */
-const hopsMax = 64;
+const hopsMax = 255;
 /** Up to this hop, a receiver also tells its successor. */
 const spareHopsMax = 2;
 
