@@ -1,5 +1,13 @@
 /** Checks what applications pass to `send`, `broadcast`, `request`, `handle` and `query`. */
-import { checkOptions, describeValue, EngramError, OptionsError, parseNodeId, type NodeId } from '@engram/kernel';
+import {
+  checkOptions,
+  describeValue,
+  EngramError,
+  isWellFormed,
+  OptionsError,
+  parseNodeId,
+  type NodeId,
+} from '@engram/kernel';
 import { timeoutMsMax } from '../core/calls/frames.js';
 import { isTopic, topicBytesMax } from '../core/codec.js';
 import type { Payload } from './swim-node.js';
@@ -32,7 +40,7 @@ export function nameOf(member: string | { readonly name: string }): NodeId {
 }
 
 export function topicOf(topic: unknown): string {
-  if (topic === undefined || isTopic(topic)) return topic ?? '';
+  if (topic === undefined || (isTopic(topic) && isWellFormed(topic))) return topic ?? '';
   throw new OptionsError('topic', `must have 1 to ${topicBytesMax} bytes of UTF-8, not ${describeValue(topic)}`);
 }
 

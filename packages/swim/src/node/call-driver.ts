@@ -37,7 +37,7 @@ interface Pending {
 
 /** Runs a `CallCore` on the transport of a node. */
 export class CallDriver {
-  readonly handlers = new Handlers((outcome) => this.#dispatch(outcome));
+  readonly handlers: Handlers;
   readonly #parts: CallParts;
   readonly #core: CallCore;
   readonly #driver: Driver<CallEvent, CallEffect>;
@@ -51,6 +51,7 @@ export class CallDriver {
 
   constructor(parts: CallParts) {
     this.#parts = parts;
+    this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome));
     this.#core = new CallCore(parts.cluster, parts.membership);
     this.#driver = new Driver(this.#core, parts.clock, (effect) => this.#perform(effect));
   }
@@ -124,8 +125,7 @@ export class CallDriver {
   close(error: Error): void {
     this.#driver.stop();
     for (const call of this.#pending.keys()) this.#settle(call)?.reject(error);
-    // Listeners of the signals may use the node, which must know by then that it is closed.
-    queueMicrotask(() => this.handlers.abortAll(error));
+    this.handlers.abortAll(error);
   }
 
   #owns(stream: StreamId): boolean {

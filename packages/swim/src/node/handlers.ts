@@ -1,4 +1,4 @@
-import { checkOptions, describeValue, EngramError, wrongArgument } from '@engram/kernel';
+import { checkOptions, describeValue, EngramError, msBetween, wrongArgument, type Clock } from '@engram/kernel';
 import type { CallEffect, CallEvent, RunId } from '../core/calls/messages.js';
 import { bytesOf, topicOf } from './call-arguments.js';
 import type { RequestContext, RequestHandler } from './swim-requests.js';
@@ -12,13 +12,21 @@ interface Running {
   abortedBy: Error | undefined;
 }
 
+/** After this much time in handlers the event loop gets a turn, so that a burst of requests does not delay probes. */
+const sliceMs = 10;
+
 /** The handlers of the application, and their runs. */
 export class Handlers {
   readonly #byTopic = new Map<string, { readonly handler: RequestHandler }>();
   readonly #running = new Map<RunId, Running>();
+  readonly #waiting = new Map<RunId, Request>();
+  readonly #clock: Clock;
   readonly #report: (outcome: Outcome) => void;
+  #isScheduled = false;
+  #spentMs = 0;
 
-  constructor(report: (outcome: Outcome) => void) {
+  constructor(clock: Clock, report: (outcome: Outcome) => void) {
+    this.#clock = clock;
     this.#report = report;
   }
 
@@ -41,14 +49,15 @@ export class Handlers {
   }
 
   run(request: Request): void {
-    const running: Running = { controller: undefined, abortedBy: undefined };
-    this.#running.set(request.run, running);
-    void this.#outcome(request, running).then((outcome) => {
-      if (this.#running.delete(request.run) && outcome) this.#report(outcome);
-    });
+    this.#waiting.set(request.run, request);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    // Code of the application runs after the effects of the current event.
+    void Promise.resolve().then(() => this.#startWaiting());
   }
 
   abort(run: RunId, reason: Error): void {
+    this.#waiting.delete(run);
     const running = this.#running.get(run);
     if (!running) return;
     this.#running.delete(run);
@@ -57,13 +66,32 @@ export class Handlers {
   }
 
   abortAll(reason: Error): void {
-    for (const run of this.#running.keys()) this.abort(run, reason);
+    this.#waiting.clear();
+    // Listeners of the signals may use the node, which must know by then that it is closed.
+    queueMicrotask(() => {
+      for (const run of this.#running.keys()) this.abort(run, reason);
+    });
   }
 
-  async #outcome({ run, from, topic, bytes }: Request, running: Running): Promise<Outcome | undefined> {
-    // Code of the application runs after the effects of the current event.
-    await undefined;
-    if (running.abortedBy) return undefined;
+  #startWaiting(): void {
+    for (const request of this.#waiting.values()) {
+      if (this.#spentMs >= sliceMs) {
+        this.#spentMs = 0;
+        return this.#clock.soon(() => this.#startWaiting());
+      }
+      const running: Running = { controller: undefined, abortedBy: undefined };
+      this.#waiting.delete(request.run);
+      this.#running.set(request.run, running);
+      const startedAt = this.#clock.now();
+      void this.#outcome(request, running).then((outcome) => {
+        if (this.#running.delete(request.run)) this.#report(outcome);
+      });
+      this.#spentMs += msBetween(startedAt, this.#clock.now());
+    }
+    this.#isScheduled = false;
+  }
+
+  async #outcome({ run, from, topic, bytes }: Request, running: Running): Promise<Outcome> {
     const handler = this.#byTopic.get(topic)?.handler;
     if (!handler) return { kind: 'handler-failed', run, failure: 'no-handler', text: '' };
     const context: RequestContext = {
@@ -80,7 +108,7 @@ export class Handlers {
       const answer = ArrayBuffer.isView(result) ? result : await result;
       return { kind: 'handler-returned', run, bytes: bytesOf(answer ?? '') };
     } catch (error) {
-      const text = error instanceof Error ? String(error.message) : describeValue(error);
+      const text = error instanceof Error && typeof error.message === 'string' ? error.message : describeValue(error);
       return { kind: 'handler-failed', run, failure: 'handler-failed', text };
     }
   }
