@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { fuzzCalls } from './fuzz-calls.js';
 import { fuzzCore, fuzzPlain, fuzzSealed, total } from './fuzz-trial.js';
 
 /** The command in `fuzz.ts` runs the same trials with any number of datagrams. */
@@ -24,4 +25,9 @@ test('a core that believes invented claims stays within its limits', () => {
   expect(report.broadcastsMost).toBeLessThanOrEqual(256);
   expect(report.accepted).toBeGreaterThan(1_000);
   expect(report.rejected).toBeGreaterThan(1_000);
+});
+
+test('damaged and misplaced frames on kept connections break no limit and leave nothing behind', () => {
+  const report = fuzzCalls({ seed, count: count / 2 });
+  expect(Math.min(report.rejected, report.answered, report.handled)).toBeGreaterThan(20);
 });

@@ -1,12 +1,13 @@
 /**
  * Sends any number of hostile datagrams; a hundred million take about half an hour:
  *
- *     npm run fuzz -w @engram/swim -- [--count 1000000] [--seed 1] [--trial plain|sealed|core]
+ *     npm run fuzz -w @engram/swim -- [--count 1000000] [--seed 1] [--trial plain|sealed|core|calls]
  *
- * Without `--trial` all three trials share the count. Exits with 1 if a datagram was not counted, a member changed,
+ * Without `--trial` all four trials share the count. Exits with 1 if a datagram was not counted, a member changed,
  * memory exceeded its limit, or the correct neighbour could not communicate.
  */
 import { parseArgs } from 'node:util';
+import { fuzzCalls } from './fuzz-calls.js';
 import { fuzzCore, fuzzPlain, fuzzSealed, total, type TrialReport } from './fuzz-trial.js';
 
 const heapGrowthMax = 200 * 1_024 * 1_024;
@@ -17,7 +18,7 @@ const { values } = parseArgs({
     trial: { type: 'string' },
   },
 });
-const count = Math.ceil(Number(values.count) / (values.trial ? 1 : 3));
+const count = Math.ceil(Number(values.count) / (values.trial ? 1 : 4));
 const { seed } = values;
 const problems: string[] = [];
 
@@ -53,5 +54,7 @@ if (values.trial === undefined || values.trial === 'core') {
   if (report.heapGrowthBytes > heapGrowthMax)
     problems.push(`core: memory grew by ${megabytes(report.heapGrowthBytes)}`);
 }
+if (values.trial === undefined || values.trial === 'calls')
+  console.log('calls', fuzzCalls({ seed, count, onProgress: progress('calls') }));
 for (const problem of problems) console.error(problem);
 process.exitCode = problems.length > 0 ? 1 : 0;

@@ -30,7 +30,7 @@ export interface HostilePacket {
 }
 
 /** Starts of msgpack values that announce far more than follows: arrays, maps, binaries, texts, extensions. */
-const lies: readonly (readonly number[])[] = [
+export const lies: readonly (readonly number[])[] = [
   [0xdd, 0xff, 0xff, 0xff, 0xff],
   [0xdc, 0xff, 0xff],
   [0xdf, 0x7f, 0xff, 0xff, 0xff],
@@ -48,7 +48,7 @@ const lies: readonly (readonly number[])[] = [
  * Values of all other types. A decoder might turn some of them into objects with behaviour: dates, records,
  * references.
  */
-const oddities: readonly (readonly number[])[] = [
+export const oddities: readonly (readonly number[])[] = [
   [0xc0],
   [0xc1],
   [0xc3],

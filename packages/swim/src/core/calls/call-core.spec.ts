@@ -1,0 +1,108 @@
+import { expect, test } from 'vitest';
+import { CallBench } from '../../../test/call-fixtures.js';
+import { generationOfTests, id } from '../../../test/swim-fixtures.js';
+import { firstCallStream as first } from './caller.js';
+import { decodeCallFrame, type CallMessage } from './frames.js';
+import type { CallEffect } from './messages.js';
+
+const large = 262_144;
+const nothing = new Uint8Array(0);
+const welcome = (name: string): CallMessage => ({ kind: 'welcome', name: id(name), generation: generationOfTests });
+const request = (number: number, bytesLength = 0): CallMessage => ({
+  kind: 'request',
+  id: number,
+  timeoutMs: 600_000,
+  topic: '',
+  bytes: new Uint8Array(bytesLength),
+});
+
+function told(effects: readonly CallEffect[]): string[] {
+  return effects.map((effect) => {
+    if (effect.kind === 'call-failed') return `${effect.call} ${effect.error.code}`;
+    if (effect.kind === 'rejected') return effect.reason;
+    if (effect.kind !== 'send-stream') return effect.kind;
+    const { message } = decodeCallFrame(effect.bytes)!;
+    if (message.kind === 'failure') return message.failure;
+    return 'id' in message ? `${message.kind} ${message.id}` : message.kind;
+  });
+}
+
+test('a caller sends no more than the member has read, and never sends what was cancelled meanwhile', () => {
+  const a = new CallBench();
+  for (let call = 1; call <= 7; call++) a.call(call, 'b', large);
+  expect(told(a.receive(first, welcome('b')))).toEqual(['request 1', 'request 2', 'request 3', 'request 4']);
+  expect(a.handle({ kind: 'cancel', call: 5 })).toEqual([]);
+  expect(told(a.receive(first, { kind: 'credit' }, large))).toEqual(['request 6']);
+});
+
+test('calls beyond the limit of a connection wait for an answer', () => {
+  const a = new CallBench({ callsPerConnectionMax: 1 });
+  for (const call of [1, 2]) a.call(call, 'b');
+  expect(told(a.receive(first, welcome('b')))).toEqual(['request 1']);
+  expect(told(a.receive(first, { kind: 'answer', id: 1, bytes: nothing }))).toEqual(['call-answered', 'request 2']);
+});
+
+test.each([
+  { callsPerMemberMax: 1, callsMax: 2 },
+  { bytesPerMemberMax: 10, bytesMax: 20 },
+])('a stuck member leaves room for another, within the limit of the node: %o', (limits) => {
+  const a = new CallBench(limits);
+  const calls = ['b', 'b', 'c', 'd'].flatMap((to, index) => a.call(index + 1, to, 10));
+  expect(told(calls)).toEqual(['open-stream', '2 overloaded', 'open-stream', '4 overloaded']);
+  a.handle({ kind: 'stream-closed', stream: first, reason: 'reset' });
+  expect(told(a.call(5, 'd', 10))).toEqual(['open-stream']);
+});
+
+test('at the limit of connections a call waits until one is idle, and takes its place', () => {
+  const a = new CallBench({ connectionsMax: 1 });
+  a.call(1, 'b');
+  a.receive(first, welcome('b'));
+  expect(a.call(2, 'c')).toEqual([]);
+  const effects = a.receive(first, { kind: 'answer', id: 1, bytes: nothing });
+  expect(told(effects)).toEqual(['call-answered', 'close-stream', 'open-stream']);
+});
+
+test('a connection that stays silent after a hello or a cancel is given up', () => {
+  const a = new CallBench();
+  a.call(1, 'c');
+  expect(told(a.advance(5_000))).toEqual(['1 unavailable', 'close-stream']);
+  for (const call of [2, 3]) a.call(call, 'b');
+  a.receive(first + 1, welcome('b'));
+  expect(told(a.handle({ kind: 'cancel', call: 2 }))).toEqual(['cancel 2']);
+  expect(told(a.advance(10_000))).toEqual(['3 unavailable', 'close-stream']);
+});
+
+test.each([{ callsMax: 1 }, { bytesMax: 10 }])('a member refuses requests beyond %o until there is room', (limits) => {
+  const a = new CallBench(limits);
+  a.hello(-1, 'b');
+  expect(told([1, 2].flatMap((number) => a.receive(-1, request(number, 10))))).toEqual(['run-handler', 'busy']);
+  expect(told(a.receive(-1, { kind: 'cancel', id: 1 }))).toEqual(['abort-handler', 'credit']);
+  expect(told(a.receive(-1, request(3, 10)))).toEqual(['run-handler']);
+});
+
+test('answers for a caller that does not read wait, within a limit', () => {
+  const a = new CallBench({ bytesMax: large });
+  a.hello(-1, 'b');
+  const runs = [1, 2, 3, 4, 5, 6];
+  for (const run of runs) a.receive(-1, request(run));
+  const sent = runs.flatMap((run) => a.handle({ kind: 'handler-returned', run, bytes: new Uint8Array(large) }));
+  expect(told(sent)).toEqual(['answer 1', 'answer 2', 'answer 3', 'answer 4']);
+  expect(told(a.receive(-1, { kind: 'credit' }, 4 * large))).toEqual(['answer 5', 'answer-dropped']);
+});
+
+test('a member refuses connections beyond its limit, and closes those that their callers abandoned', () => {
+  const a = new CallBench({ connectionsMax: 1 });
+  expect(told([...a.hello(-1, 'b'), ...a.hello(-2, 'c')])).toEqual(['welcome', 'busy', 'close-stream']);
+  expect(told(a.advance(60_000))).toEqual(['close-stream']);
+  expect(told(a.hello(-3, 'c'))).toEqual(['welcome']);
+});
+
+test.each([
+  ['repeats a request', 2, 1],
+  ['exceeds the limit of its connection', 1, 2],
+])('a caller that %s is cut off', (_, callsPerConnectionMax, number) => {
+  const a = new CallBench({ callsPerConnectionMax });
+  a.hello(-1, 'b');
+  a.receive(-1, request(1));
+  expect(told(a.receive(-1, request(number)))).toEqual(['bad-message', 'abort-handler', 'close-stream']);
+});

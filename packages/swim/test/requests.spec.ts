@@ -1,0 +1,195 @@
+import { runAsync } from '@engram/kernel/node';
+import { SimWorld } from '@engram/kernel/sim';
+import { expect, test } from 'vitest';
+import { createSwim, type EngramError } from '../src/index.js';
+import { simulatedMachine } from '../src/testing/index.js';
+import { SimulatedProcess } from '../src/testing/simulated-process.js';
+import { cluster, id } from './swim-fixtures.js';
+
+type Node = Awaited<ReturnType<typeof createSwim<Uint8Array>>>;
+
+const seed = '10.0.0.1:7946';
+const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+const range = (length: number): string[] => Array.from({ length }, (_, index) => String(index));
+
+/** Members on a network with a round trip of 10 ms. Each answers with its name, and never under the topic `slow`. */
+async function simulate(names: readonly string[], worldSeed = 1) {
+  const world = new SimWorld({ seed: worldSeed, link: { delay: 5 } });
+  const nodes: Record<string, Node> = {};
+  const runs: { readonly text: string; readonly signal: AbortSignal }[] = [];
+  for (const [index, name] of names.entries()) {
+    const bind = `10.0.0.${index + 1}:7946`;
+    const options = { cluster, name, bind, seeds: [seed], preset: 'fast' } as const;
+    world.addNode(
+      name,
+      (env) => {
+        void createSwim({ ...options, clock: env.clock, machine: simulatedMachine(env) }).then((node) => {
+          nodes[name] = node;
+          node.handle((bytes, { signal }) => (runs.push({ text: text(bytes), signal }), name));
+          node.handle((bytes, { signal }) => new Promise(() => runs.push({ text: text(bytes), signal })), {
+            topic: 'slow',
+          });
+          return node.join().catch(() => undefined);
+        });
+        return {};
+      },
+      { address: bind },
+    );
+  }
+  const run = (ms: number, until?: () => boolean) =>
+    runAsync(world, { untilMs: world.nowMs + ms, ...(until && { until }) });
+  async function settled<T>(work: Promise<T>): Promise<T> {
+    let done = false;
+    const finish = (): boolean => (done = true);
+    work.then(finish, finish);
+    await run(120_000, () => done);
+    expect(done).toBe(true);
+    return work;
+  }
+  const failure = (work: Promise<unknown>) => settled(work.catch((error: unknown) => error)) as Promise<EngramError>;
+  await run(2_000);
+  return { world, nodes, a: nodes['a']!, runs, run, settled, failure };
+}
+
+test('a timeout reaches the handler, even if the network does not', async () => {
+  const { world, a, runs, run, failure } = await simulate(['a', 'b']);
+  const failed = a.request('b', '', { topic: 'slow', timeoutMs: 300 }).catch((error: unknown) => error);
+  await run(100);
+  world.network.partition([['a'], ['b']]);
+  expect(runs[0]!.signal.aborted).toBe(false);
+  expect(await failure(failed)).toMatchObject({ code: 'deadline_exceeded', details: { mayHaveRun: true } });
+  await run(10);
+  expect(runs[0]!.signal.reason).toMatchObject({ code: 'deadline_exceeded' });
+});
+
+test('a death ends the requests to a member and the handlers of its requests', async () => {
+  const { world, a, runs, run, failure } = await simulate(['a', 'b']);
+  const failed = a.request('b', '', { topic: 'slow', timeoutMs: 600_000 }).catch((error: unknown) => error);
+  await run(100);
+  world.network.partition([['a'], ['b']]);
+  expect(await failure(failed)).toMatchObject({ code: 'unavailable', message: 'b is dead' });
+  await run(5_000);
+  expect(runs[0]!.signal.reason).toMatchObject({ message: 'a is dead' });
+});
+
+test('a request for one process does not reach the next one at its address', async () => {
+  const { world, a, runs, run, settled, failure } = await simulate(['a', 'b']);
+  world.node('b').kill();
+  world.node('b').restart();
+  expect(await failure(a.request('b', 'early'))).toMatchObject({ code: 'unavailable', details: { mayHaveRun: false } });
+  await run(2_000);
+  await settled(a.request('b', 'late'));
+  expect(runs.map((each) => each.text)).toEqual(['late']);
+});
+
+test('a query has the answers of all members, and names those that gave none', async () => {
+  const { world, a, settled } = await simulate(['a', 'b', 'c']);
+  world.node('c').pause(600);
+  const { answers, failed } = await settled(a.query('', { timeoutMs: 200 }));
+  expect([...answers].map(([name, bytes]) => `${name}: ${text(bytes)}`)).toEqual(['a: a', 'b: b']);
+  expect([...failed]).toMatchObject([['c', { code: 'deadline_exceeded' }]]);
+});
+
+test('a member has a round-trip time while it is alive', async () => {
+  const { world, a, run } = await simulate(['a', 'b']);
+  expect(a.rttMs('b')).toBeCloseTo(10, 0);
+  expect([a.rttMs(a.self), a.rttMs('c')]).toEqual([0, undefined]);
+  world.node('b').kill();
+  await run(10_000);
+  expect(a.rttMs('b')).toBeUndefined();
+});
+
+test('a connection outlasts a slow handler, and closes when it is idle', async () => {
+  const { nodes, a, run, failure } = await simulate(['a', 'b']);
+  const open = (): number[] => [a, nodes['b']!].map((node) => node.metrics().streams.open);
+  const error = await failure(a.request('b', '', { topic: 'slow', timeoutMs: 100_000 }));
+  expect(error.code).toBe('deadline_exceeded');
+  await run(29_000);
+  expect(open()).toEqual([1, 1]);
+  await run(2_000);
+  expect(open()).toEqual([0, 0]);
+});
+
+test('a member without kept connections gets every message, rejects nothing, and cannot be asked', async () => {
+  const { world, a, run, settled, failure } = await simulate(['a']);
+  const heard: string[] = [];
+  // The membership core alone is what earlier releases run.
+  const earlier = world.addNode(
+    'b',
+    (env) =>
+      new SimulatedProcess(env, {
+        cluster,
+        id: id('b'),
+        clusterId: undefined,
+        swim: {},
+        metadata: undefined,
+        sabotage: undefined,
+        seeds: () => [a.address],
+        onEffect: (effect) => effect.kind === 'message-received' && heard.push(text(effect.bytes)),
+      }),
+    { address: '10.0.0.2:7946' },
+  );
+  await run(2_000);
+  await settled(Promise.all(range(300).map((number) => a.send('b', number))));
+  expect(heard.sort()).toEqual(range(300).sort());
+  expect(await failure(a.request('b', ''))).toMatchObject({ code: 'precondition_failed' });
+  expect(earlier.process!.core.stats().rejectedTotal).toBe(0);
+});
+
+test('broadcasts wait for room in the queue', async () => {
+  const { nodes, a, run, settled } = await simulate(['a', 'b']);
+  const heard = new Set<string>();
+  nodes['b']!.on('broadcast', ({ bytes }) => heard.add(text(bytes)));
+  await settled(Promise.all(range(500).map((number) => a.broadcast('t', number))));
+  await run(3_000);
+  expect(heard.size).toBe(500);
+});
+
+test('waiting broadcasts are limited in number and time, and end with their signal or the node', async () => {
+  const { a, failure } = await simulate(['a']);
+  const stop = new AbortController();
+  const outcomes = range(256 + 4_096 + 1).map((number) =>
+    a.broadcast('t', '', number === '256' ? { signal: stop.signal } : {}).catch((error: unknown) => error),
+  );
+  stop.abort('enough');
+  expect(await Promise.all([outcomes[255], outcomes[256]])).toEqual([undefined, 'enough']);
+  expect((await failure(outcomes.at(-1)!)).message).toBe('4096 broadcasts are waiting already');
+  expect((await failure(outcomes[257]!)).message).toBe('earlier broadcasts left no room within 60000 ms');
+  const last = a.broadcast('t', '');
+  void a.close();
+  expect(await failure(last)).toMatchObject({ code: 'shutting_down' });
+});
+
+async function underFaults(worldSeed: number): Promise<string> {
+  const { world, a, runs, run } = await simulate(['a', 'b', 'c'], worldSeed);
+  const random = world.random('test');
+  const faults = [
+    (name: string) => (world.node(name).kill(), world.node(name).restart()),
+    (name: string) => world.node(name).pause(random.below(2_000)),
+    (name: string) => world.network.partition([['a', name]]),
+    () => world.network.heal(),
+    () => world.network.heal(),
+  ];
+  const timesRunMax = new Map<string, number>();
+  const answered = new Map<string, boolean>();
+  for (const number of range(300)) {
+    const to = random.pick(['a', 'b', 'c']);
+    a.request(to, number, { timeoutMs: 1 + random.below(1_000) }).then(
+      (bytes) => (answered.set(number, text(bytes) === to), timesRunMax.set(number, 1)),
+      (error: EngramError) => timesRunMax.set(number, Number(error.details['mayHaveRun'])),
+    );
+    if (random.chance(0.05)) random.pick(faults)(random.pick(['b', 'c']));
+    await run(random.below(60));
+  }
+  await run(3_000);
+  const timesRun = (number: string): number => runs.filter((each) => each.text === number).length;
+  expect(timesRunMax.size).toBe(300);
+  expect([...timesRunMax].filter(([number, max]) => timesRun(number) > max)).toEqual([]);
+  expect([...answered].filter(([number, isRight]) => !isRight || timesRun(number) !== 1)).toEqual([]);
+  expect(answered.size).toBeGreaterThan(80);
+  return world.hash();
+}
+
+test('under faults every request ends and runs once at most, and the run replays from its seed', async () => {
+  expect(await underFaults(1)).toBe(await underFaults(1));
+});
