@@ -97,18 +97,18 @@ export interface SwimOptions {
   /** The largest payload of a broadcast. It must fit into a datagram together with the topic. @default 512 */
   readonly broadcastBytesMax?: number;
   /**
-   * How many broadcasts may wait for transmission. If the queue is full, a new broadcast of this node is refused,
-   * and a received one replaces the broadcast that was transmitted most often.
+   * How many broadcasts may wait for transmission. If the queue is full, a new broadcast of this node waits (a
+   * core alone refuses it), and a received one replaces the broadcast that was transmitted most often.
    * @default 256
    */
   readonly broadcastsMax?: number;
   /** How many broadcasts are remembered, so that each is delivered once. @default 4_096 */
   readonly broadcastsRememberedMax?: number;
-  /** The largest message to one member, sent by stream. @default 262_144 */
+  /** The largest message, request or answer, sent by stream. @default 262_144 */
   readonly messageBytesMax?: number;
   /** How many probes this node relays for other members at the same time. @default 1_024 */
   readonly relaysMax?: number;
-  /** How many streams this node may have opened at the same time. @default 64 */
+  /** How many streams this node may have opened at the same time, besides kept connections. @default 64 */
   readonly streamsMax?: number;
   /** Limit of the seed addresses, and of the addresses remembered of forgotten members. @default 256 */
   readonly addressesMax?: number;

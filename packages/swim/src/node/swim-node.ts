@@ -8,7 +8,7 @@ import type { SwimMetrics } from './swim-metrics.js';
 
 /** Options of every asynchronous method. */
 export interface Waiting {
-  /** Stops waiting and rejects with the signal's reason. The operation itself continues. */
+  /** Stops waiting and rejects with the signal's reason. An operation that has begun continues. */
   readonly signal?: AbortSignal;
 }
 
@@ -117,8 +117,9 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
 
   /**
    * Sends a message to all other members. Each receives it with high probability, and never twice, as a `broadcast`
-   * event with `{from, topic, bytes}`. Resolves when the message is queued. Rejects with `payload_too_large` beyond
-   * `broadcastBytesMax`, and with `overloaded` if too many broadcasts are queued already.
+   * event with `{from, topic, bytes}`. Resolves when the message is queued, and waits while `broadcastsMax` are.
+   * Rejects with `payload_too_large` beyond `broadcastBytesMax`, and with `overloaded` after a minute or if 4096 wait
+   * already.
    */
   broadcast(topic: string, bytes: Payload, options?: Waiting): Promise<void>;
 
@@ -126,7 +127,7 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
    * Sends a message to one member, which receives it as a `message` event with `{from, bytes}`. By default it goes
    * over a stream, and the promise resolves when the member has received it. With `reliable: false` it is a single
    * datagram, and the promise resolves when it is sent. Rejects with `unavailable` if the member is not alive or
-   * does not acknowledge.
+   * does not acknowledge, and with `overloaded` if too many messages wait already.
    */
   send(to: string, bytes: Payload, options?: Waiting & { readonly reliable?: boolean }): Promise<void>;
 
