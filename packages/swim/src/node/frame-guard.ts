@@ -110,7 +110,12 @@ class SealedConversation implements FrameGuard {
   #context(side: Side, index: number): Uint8Array {
     // A kept stream can outlast 32 bits of position. The first byte has room for more.
     const first = (side === 'opener' ? 1 : 2) + 2 * Math.floor(index / 2 ** 32);
-    const head = Uint8Array.of(first, index >>> 24, index >>> 16, index >>> 8, index);
-    return Buffer.concat(side === 'opener' ? [head, this.#challenge] : [head, this.#challenge, this.#firstNonce]);
+    const nonce = side === 'opener' ? nothing : this.#firstNonce;
+    const context = new Uint8Array(5 + this.#challenge.length + nonce.length);
+    context[0] = first;
+    for (let at = 1; at < 5; at++) context[at] = index >>> (32 - 8 * at);
+    context.set(this.#challenge, 5);
+    context.set(nonce, 5 + this.#challenge.length);
+    return context;
   }
 }

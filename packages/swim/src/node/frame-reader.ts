@@ -26,19 +26,23 @@ export class FrameReader {
 
   /** After `too-large` the stream cannot be decoded any further, and the caller must end it. */
   read(piece: Uint8Array): FramesRead {
-    this.#append(piece);
+    // Most pieces hold whole frames, and need not pass through the buffer.
+    const isBuffered = this.#length > 0;
+    if (isBuffered) this.#append(piece);
+    const bytes = isBuffered ? this.#buffer.subarray(0, this.#length) : piece;
     const frames: Uint8Array[] = [];
     let at = 0;
-    while (this.#length - at >= framePrefixBytes) {
-      const length = new DataView(this.#buffer.buffer).getUint32(at);
+    while (bytes.length - at >= framePrefixBytes) {
+      const length = ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
       if (length > this.#frameBytesMax) return { kind: 'too-large', bytes: length };
       const end = at + framePrefixBytes + length;
-      if (end > this.#length) break;
+      if (end > bytes.length) break;
       // Copy the frame: the buffer is reused, and the receiver may keep the frame.
-      frames.push(this.#buffer.slice(at + framePrefixBytes, end));
+      frames.push(new Uint8Array(bytes.subarray(at + framePrefixBytes, end)));
       at = end;
     }
-    this.#drop(at);
+    if (isBuffered) this.#drop(at);
+    else if (at < piece.length) this.#append(piece.subarray(at));
     return { kind: 'frames', frames };
   }
 
@@ -65,15 +69,18 @@ export class FrameReader {
   #drop(bytes: number): void {
     this.#buffer.copyWithin(0, bytes, this.#length);
     this.#length -= bytes;
-    // A stream carries few frames, so a large buffer is not kept for small frames that may follow.
+    // A large buffer is not kept for small frames that may follow.
     if (this.#length === 0) this.#buffer = new Uint8Array(0);
   }
 }
 
 /** Encodes a frame with its length in front. */
-export function framed(frame: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(framePrefixBytes + frame.length);
-  new DataView(bytes.buffer).setUint32(0, frame.length);
+export function framed(
+  frame: Uint8Array,
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Uint8Array {
+  const bytes = allocate(framePrefixBytes + frame.length);
+  for (let at = 0; at < framePrefixBytes; at++) bytes[at] = frame.length >>> (24 - 8 * at);
   bytes.set(frame, framePrefixBytes);
   return bytes;
 }

@@ -1,4 +1,12 @@
-import { checkOptions, describeValue, EngramError, msBetween, wrongArgument, type Clock } from '@engram/kernel';
+import {
+  checkOptions,
+  describeValue,
+  EngramError,
+  msBetween,
+  wrongArgument,
+  type Clock,
+  type NodeId,
+} from '@engram/kernel';
 import type { CallEffect, CallEvent, RunId } from '../core/calls/messages.js';
 import { bytesOf, topicOf } from './call-arguments.js';
 import type { RequestContext, RequestHandler } from './swim-requests.js';
@@ -7,9 +15,21 @@ type Outcome = Extract<CallEvent, { kind: 'handler-returned' | 'handler-failed' 
 type Request = Extract<CallEffect, { kind: 'run-handler' }>;
 
 /** A controller costs as much as the rest of a request, so it is created when the handler asks for its signal. */
-interface Running {
-  controller: AbortController | undefined;
-  abortedBy: Error | undefined;
+class Run implements RequestContext {
+  readonly from: NodeId;
+  #controller: AbortController | undefined;
+
+  constructor(from: NodeId) {
+    this.from = from;
+  }
+
+  get signal(): AbortSignal {
+    return (this.#controller ??= new AbortController()).signal;
+  }
+
+  static abort(run: Run, reason: Error): void {
+    (run.#controller ??= new AbortController()).abort(reason);
+  }
 }
 
 /** After this much time in handlers the event loop gets a turn, so that a burst of requests does not delay probes. */
@@ -18,7 +38,7 @@ const sliceMs = 10;
 /** The handlers of the application, and their runs. */
 export class Handlers {
   readonly #byTopic = new Map<string, { readonly handler: RequestHandler }>();
-  readonly #running = new Map<RunId, Running>();
+  readonly #running = new Map<RunId, Run>();
   readonly #waiting = new Map<RunId, Request>();
   readonly #clock: Clock;
   readonly #report: (outcome: Outcome) => void;
@@ -61,8 +81,7 @@ export class Handlers {
     const running = this.#running.get(run);
     if (!running) return;
     this.#running.delete(run);
-    running.abortedBy = reason;
-    running.controller?.abort(reason);
+    Run.abort(running, reason);
   }
 
   abortAll(reason: Error): void {
@@ -79,7 +98,7 @@ export class Handlers {
         this.#spentMs = 0;
         return this.#clock.soon(() => this.#startWaiting());
       }
-      const running: Running = { controller: undefined, abortedBy: undefined };
+      const running = new Run(request.from);
       this.#waiting.delete(request.run);
       this.#running.set(request.run, running);
       const startedAt = this.#clock.now();
@@ -91,17 +110,9 @@ export class Handlers {
     this.#isScheduled = false;
   }
 
-  async #outcome({ run, from, topic, bytes }: Request, running: Running): Promise<Outcome> {
+  async #outcome({ run, topic, bytes }: Request, context: RequestContext): Promise<Outcome> {
     const handler = this.#byTopic.get(topic)?.handler;
     if (!handler) return { kind: 'handler-failed', run, failure: 'no-handler', text: '' };
-    const context: RequestContext = {
-      from,
-      get signal() {
-        running.controller ??= new AbortController();
-        if (running.abortedBy) running.controller.abort(running.abortedBy);
-        return running.controller.signal;
-      },
-    };
     try {
       const result = handler(bytes, context);
       // Bytes are copied before the next handler can reuse their buffer.

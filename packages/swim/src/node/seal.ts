@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { hash64, type ClusterId } from '@engram/kernel';
-import { findKey, keyIdBytes, usedKey, type Keyring } from './keyring.js';
+import { findKey, keyIdBytes, usedKey, type Keyring, type RingKey } from './keyring.js';
 import { NonceSource, nonceBytes, type Nonce } from './nonce-source.js';
 
 /**
@@ -67,7 +67,7 @@ export class Seal {
   /** `context` is data that both sides know. The tag covers it, but it is not sent. */
   seal(bytes: Uint8Array, context: Uint8Array): Uint8Array {
     const { key, idBytes } = usedKey(this.#keyring);
-    const sealed = Buffer.allocUnsafeSlow(sealOverheadBytes + bytes.length);
+    const sealed = Buffer.allocUnsafe(sealOverheadBytes + bytes.length);
     sealed.set(magic);
     sealed[2] = sealVersion;
     sealed.set(this.#clusterTag, clusterAt);
@@ -93,7 +93,7 @@ export class Seal {
   open(sealed: Uint8Array, context: Uint8Array): Opened {
     const refusal = this.#refusalByHeader(sealed);
     if (refusal) return { kind: 'rejected', reason: refusal };
-    const ringKey = findKey(this.#keyring, hexOf(sealed, keyIdAt, nonceAt));
+    const ringKey = this.#keyOf(sealed);
     if (!ringKey) return { kind: 'rejected', reason: 'unknown-key' };
     const header = sealed.subarray(0, sealHeaderBytes);
     const nonce = header.subarray(nonceAt);
@@ -106,12 +106,19 @@ export class Seal {
     } catch {
       return { kind: 'rejected', reason: 'not-authentic' };
     }
-    return { kind: 'opened', bytes, nonce: nonceOf(nonce) };
+    return { kind: 'opened', bytes, nonce: new ReceivedNonce(nonce) };
   }
 
   /** The nonce of a packet that was sealed here. */
   nonceOf(sealed: Uint8Array): Uint8Array {
     return sealed.slice(nonceAt, sealHeaderBytes);
+  }
+
+  /** Outside of a rotation, every packet has the key that this node uses too. */
+  #keyOf(sealed: Uint8Array): RingKey | undefined {
+    const used = usedKey(this.#keyring);
+    if (used.idBytes.every((byte, at) => byte === sealed[keyIdAt + at])) return used;
+    return findKey(this.#keyring, hexOf(sealed, keyIdAt, nonceAt));
   }
 
   #refusalByHeader(sealed: Uint8Array): SealRejection | undefined {
@@ -138,11 +145,27 @@ export function isSealed(bytes: Uint8Array): boolean {
   return bytes[0] === magic[0] && bytes[1] === magic[1];
 }
 
-function nonceOf(bytes: Uint8Array): Nonce {
-  const counter = new DataView(bytes.buffer, bytes.byteOffset + 8).getUint32(0);
-  return { sender: hexOf(bytes, 0, 8), counter, bytes: bytes.slice() };
+/** Decodes its parts on demand: datagrams need them, frames do not. */
+class ReceivedNonce implements Nonce {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes.slice();
+  }
+
+  get sender(): string {
+    return hexOf(this.bytes, 0, 8);
+  }
+
+  get counter(): number {
+    return this.bytes.subarray(8).reduce((counter, byte) => counter * 256 + byte, 0);
+  }
 }
 
+const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
 function hexOf(bytes: Uint8Array, from: number, to: number): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + from, to - from).toString('hex');
+  let hex = '';
+  for (let at = from; at < to; at++) hex += hexOfByte[bytes[at]!];
+  return hex;
 }

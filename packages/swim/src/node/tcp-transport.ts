@@ -264,7 +264,7 @@ export class TcpTransport {
 
   #write(stream: Stream, frame: Uint8Array): void {
     if (!stream.greeted) return void stream.waiting.push(frame);
-    this.#put(stream, framed(stream.conversation.seal(frame)));
+    this.#put(stream, framed(stream.conversation.seal(frame), Buffer.allocUnsafe));
   }
 
   #put(stream: Stream, bytes: Uint8Array): void {
