@@ -24,6 +24,7 @@ import { measureScatter } from './figures/scatter.js';
 import { measureStart } from './figures/start.js';
 import { measureStore } from './figures/store.js';
 import { measureStream } from './figures/stream.js';
+import { measureSwimRequests } from './figures/swim-requests.js';
 import { measureVectors } from './figures/vectors.js';
 import { describeMachine, probeMachine } from './machine.js';
 import { renderReport, type Report } from './report.js';
@@ -51,6 +52,7 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   comparison: measureComparison,
   vectors: measureVectors,
   scatter: measureScatter,
+  'swim-requests': measureSwimRequests,
   peers: measurePeers,
 };
 
