@@ -1,15 +1,14 @@
 /** Nodes lead and lock under random faults. No turn may begin while the signal of another one has not aborted. */
 import { setMaxListeners } from 'node:events';
 import { after, type Clock } from '@engram/kernel';
-import { LapseWatch } from '../../src/core/turns/lapse-watch.js';
 import { queuePrefix } from '../../src/core/turns/turn-queue.js';
 import type { Turn } from '../../src/index.js';
 import { faultKinds, randomFaults } from '../../src/testing/fault-schedule.js';
 import { Nemesis } from '../../src/testing/nemesis.js';
-import { patched } from '../../src/testing/patched.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
 import type { SweptRun } from '../../src/testing/sweep.js';
 import { PageViews } from '../page-views.js';
+import { deposeAtRandom } from './depose-at-random.js';
 import { SimulatedEngine } from './simulated-engine.js';
 
 const faultsMs = 8_000;
@@ -90,16 +89,8 @@ export async function runTurnTrial({ seed, isExternal = false, transcript = 0 }:
     })();
   }
 
-  // Safety must not depend on the failure detector, so in every second trial it deposes nodes for no reason.
   let isHasty = false;
-  const restore = patched(
-    LapseWatch.prototype,
-    'hasLapsed',
-    (right) =>
-      function (this: LapseWatch, node, now) {
-        return right.call(this, node, now) || (isHasty && random.chance(0.02));
-      },
-  );
+  const restore = deposeAtRandom(() => isHasty && random.chance(0.02));
   try {
     const voidBecause = (await cluster.run(60_000, () => cluster.nodes.every(({ isReady }) => isReady)))
       ? []
