@@ -7,8 +7,11 @@ export interface SwimCarrier {
   readonly name: string;
   readonly address: string;
   readonly members: { readonly reachable: readonly { readonly name: string }[] };
+  /** Reports every change of a member. */
   on(type: 'change', listener: () => void): () => void;
+  /** Resolves when the handler of the member has run. */
   request(member: string, bytes: Uint8Array, options: { topic: string; timeoutMs: number }): Promise<Uint8Array>;
+  /** Receives the requests of one topic. */
   handle(
     handler: (bytes: Uint8Array, about: { readonly from: string }) => void,
     options: { topic: string },
