@@ -25,6 +25,18 @@ export interface Detection {
   readonly allMs: number;
 }
 
+/** What followed from stopping one live member for a while. A suspicion counts when its subject refutes it. */
+export interface Pause {
+  readonly forMs: number;
+  readonly wasSuspected: boolean;
+  /** Whether any node reported its failure. */
+  readonly wasDeclaredDead: boolean;
+  /** Suspicions of the members that kept running. */
+  readonly othersSuspected: number;
+}
+
+/** Time after a pause for the refutation to spread, and for the probes that were under way to end. */
+const AFTER_PAUSE_MS = 2_500;
 /** Longer than any step should take. */
 const LIMIT_MS = 90_000;
 const UDP_HEADER_BYTES = 28;
@@ -35,7 +47,8 @@ export class MembershipCluster {
   readonly #places: readonly Place[];
   readonly #nodes: NodeProcess[] = [];
   #killed: string | undefined;
-  /** Reported failures of members that were not killed. */
+  #paused: { readonly name: string; wasDeclaredDead: boolean } | undefined;
+  /** Reported failures of members that were neither killed nor paused. */
   falseDeaths = 0;
 
   private constructor(kind: Kind, network: Network, places: readonly Place[]) {
@@ -112,6 +125,23 @@ export class MembershipCluster {
     return { firstMs: Math.min(...heardMs), allMs: Math.max(...heardMs) };
   }
 
+  /** Stops a node with SIGSTOP, lets it continue, and waits until every node sees it alive. */
+  async pauseOne(index: number, forMs: number): Promise<Pause> {
+    const victim = this.#nodes[index]!;
+    const paused = (this.#paused = { name: victim.name, wasDeclaredDead: false });
+    for (const node of this.#nodes) node.refutations = 0;
+    await victim.pause(forMs);
+    await pause(AFTER_PAUSE_MS);
+    await this.#whenAllAlive();
+    this.#paused = undefined;
+    return {
+      forMs,
+      wasSuspected: victim.refutations > 0,
+      wasDeclaredDead: paused.wasDeclaredDead,
+      othersSuspected: this.#nodes.reduce((sum, node) => sum + (node === victim ? 0 : node.refutations), 0),
+    };
+  }
+
   async stop(): Promise<void> {
     await Promise.all(this.#nodes.map((node) => node.kill()));
   }
@@ -123,7 +153,9 @@ export class MembershipCluster {
   }
 
   #judge({ member, state }: Sighting): void {
-    if (state === 'gone' && member !== this.#killed) this.falseDeaths += 1;
+    if (state !== 'gone' || member === this.#killed) return;
+    if (member === this.#paused?.name) this.#paused.wasDeclaredDead = true;
+    else this.falseDeaths += 1;
   }
 
   #whenAllAlive(): Promise<void> {

@@ -1,3 +1,4 @@
+import { swimPresets } from '@engram/swim';
 import { expect, test } from 'vitest';
 import { engramKind, readEngram, readSerf, serfKind } from './kinds.js';
 
@@ -25,12 +26,12 @@ test('the first node has no node to join, and only an encrypted one has a key', 
   const first = { name: 'n0', port: 1, sparePort: 2 };
   const next = { ...first, name: 'n1', seed: 1, key: 'a2V5' };
   expect(
-    serfKind('lan')
+    serfKind('lan', ['serf'])
       .command(first)
       .filter((word) => /^-(join|encrypt)/.test(word)),
   ).toEqual([]);
   expect(
-    serfKind('lan')
+    serfKind('lan', ['serf'])
       .command(next)
       .filter((word) => /^-(join|encrypt)/.test(word)),
   ).toEqual(['-join=127.0.0.1:1', '-encrypt=a2V5']);
@@ -39,6 +40,14 @@ test('the first node has no node to join, and only an encrypted one has a key', 
     port: 1,
     seed: 1,
     key: 'a2V5',
-    preset: 'fast',
+    protocol: swimPresets.fast,
   });
+});
+
+test.each([
+  ['    2026/03/01 12:46:32 [WARN] memberlist: Refuting a suspect message (from: n2)', true],
+  ['    2026/03/01 12:46:32 [WARN] memberlist: Refuting a dead message (from: n2)', true],
+  ['    2026/03/01 12:46:32 [INFO] memberlist: Suspect n1 has failed, no acks received', false],
+])('whether the line %j of Serf is a refutation: %s', (line, isRefutation) => {
+  expect(serfKind('lan', ['serf']).isRefutation(line)).toBe(isRefutation);
 });

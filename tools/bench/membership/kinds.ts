@@ -1,5 +1,7 @@
 /** The measured implementations: how to start a node of each, and how to parse its output. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
+import type { Network } from './network.js';
+import { profiles, type Profile } from './profiles.js';
 
 /** A change that one node has reported. */
 export interface Sighting {
@@ -23,29 +25,32 @@ export interface Kind {
   readonly profile: string;
   command(place: Place): readonly string[];
   read(line: string): Sighting | undefined;
+  /** Whether the node says that it was suspected or declared dead, and has objected. */
+  isRefutation(line: string): boolean;
 }
 
 /** @param script the node's script, next to a `node_modules` with the build */
-export function engramKind(preset: 'lan' | 'fast', script: string): Kind {
+export function engramKind(profile: Profile, script: string): Kind {
   return {
     name: 'engram',
-    profile: preset,
+    profile,
     command: ({ name, port, seed, key }) => [
       process.execPath,
       script,
-      JSON.stringify({ name, port, seed, key, preset }),
+      JSON.stringify({ name, port, seed, key, protocol: profiles[profile] }),
     ],
     read: readEngram,
+    isRefutation: (line) => line === 'refuted',
   };
 }
 
-/** Serf has no profile as fast as `fast`. Its fastest is `local`, which probes once a second, as `lan` does. */
-export function serfKind(profile: 'lan' | 'local'): Kind {
+/** @param serf from `serfCommand` */
+export function serfKind(profile: 'lan' | 'local', serf: readonly string[]): Kind {
   return {
     name: 'serf',
     profile,
     command: ({ name, port, sparePort, seed, key }) => [
-      'serf',
+      ...serf,
       'agent',
       `-node=${name}`,
       `-bind=127.0.0.1:${port}`,
@@ -55,6 +60,7 @@ export function serfKind(profile: 'lan' | 'local'): Kind {
       ...(key === undefined ? [] : [`-encrypt=${key}`]),
     ],
     read: readSerf,
+    isRefutation: (line) => /memberlist: Refuting a (suspect|dead) message/.test(line),
   };
 }
 
@@ -78,10 +84,16 @@ export function readSerf(line: string): Sighting | undefined {
   return member === undefined ? undefined : { member, state: event === 'Join' ? 'alive' : 'gone' };
 }
 
-/** The version of the installed Serf, or undefined. Debian's package reports it more precisely than the binary. */
-export function serfVersion(): string | undefined {
-  if (spawnSync('serf', ['version']).status !== 0) return undefined;
+/** The command that runs the installed Serf with nothing of the user's environment. Undefined without Serf. */
+export function serfCommand(home: string): readonly string[] | undefined {
+  const found = spawnSync('which', ['serf'], { encoding: 'utf8' });
+  return found.status === 0 ? ['env', '-i', `HOME=${home}`, found.stdout.trim()] : undefined;
+}
+
+/** Debian's package reports the version more precisely than the binary. */
+export function serfVersion(serf: readonly string[], network: Network): string {
   const packaged = spawnSync('dpkg-query', ['-W', '-f', '${Version}', 'serf'], { encoding: 'utf8' });
   if (packaged.status === 0 && packaged.stdout !== '') return packaged.stdout;
-  return execFileSync('serf', ['version'], { encoding: 'utf8' }).split('\n')[0]!.trim();
+  const [command, ...args] = network.inside([...serf, 'version']);
+  return spawnSync(command!, args, { encoding: 'utf8' }).stdout.split('\n')[0]!.trim();
 }

@@ -1,10 +1,12 @@
 /**
  * Measures membership between real processes on loopback, next to Serf in the same run: `npm run bench:membership`.
  *
- * `--nodes 8,32`, `--presets lan,fast`, `--kills 5` for each cluster without encryption, `--idle 20` seconds,
- * `--quick` for 4 nodes, one kill and short waits, `--json` for programs, `--stale` to allow a build older than the
- * sources. The build is measured. On Linux as root, the nodes get their own network namespace, in which packets are
- * counted.
+ * All clusters run at the same time, with equal settings, and meet the same kills and pauses. The build is measured. On
+ * Linux as root, each cluster gets its own network namespace, in which all packets are counted, UDP and TCP.
+ *
+ * `--nodes 8,32`, `--profiles lan` (or `local`, `fast`), `--idle 60` seconds, `--kills 8`, `--pauses 3,4.5` seconds,
+ * `--rounds 6` of these pauses, `--encrypted`, `--quick` for 4 nodes and short waits, `--json` for programs, `--stale`
+ * to allow a build older than the sources.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
@@ -15,17 +17,22 @@ import { Random } from '@engram/kernel';
 import { complaintAboutBuild } from '../build-check.js';
 import { describeMachine } from '../machine.js';
 import { snapshotBuild } from './build-snapshot.js';
-import { MembershipCluster, type Detection } from './cluster.js';
-import { engramKind, serfKind, serfVersion, type Kind } from './kinds.js';
+import { MembershipCluster, type Detection, type Pause } from './cluster.js';
+import { engramKind, serfCommand, serfKind, serfVersion, type Kind } from './kinds.js';
 import { openNetwork, type Network } from './network.js';
-import { renderMembership, serfProfiles, type Row } from './report.js';
+import { profiles, type Profile } from './profiles.js';
+import { renderMembership, type Row } from './report.js';
 
 const { values } = parseArgs({
   options: {
     nodes: { type: 'string', default: '8,32' },
-    presets: { type: 'string', default: 'lan,fast' },
-    kills: { type: 'string', default: '5' },
-    idle: { type: 'string', default: '20' },
+    profiles: { type: 'string', default: 'lan' },
+    kills: { type: 'string', default: '8' },
+    pauses: { type: 'string', default: '3,4.5' },
+    rounds: { type: 'string', default: '6' },
+    // Two intervals of Serf's full sync.
+    idle: { type: 'string', default: '60' },
+    encrypted: { type: 'boolean', default: false },
     seed: { type: 'string', default: '1' },
     quick: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
@@ -36,7 +43,9 @@ const { values } = parseArgs({
 /** Time limit of the whole run, whatever hangs. */
 const HARD_LIMIT_MS = 45 * 60_000;
 const counts = values.quick ? [4] : values.nodes.split(',').map(Number);
-const presets = values.presets.split(',');
+const chosen = values.profiles.split(',') as Profile[];
+const pausesMs = values.pauses.split(',').map((seconds) => Math.round(1_000 * Number(seconds)));
+const rounds = values.quick ? 1 : Number(values.rounds);
 const kills = values.quick ? 1 : Number(values.kills);
 const idleMs = values.quick ? 5_000 : 1_000 * Number(values.idle);
 /** Pause after the start, until its traffic has ended. */
@@ -45,18 +54,16 @@ const settleMs = values.quick ? 2_000 : 8_000;
  * Pause between the return of a member and the next kill. Up to a second is added at random, so that kills occur in
  * every phase of the protocol.
  */
-const betweenKillsMs = values.quick ? 1_000 : 4_000;
-const random = Random.fromSeed(values.seed);
+const betweenKillsMs = values.quick ? 1_000 : 2_500;
 
 function complaint(): string | undefined {
-  if (
-    [...counts, kills, idleMs].some((value) => !Number.isSafeInteger(value) || value < 0) ||
-    counts.some((count) => count < 2)
-  )
-    return 'Counts, kills and seconds are whole numbers, and a cluster has two nodes at least.';
-  const unknown = presets.filter((preset) => !(preset in serfProfiles));
+  if (![...counts, ...pausesMs, kills, rounds, idleMs].every((value) => Number.isSafeInteger(value) && value >= 0))
+    return 'Counts are whole numbers, and no count or time is negative.';
+  if (counts.some((count) => count < 2) || idleMs === 0)
+    return 'A cluster has two nodes at least, and is idle for more than 0 seconds.';
+  const unknown = chosen.filter((profile) => !Object.hasOwn(profiles, profile));
   if (unknown.length > 0)
-    return `No such preset: ${unknown.join(', ')}. Presets: ${Object.keys(serfProfiles).join(', ')}.`;
+    return `No such profile: ${unknown.join(', ')}. Profiles: ${Object.keys(profiles).join(', ')}.`;
   return values.stale ? undefined : complaintAboutBuild(['packages/swim']);
 }
 
@@ -69,13 +76,17 @@ if (complained !== undefined) {
 const progress = (text: string): void => console.error(`… ${text}`);
 const scratch = mkdtempSync(join(tmpdir(), 'engram-membership-'));
 const script = snapshotBuild(scratch);
-const serf = serfVersion();
-const network = await openNetwork();
-let running: MembershipCluster | undefined;
+const serf = serfCommand(scratch);
+const kinds = chosen.flatMap((profile) => [
+  engramKind(profile, script),
+  ...(serf === undefined || profile === 'fast' ? [] : [serfKind(profile, serf)]),
+]);
+const networks: Network[] = [];
+const running: { readonly kind: Kind; readonly nodes: number; readonly cluster: MembershipCluster }[] = [];
 
 async function endEverything(): Promise<void> {
-  await running?.stop();
-  network.close();
+  await Promise.all(running.map(({ cluster }) => cluster.stop()));
+  for (const network of networks) network.close();
   rmSync(scratch, { recursive: true, force: true });
 }
 
@@ -87,64 +98,73 @@ async function giveUp(why: string): Promise<void> {
 setTimeout(() => void giveUp(`Given up after ${HARD_LIMIT_MS / 60_000} minutes.`), HARD_LIMIT_MS).unref();
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void giveUp(`Ended by ${signal}.`));
 
-async function measure(kind: Kind, nodes: number, encrypted: boolean, on: Network): Promise<Row> {
-  const what = `${kind.name} ${kind.profile}, ${nodes} nodes${encrypted ? ', encrypted' : ''}`;
-  progress(`${what}: starting`);
-  running = await MembershipCluster.start(kind, nodes, encrypted, on);
-  await pause(settleMs);
-  progress(`${what}: idle for ${idleMs / 1_000} s`);
-  const idle = await running.idle(idleMs);
+async function measure({ kind, nodes, cluster }: (typeof running)[number]): Promise<Row> {
+  const what = `${kind.name} ${kind.profile}, ${nodes} nodes`;
+  // Clusters of one size draw the same victims and delays.
+  const random = Random.fromSeed(values.seed);
+  const idle = await cluster.idle(idleMs);
   const loadIdle = loadavg()[0]!;
   const detections: Detection[] = [];
-  // Encryption changes the size of a packet, not the time to detect a failure. So only unencrypted clusters have kills.
-  for (let kill = 1; !encrypted && kill <= kills; kill += 1) {
+  for (let kill = 1; kill <= kills; kill += 1) {
     await pause(betweenKillsMs + random.below(1_000));
-    const detection = await running.killOne(1 + random.below(nodes - 1));
+    const detection = await cluster.killOne(1 + random.below(nodes - 1));
     progress(
       `${what}: kill ${kill} of ${kills}: first ${(detection.firstMs / 1_000).toFixed(2)} s, all ${(detection.allMs / 1_000).toFixed(2)} s`,
     );
     detections.push(detection);
   }
-  const row: Row = {
+  const loadKills = loadavg()[0]!;
+  await pause(betweenKillsMs);
+  const pauses: Pause[] = [];
+  for (let round = 1; round <= rounds; round += 1) {
+    progress(`${what}: pauses, round ${round} of ${rounds}`);
+    for (const forMs of pausesMs) {
+      await pause(random.below(1_000));
+      // In turn, so that a member has recovered its local health before its next pause.
+      pauses.push(await cluster.pauseOne(pauses.length % nodes, forMs));
+    }
+  }
+  return {
     kind: kind.name,
     profile: kind.profile,
     nodes,
-    encrypted,
+    encrypted: values.encrypted,
     idle,
     detections,
-    falseDeaths: running.falseDeaths,
-    loadAverage: { idle: loadIdle, kills: loadavg()[0]! },
+    pauses,
+    falseDeaths: cluster.falseDeaths,
+    loadAverage: { idle: loadIdle, kills: loadKills },
   };
-  await running.stop();
-  running = undefined;
-  return row;
 }
 
 try {
-  const rows: Row[] = [];
   for (const nodes of counts) {
-    for (const encrypted of [false, true]) {
-      for (const preset of presets) {
-        rows.push(await measure(engramKind(preset as 'lan' | 'fast', script), nodes, encrypted, network));
-        if (serf !== undefined) rows.push(await measure(serfKind(serfProfiles[preset]!), nodes, encrypted, network));
-      }
+    for (const kind of kinds) {
+      progress(`${kind.name} ${kind.profile}, ${nodes} nodes: starting`);
+      networks.push(await openNetwork());
+      running.push({
+        kind,
+        nodes,
+        cluster: await MembershipCluster.start(kind, nodes, values.encrypted, networks.at(-1)!),
+      });
     }
   }
+  await pause(settleMs);
+  progress(`idle for ${idleMs / 1_000} s`);
+  const rows = await Promise.all(running.map(measure));
+  const network = networks[0]!;
   const notes = [
     ...(serf === undefined
       ? ['Serf is not on the PATH, so engram is measured alone. To compare them, install the Debian package `serf`.']
-      : []),
+      : ['Serf’s acks carry network coordinates, which its agent cannot switch off.']),
     network.uncounted === undefined
-      ? '`idle B/s` is per node, counted by the network with IP headers; `metered` is the library’s own count with 28 bytes for each datagram.'
+      ? '`idle B/s` is per node, UDP and TCP, counted by the network with IP headers; `metered` is the library’s own count with 28 bytes for each datagram.'
       : `Bytes were not counted, because ${network.uncounted}; what is metered is by the library itself, with 28 bytes for each datagram.`,
-    ...(serf === undefined || !presets.includes('fast')
-      ? []
-      : ['Serf has no profile as fast as `fast`: `local` probes once a second.']),
   ];
   const report = {
     format: 1 as const,
     machine: describeMachine(),
-    ...(serf !== undefined && { serf }),
+    ...(serf !== undefined && { serf: serfVersion(serf, network) }),
     idleSeconds: idleMs / 1_000,
     rows,
     notes,

@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { SwimMetrics } from '@engram/swim';
 import type { Kind, Sighting } from './kinds.js';
 
@@ -13,6 +14,8 @@ export class NodeProcess {
   readonly #tail: string[] = [];
   #answer: ((metrics: SwimMetrics) => void) | undefined;
   #ended = false;
+  /** How often the node has objected to a suspicion or to its death. */
+  refutations = 0;
 
   constructor(
     name: string,
@@ -32,6 +35,7 @@ export class NodeProcess {
       this.#tail.push(line);
       if (this.#tail.length > 20) this.#tail.shift();
       if (line.startsWith('metrics ')) return this.#answer?.(JSON.parse(line.slice('metrics '.length)) as SwimMetrics);
+      if (kind.isRefutation(line)) this.refutations += 1;
       const sighting = kind.read(line);
       if (sighting === undefined) return;
       this.#last.set(sighting.member, { state: sighting.state, atMs: performance.now() });
@@ -68,6 +72,13 @@ export class NodeProcess {
 
   tail(): string {
     return `── ${this.name}, pid ${this.pid}\n${this.#tail.join('\n')}`;
+  }
+
+  /** Stops the process for a while, as a long garbage collection or a frozen virtual machine does. */
+  async pause(forMs: number): Promise<void> {
+    this.#child.kill('SIGSTOP');
+    await sleep(forMs);
+    this.#child.kill('SIGCONT');
   }
 
   async kill(): Promise<void> {

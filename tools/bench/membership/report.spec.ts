@@ -7,6 +7,7 @@ const row = (kind: 'engram' | 'serf', profile: string, scale: number, changes: P
   profile,
   nodes: 8,
   encrypted: false,
+  pauses: [],
   falseDeaths: 0,
   loadAverage: { idle: 0.5, kills: 1.25 },
   idle: {
@@ -19,16 +20,16 @@ const row = (kind: 'engram' | 'serf', profile: string, scale: number, changes: P
   ...changes,
 });
 
-test('a row is compared with the row of Serf with as many nodes, the nearest profile and the same encryption', () => {
+test('a row is compared with the row of Serf with as many nodes, the same profile and the same encryption', () => {
   const rows = [
-    row('engram', 'fast', 1),
+    row('engram', 'local', 1),
     row('serf', 'lan', 9),
     row('serf', 'local', 4, { encrypted: true }),
     row('serf', 'local', 2, { nodes: 32 }),
     row('serf', 'local', 2),
   ];
   expect(ratios(rows)).toEqual([
-    'engram fast ÷ serf local, 8 nodes: first observer p50 0.50 · all observers p50 0.50 · idle bytes 0.50 · CPU 0.50 · resident 0.50',
+    'engram local ÷ serf local, 8 nodes: first observer p50 0.50 · all observers p50 0.50 · idle bytes 0.50 · CPU 0.50 · resident 0.50',
   ]);
 });
 
@@ -62,6 +63,22 @@ test('without Serf there is a table, but no ratio', () => {
     'engram lan      8      3     2.00 s  3.00 s   2.20 s  3.30 s       100       99  0.20 %    16 MiB             0          0.5, 1.3',
     '',
     'a note',
+  ]);
+});
+
+test('pauses are counted by their length', () => {
+  const harmless = { forMs: 3_000, wasSuspected: false, wasDeclaredDead: false, othersSuspected: 0 };
+  const pauses = [
+    harmless,
+    { forMs: 5_000, wasSuspected: true, wasDeclaredDead: true, othersSuspected: 2 },
+    { ...harmless, wasSuspected: true },
+  ];
+  const machine = { cores: 2, memoryGiB: 4, platform: 'linux x64', node: 'v20' };
+  const rows = [row('serf', 'lan', 1, { pauses })];
+  expect(renderMembership({ format: 1, machine, idleSeconds: 20, rows, notes: [] }).split('\n').slice(5, 8)).toEqual([
+    '          nodes  paused for  pauses  suspected  declared dead  others suspected',
+    'serf lan      8      3.00 s       2          1              0                 0',
+    'serf lan      8      5.00 s       1          1              1                 2',
   ]);
 });
 

@@ -1,6 +1,6 @@
 import type { Machine } from '../machine.js';
 import { median } from '../ratio.js';
-import type { Detection, Idle } from './cluster.js';
+import type { Detection, Idle, Pause } from './cluster.js';
 
 /** The measurements of one cluster of one implementation. */
 export interface Row {
@@ -11,6 +11,7 @@ export interface Row {
   readonly idle: Idle;
   /** Empty if no node was killed. */
   readonly detections: readonly Detection[];
+  readonly pauses: readonly Pause[];
   readonly falseDeaths: number;
   /** Load average of the last minute, after the idle period and after the kills. Other programs affect all figures. */
   readonly loadAverage: { readonly idle: number; readonly kills: number };
@@ -26,9 +27,6 @@ export interface MembershipReport {
   readonly rows: readonly Row[];
   readonly notes: readonly string[];
 }
-
-/** The profile of Serf that is nearest to each preset. */
-export const serfProfiles: Readonly<Record<string, 'lan' | 'local'>> = { lan: 'lan', fast: 'local' };
 
 export function renderMembership({ machine, serf, idleSeconds, rows, notes }: MembershipReport): string {
   return [
@@ -53,6 +51,7 @@ export function renderMembership({ machine, serf, idleSeconds, rows, notes }: Me
       ...rows.map(rowCells),
     ]),
     '',
+    ...pauseTable(rows),
     ...ratios(rows),
     ...notes,
   ].join('\n');
@@ -77,13 +76,26 @@ function rowCells({ kind, profile, nodes, encrypted, idle, detections, falseDeat
   ];
 }
 
-/** Compares each row of engram with the row of Serf with as many nodes, the nearest profile and the same encryption. */
+function pauseTable(rows: readonly Row[]): string[] {
+  const cells = rows.flatMap(({ kind, profile, nodes, pauses }) =>
+    [...new Set(pauses.map(({ forMs }) => forMs))].map((forMs) => {
+      const these = pauses.filter((pause) => pause.forMs === forMs);
+      const sum = (field: keyof Pause): string => `${these.reduce((all, pause) => all + Number(pause[field]), 0)}`;
+      const counts = [`${these.length}`, sum('wasSuspected'), sum('wasDeclaredDead'), sum('othersSuspected')];
+      return [`${kind} ${profile}`, `${nodes}`, seconds(forMs), ...counts];
+    }),
+  );
+  const head = ['', 'nodes', 'paused for', 'pauses', 'suspected', 'declared dead', 'others suspected'];
+  return cells.length === 0 ? [] : [...table([head, ...cells]), ''];
+}
+
+/** Compares each row of engram with the row of Serf with as many nodes, the same profile and the same encryption. */
 export function ratios(rows: readonly Row[]): string[] {
   return rows.flatMap((row) => {
     if (row.kind !== 'engram') return [];
     const other = rows.find(
       ({ kind, profile, nodes, encrypted }) =>
-        kind === 'serf' && profile === serfProfiles[row.profile] && nodes === row.nodes && encrypted === row.encrypted,
+        kind === 'serf' && profile === row.profile && nodes === row.nodes && encrypted === row.encrypted,
     );
     if (other === undefined) return [];
     const parts = [

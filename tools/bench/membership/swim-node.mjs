@@ -2,16 +2,17 @@
 import { createInterface } from 'node:readline';
 import { createSwim, Keyring } from '@engram/swim';
 
-const { name, port, seed, key, preset } = JSON.parse(process.argv[2]);
+const { name, port, seed, key, protocol } = JSON.parse(process.argv[2]);
 const node = await createSwim({
   cluster: 'bench',
   name,
-  preset,
+  protocol,
   bind: `127.0.0.1:${port}`,
   seeds: seed === undefined ? [] : [`127.0.0.1:${seed}`],
   ...(key !== undefined && { keyring: new Keyring(key) }),
 });
 node.on('change', ({ type, member }) => console.log(`change ${type} ${member.name}`));
+node.on('refuted', () => console.log('refuted'));
 await node.join();
 
 createInterface(process.stdin)
