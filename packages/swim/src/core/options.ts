@@ -121,8 +121,8 @@ export type ResolvedSwimOptions = Required<SwimOptions>;
 export type SwimPreset = 'fast' | 'lan' | 'wan';
 
 /**
- * `fast`: a few machines close to each other; all members know of a death within three seconds. `lan`: one data
- * centre. `wan`: across data centres.
+ * `fast`: a few machines close to each other; all members know of a killed process within three seconds. `lan`: one
+ * data centre. `wan`: across data centres.
  */
 export const swimPresets: Readonly<Record<SwimPreset, SwimOptions>> = {
   fast: {

@@ -18,6 +18,8 @@ interface Probe {
   askAt: Instant | undefined;
   readonly relays: Set<NodeId>;
   readonly nacks: Set<NodeId>;
+  /** The probe by stream ended without an answer. The stream to a paused process stays open. */
+  hasStreamFailed: boolean;
 }
 
 /** A member that did not answer. */
@@ -110,9 +112,10 @@ export class Prober {
       outcome: 'failed',
       rttMs: msBetween(probe.sentAt, now),
     });
-    // The silence began with the ping, unless this node itself was slow.
+    // A member that may only be paused gets the whole suspicion to refute. If its stream failed, the silence counts from
+    // the ping, unless this node itself was slow.
     const wasPunctual = msBetween(probe.sentAt, now) <= 1.1 * options.periodMs;
-    return { id: probe.id, since: wasPunctual ? probe.sentAt : now };
+    return { id: probe.id, since: probe.hasStreamFailed && wasPunctual ? probe.sentAt : now };
   }
 
   beginPeriod(now: Instant): void {
@@ -130,6 +133,7 @@ export class Prober {
       askAt: plusMs(now, health.stretch(options.timeoutMs)),
       relays: new Set(),
       nacks: new Set(),
+      hasStreamFailed: false,
     };
     stats.probes++;
     const accusation = this.#accusationOf(id, now);
@@ -191,6 +195,10 @@ export class Prober {
     this.#wantedPing = { id, seq };
     const { address } = this.#roster.known(id).member;
     this.#writer.sendWithNews(address, [this.#writer.ping(seq, id), ...this.#accusationOf(id, now)]);
+  }
+
+  streamFailed(seq: number): void {
+    if (this.#probe?.seq === seq) this.#probe.hasStreamFailed = true;
   }
 
   nacked(seq: number, from: NodeId): void {

@@ -433,6 +433,22 @@ describe('suspicion', () => {
     expect(changes(bench.runWellMs(1, ['b']))).toEqual(['member-dead b']);
   });
 
+  test.each([
+    ['from the ping if the connection is refused', true, 4_000],
+    ['from the end of the probe if the member may be paused', false, 5_000],
+  ])('counts %s', (_, isRefused, expectedMs) => {
+    const bench = CoreHarness.joined(['b'], quiet);
+    const at: Record<string, number> = {};
+    for (let ms = 0; ms < 8_000; ms++)
+      for (const effect of bench.runMs(1)) {
+        at[effect.kind] ??= ms;
+        if (effect.kind === 'open-stream' && isRefused)
+          bench.dispatch({ kind: 'stream-closed', stream: effect.stream, reason: 'refused' });
+      }
+    const pingAt = at['open-stream']! - 500;
+    expect(at['member-dead']! - pingAt).toBe(expectedMs);
+  });
+
   test('repeated by one accuser is not confirmed', () => {
     const bench = CoreHarness.joined(others, quiet);
     for (let i = 0; i < 5; i++) bench.datagram(identity('c'), claim('b', 'suspect', { by: id('c') }));

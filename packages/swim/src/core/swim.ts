@@ -710,8 +710,9 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'namesake':
       case 'namesake-metadata':
         return this.#inquiry.over(conversation, reason);
-      // A probe has other ways to succeed, and metadata is pulled again later.
       case 'probe':
+        return this.#prober.streamFailed(conversation.seq);
+      // Metadata is pulled again later.
       case 'metadata':
         return;
       default:
