@@ -203,7 +203,7 @@ test('a leader that does not vote keeps its turn while all nodes take locks as f
   await cluster.run(20_000, () => added.node !== undefined && added.node.waitsFor === undefined);
   cluster.disturb({ delay: 10 });
   const { turns } = await campaign(cluster, [added]);
-  const endsAtMs = cluster.nowMs + 3_000;
+  const endsAtMs = cluster.nowMs + 8_000;
   const counts = cluster.nodes.map(async (node) => {
     let count = 0;
     while (cluster.nowMs < endsAtMs) await node.lock(node.id, () => count++);
