@@ -17,6 +17,7 @@ import { measureNodes } from './figures/nodes.js';
 import { measurePeers } from './figures/peers.js';
 import { measureComparison } from './figures/comparison.js';
 import { measurePatterns } from './figures/patterns.js';
+import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
 import { measureRecall } from './figures/recall.js';
 import { measureRest } from './figures/rest.js';
@@ -49,6 +50,7 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   rest: measureRest,
   'longest-turn': measureLongestTurn,
   patterns: measurePatterns,
+  'patterns-restart': measurePatternsRestart,
   comparison: measureComparison,
   vectors: measureVectors,
   scatter: measureScatter,

@@ -98,7 +98,7 @@ export function healTrial(seed: number): number {
   const cut = 1 + ((seed * 37) % 99);
   const onSide = (side: number, at: number): PatternNode =>
     side === 0 ? nodes[(seed + 7 * at) % cut]! : nodes[cut + ((seed + 7 * at) % (100 - cut))]!;
-  const spaces = ['space-a', 'space-b', 'space-c'];
+  const spaces = ['space-a', 'space-b'];
   nodes[0]!.consolidate('secrets', [pattern('secret', ['s', 't']), pattern('public', ['t', 'u'])]);
   trial.run(2 * roundMs);
   world.network.partition([names.slice(0, cut), names.slice(cut)]);

@@ -108,7 +108,7 @@ export const metricDefinitions = {
   },
   engram_consolidation_runs_total: {
     type: 'counter',
-    help: 'How often this node has brought patterns up to date (consolidation.interval_ms). Only spaces whose patterns somebody has asked for have any.',
+    help: 'How often this node has brought patterns up to date in the background: at consolidation.interval_ms, and after a restart or failover. Only spaces whose patterns somebody has asked for have any.',
   },
   engram_consolidation_last_run_seconds: { type: 'gauge', help: 'How long the last of these runs took.' },
   engram_consolidation_last_success_timestamp_seconds: {
@@ -117,7 +117,7 @@ export const metricDefinitions = {
   },
   engram_consolidation_patterns: {
     type: 'gauge',
-    help: 'Patterns that this node keeps up to date, all spaces together.',
+    help: 'Patterns that this node keeps up to date, all spaces together. Those gossiped by other nodes are not counted.',
   },
   engram_provisional_writes: {
     type: 'gauge',

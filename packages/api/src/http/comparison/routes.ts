@@ -81,7 +81,8 @@ export function routes(server: HttpServer, { operator, placement, engine }: Rout
           operationId,
           tags,
           summary: 'Compare all replicas now',
-          description: 'Those that were equal too. `/api/v1/cluster/convergence` says when it is done.',
+          description:
+            'Those that were equal too. `/api/v1/cluster/convergence` says when it is done. Patterns are gossiped separately, in every round.',
           response: { 202: ref(schemas.Convergence) },
         },
       },

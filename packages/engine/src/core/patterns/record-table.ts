@@ -8,6 +8,8 @@ export interface RecordTableOptions {
   readonly wallClockMs: () => number;
   /** A record was added, changed or removed. */
   readonly onChanged?: (space: SpaceId) => void;
+  /** A record had patterns of forgotten memories, which other nodes may still have. */
+  readonly onScrubbed?: () => void;
   /** @default 10000 */
   readonly spacesMax?: number;
   /** @default 32 MiB */
@@ -27,7 +29,13 @@ export class RecordTable {
   #bytes = 0;
 
   constructor(options: RecordTableOptions) {
-    this.#options = { spacesMax: 10_000, bytesMax: 32 * 2 ** 20, onChanged: () => undefined, ...options };
+    this.#options = {
+      spacesMax: 10_000,
+      bytesMax: 32 * 2 ** 20,
+      onChanged: () => undefined,
+      onScrubbed: () => undefined,
+      ...options,
+    };
   }
 
   get size(): number {
@@ -99,7 +107,9 @@ export class RecordTable {
   }
 
   #scrubbed(space: SpaceId, record: ConsolidationRecord): ConsolidationRecord {
-    return record.scrubbed((id) => this.#options.isForgotten(space, id));
+    const scrubbed = record.scrubbed((id) => this.#options.isForgotten(space, id));
+    if (scrubbed !== record) this.#options.onScrubbed();
+    return scrubbed;
   }
 
   #set(space: SpaceId, record: ConsolidationRecord): void {

@@ -92,7 +92,12 @@ export class Consolidator {
     this.#parts = parts;
     this.#basis = store.patternBasis;
     const { isForgotten } = this.#basis;
-    this.records = new RecordTable({ isForgotten, wallClockMs, onChanged: (space) => this.#changed(space) });
+    this.records = new RecordTable({
+      isForgotten,
+      wallClockMs,
+      onChanged: (space) => this.#changed(space),
+      onScrubbed: () => (this.#hasForgotten = true),
+    });
     this.#files = new RecordFiles({ directory, files, records: this.records, log });
   }
 

@@ -459,7 +459,10 @@ export interface ListPatternsRequest {
   limit?:
     | number
     | undefined;
-  /** Waits for current patterns, even if the node must read the whole space first. Absent means false. */
+  /**
+   * Waits for current patterns, even if the node must read the whole space first. Without it, a node that is still reading
+   * a large space after a restart or failover answers with earlier ones.
+   */
   current?: boolean | undefined;
 }
 
