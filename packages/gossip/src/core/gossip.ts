@@ -350,10 +350,17 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     keys: readonly string[],
     wanted: Extract<Part, { kind: 'records' }>['wanted'],
   ): readonly Part[] {
-    const records = keys.flatMap((key): [string, string][] => {
+    const { messageBytesMax } = this.#options;
+    const records: [string, string][] = [];
+    let bytes = 0;
+    for (const key of keys) {
+      // Further records would not fit into the messages of this event.
+      if (bytes > messagesMax * messageBytesMax) break;
       const json = this.#jsonOf(tree, key);
-      return json === undefined ? [] : [[key, json]];
-    });
+      if (json === undefined) continue;
+      records.push([key, json]);
+      bytes += Math.min(messageBytesMax, key.length + json.length + partBytesBeside);
+    }
     if (wanted.length > 0)
       return [{ kind: 'records', tree, records: records.slice(0, 1), wanted }, ...each(tree, records.slice(1))];
     return each(tree, records);

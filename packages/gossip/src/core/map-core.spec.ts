@@ -85,3 +85,20 @@ test('the pushes of a merge that never settles come to an end', () => {
   world.world.runFor(1_000);
   expect(world.pushes).toBeLessThan(100);
 });
+
+test('a comparison during a burst does not fetch what the pushes bring', () => {
+  const world = new MapWorld({ seed: 1, nodes: 2 });
+  const [a, b] = world.processes;
+  let sent = 0;
+  for (let key = 1; key <= 5_000; key++) a!.set(`key ${key}`, 1);
+  world.msUntilAllHave('key 1', 1);
+  b!.driver.dispatch({ kind: 'peers', peers: ['n0'], compared: [] });
+  b!.driver.dispatch({ kind: 'peers', peers: ['n0'], compared: ['n0'] });
+  const pushes = world.pushes;
+  world.loses = (from) => {
+    if (from === 0) sent += 1;
+    return false;
+  };
+  expect(world.msUntilAllHave('key 5000', 1)).toBeLessThan(1_000);
+  expect(sent - (world.pushes - pushes)).toBe(1);
+});

@@ -3,7 +3,7 @@ import { decodeMessage, encodePart, type Part } from './gossip-messages.js';
 import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions, type GossipRecords } from './gossip.js';
 import { isMapTree, mapTrees } from './map-records.js';
 import { routeOf, type Route } from './push-messages.js';
-import { PushQueue, type RecordId } from './push-queue.js';
+import { PushQueue, recordsPerPushMax, type RecordId } from './push-queue.js';
 
 export type MapEvent =
   /** A record was written by this process, or read from its disk. */
@@ -33,6 +33,12 @@ const callersMax = 256;
 const repairsPushedMax = 32;
 /** The silence after which an unfinished comparison begins again. */
 const followUpMs = 100;
+/** Bounds the turn that handles a message of a comparison: a few hundred small records. */
+const comparisonBytesMax = 8_000;
+/** A burst is over when no full push has arrived for this long. */
+const burstGapMs = 250;
+/** A burst holds up comparisons for at most this long, so that endless writes do not prevent repairs. */
+const burstMaxMs = 5_000;
 
 /** Keeps a shared map equal to those of its peers: pushes changes at once, and repairs the rest by comparisons. */
 export class MapCore implements Core<MapEvent, MapEffect> {
@@ -49,13 +55,17 @@ export class MapCore implements Core<MapEvent, MapEffect> {
    */
   #mayFollowUp = new Set<string>();
   readonly #followUps = new Map<string, Instant>();
+  #burst: { readonly since: Instant; readonly until: Instant } | undefined;
   #awaitsTurn = false;
   #effects: MapEffect[] = [];
 
   /** @param self The name of this process in the peer lists of others. */
   constructor(self: string, records: GossipRecords<unknown>, random: Random, options: GossipOptions = {}) {
     this.#records = records;
-    this.#comparison = new GossipCore(mapTrees, records, random, options);
+    this.#comparison = new GossipCore(mapTrees, records, random, {
+      ...options,
+      messageBytesMax: Math.min(options.messageBytesMax ?? Infinity, comparisonBytesMax),
+    });
     this.#queue = new PushQueue(self, options.messageBytesMax ?? 60_000, ({ tree, key }) =>
       encodePart({ kind: 'records', tree, records: [[key, canonicalJson(records.get(tree, key))]], wanted: [] }),
     );
@@ -140,6 +150,8 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     if (this.#queue.heardFrom(from)) this.#awaitTurn();
     if (routeOf(parts[0])) return this.#receivedPush(from, parts, now);
     if (parts[0]?.kind === 'root') this.#calledBy(from);
+    // A comparison would fetch what the next pushes bring. The process that began it tries again.
+    if (this.#burst && now < this.#burst.until && now < plusMs(this.#burst.since, burstMaxMs)) return;
 
     const effects = this.#compare({ kind: 'received', from, bytes }, now);
     const records = effects.flatMap((effect) =>
@@ -178,6 +190,10 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   }
 
   #receivedPush(from: string, parts: readonly Part[], now: Instant): void {
+    if (parts.length > recordsPerPushMax) {
+      const since = this.#burst && now < this.#burst.until ? this.#burst.since : now;
+      this.#burst = { since, until: plusMs(now, burstGapMs) };
+    }
     const groups: { readonly route: Route; readonly news: RecordId[] }[] = [];
     for (const part of parts) {
       const route = routeOf(part);

@@ -35,7 +35,7 @@ interface Peer {
 }
 
 /** Bounds the turn in which the receiver merges a push. */
-const recordsPerPushMax = 256;
+export const recordsPerPushMax = 256;
 const entriesMax = 32_768;
 const keptPartBytesMax = 256;
 /** The pause after each failure in a row. After the last, what is queued for the peer is left to the comparison. */

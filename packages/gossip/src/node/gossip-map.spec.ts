@@ -91,3 +91,17 @@ test('a value that the class cannot read is reported, and not stored', async () 
   await until(() => expect(reports).toEqual(['its record key was refused: no number']));
   expect(a!.size).toBe(0);
 });
+
+test('a map that catches up merges a few hundred records in a turn', async () => {
+  const full = await openSharedMap<number>(Math.max);
+  for (let key = 0; key < 3_000; key++) full.set(`key ${key}`, 1);
+  const empty = await openSharedMap<number>(Math.max, { peers: [full.address] });
+  maps.push(full, empty);
+  let most = 0;
+  while (empty.size < 3_000) {
+    const before = empty.size;
+    await new Promise(setImmediate);
+    most = Math.max(most, empty.size - before);
+  }
+  expect(most).toBeLessThan(600);
+});

@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
+import { TurnBudget } from './turn-budget.js';
 
 const path = '/gossip';
 const fromHeader = 'x-gossip-from';
@@ -22,6 +23,7 @@ export class HttpLink implements Link {
   readonly #seal: Seal;
   readonly #server: Server = createServer((incoming, response) => void this.#answer(incoming, response));
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
+  readonly #budget = new TurnBudget();
   #peers: readonly string[];
   #listener: LinkListener | undefined;
   /** The request that is being answered: messages for its sender are the answer. */
@@ -65,6 +67,7 @@ export class HttpLink implements Link {
   }
 
   async close(): Promise<void> {
+    this.#listener = undefined;
     this.#agent.destroy();
     this.#server.closeAllConnections();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
@@ -122,13 +125,11 @@ export class HttpLink implements Link {
       const from = this.#senderOf(claimed, incoming.socket.remoteAddress ?? '');
       const body = await bodyOf(incoming);
       const replies: Uint8Array[] = [];
-      this.#answering = { to: from, replies };
-      if (!this.#receive(from, body)) return refuse(403, 'The message was not made with the key of this map.');
+      if (!(await this.#receive(from, body, replies)))
+        return refuse(403, 'The message was not made with the key of this map.');
       response.writeHead(200).end(frame(replies.map((reply) => this.#seal.seal(reply))));
     } catch (error) {
       refuse(413, error instanceof Error ? error.message : 'The message cannot be read.');
-    } finally {
-      this.#answering = undefined;
     }
   }
 
@@ -140,10 +141,19 @@ export class HttpLink implements Link {
     return `${remote.includes(':') ? `[${remote}]` : remote}:${port}`;
   }
 
-  /** Whether all messages could be opened. */
-  #receive(from: string, body: Buffer): boolean {
+  /** Whether all messages could be opened. Those of a request leave their answers in `replies`. */
+  async #receive(from: string, body: Buffer, replies?: Uint8Array[]): Promise<boolean> {
     const messages = framesOf(body).map((sealed) => this.#seal.open(sealed));
-    for (const bytes of messages) if (bytes) this.#listener?.received(from, bytes);
+    for (const bytes of messages) {
+      if (!bytes) continue;
+      await this.#budget.admit(bytes.length);
+      this.#answering = replies && { to: from, replies };
+      try {
+        this.#listener?.received(from, bytes);
+      } finally {
+        this.#answering = undefined;
+      }
+    }
     return messages.every((bytes) => bytes !== undefined);
   }
 }

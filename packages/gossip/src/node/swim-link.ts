@@ -1,6 +1,7 @@
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
 import { neighboursOf } from '../core/map-core.js';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
+import { TurnBudget } from './turn-budget.js';
 
 /** What a shared map uses of a node of `@engram/swim`. */
 export interface SwimCarrier {
@@ -40,6 +41,7 @@ export class SwimLink implements Link {
   readonly #lanes = new Map<string, Lane>();
   readonly #incomplete = new Map<string, { readonly chunks: Uint8Array[]; bytes: number }>();
   readonly #stops: (() => void)[] = [];
+  readonly #budget = new TurnBudget();
   #listener: LinkListener | undefined;
 
   constructor(name: string, swim: SwimCarrier) {
@@ -115,7 +117,7 @@ export class SwimLink implements Link {
     }
   }
 
-  #receive(from: string, chunk: Uint8Array): void {
+  async #receive(from: string, chunk: Uint8Array): Promise<void> {
     const header = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
     const [length, at] = chunk.length > headerBytes ? [header.getUint32(0), header.getUint32(4)] : [0, -1];
     const message = at === 0 ? { chunks: [], bytes: 0 } : this.#incomplete.get(from);
@@ -124,7 +126,8 @@ export class SwimLink implements Link {
       throw new EngramError('invalid_argument', `The topic ${this.#topic} belongs to a shared map.`);
     message.chunks.push(chunk.subarray(headerBytes));
     message.bytes += chunk.length - headerBytes;
-    if (message.bytes < length) this.#incomplete.set(from, message);
-    else this.#listener?.received(from, Buffer.concat(message.chunks));
+    if (message.bytes < length) return void this.#incomplete.set(from, message);
+    await this.#budget.admit(length);
+    this.#listener?.received(from, Buffer.concat(message.chunks));
   }
 }
