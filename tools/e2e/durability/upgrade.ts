@@ -143,6 +143,24 @@ async function checkReplicas(nodes: readonly ClusterNodeProcess[], when: string)
   if (open.length > 0 || expected.length === 0) process.exitCode = 1;
 }
 
+/** Asking for patterns makes the new node gossip them, which the older ones must not mind. */
+async function checkPatterns(nodes: readonly ClusterNodeProcess[]): Promise<void> {
+  const older = nodes.slice(1);
+  const logged = older.map((node) => node.output().length);
+  let refused = 0;
+  for (let at = 0; at < 30; at++) {
+    const { statusCode, body } = await request(`${nodes[at % 3]!.url}/api/v1/spaces/space-${at}/patterns`);
+    await body.dump();
+    if (statusCode !== 200) refused++;
+  }
+  await pause(15_000);
+  const lines = older.flatMap((node, at) => node.output().slice(logged[at]).split('\n'));
+  const complaints = lines.filter((line) => /\b(warn|error|fatal)\b/i.test(line));
+  console.log(`patterns in the mixed cluster: ${refused} of 30 refused, ${complaints.length} warnings of older nodes`);
+  for (const line of complaints.slice(0, 5)) console.log(`  ${line}`);
+  if (refused + complaints.length > 0) process.exitCode = 1;
+}
+
 try {
   const nodes = await Promise.all(names.map((_, at) => start(at, before)));
   await whenAll(nodes, joinedWith(3), limitMs);
@@ -157,6 +175,7 @@ try {
   isWriting = false;
   await Promise.all(writers);
   await checkReplicas(nodes, 'in the mixed cluster');
+  await checkPatterns(nodes);
   console.log(`${acknowledged.length} acknowledged of ${attempts} attempts`);
 } finally {
   isWriting = false;

@@ -8,6 +8,7 @@ export {
   simulateCluster,
   type SimulateClusterOptions,
   type SimulatedCluster,
+  type SimulatedClusterWithTurns,
   type SimulatedEvent,
   type SimulatedNode,
 } from './simulate-cluster.js';

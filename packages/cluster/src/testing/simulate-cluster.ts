@@ -39,15 +39,19 @@ export type SimulatedEvent = { readonly atMs: number; readonly node: string } & 
     }[keyof ClusterNodeEvents]
 );
 
+/** What `simulateCluster` returns: its nodes have `lead` and `lock` too. */
+export interface SimulatedClusterWithTurns<State extends StateMachine> extends SimulatedCluster<State> {
+  readonly nodes: readonly (SimulatedNode<State> & TakesTurns)[];
+  addNode(): SimulatedNode<State> & TakesTurns;
+  primaryOf(key: string): (SimulatedNode<State> & TakesTurns) | undefined;
+}
+
 /** A cluster in virtual time. Time passes only in `run` and `settle`, so a plain `await` of a node would never end. */
-export interface SimulatedCluster<
-  State extends StateMachine,
-  Node extends SimulatedNode<State> = SimulatedNode<State>,
-> {
-  readonly nodes: readonly Node[];
+export interface SimulatedCluster<State extends StateMachine> {
+  readonly nodes: readonly SimulatedNode<State>[];
   readonly nowMs: number;
   /** Starts another machine. Its node joins the cluster and receives replicas while writes continue. */
-  addNode(): Node;
+  addNode(): SimulatedNode<State>;
   /** Lets time pass. Resolves to whether `until` became true; it is evaluated every 10 ms. */
   run(forMs: number, until?: () => boolean): Promise<boolean>;
   /**
@@ -60,7 +64,7 @@ export interface SimulatedCluster<
   /** Resolves after that much simulated time, for clients that wait between two requests. */
   sleep(ms: number): Promise<void>;
   /** The node that takes writes for a key. Undefined while there is none. */
-  primaryOf(key: string): Node | undefined;
+  primaryOf(key: string): SimulatedNode<State> | undefined;
   /** Splits the network: only nodes of the same group reach each other, until `heal`. */
   partition(...groups: readonly (readonly SimulatedNode<State>[])[]): void;
   /** Blocks packets in one direction, until `heal`. */
@@ -120,7 +124,7 @@ export interface SimulatedNode<State extends StateMachine> {
  */
 export async function simulateCluster<State extends StateMachine>(
   options: SimulateClusterOptions<State>,
-): Promise<SimulatedCluster<State, SimulatedNode<State> & TakesTurns>> {
+): Promise<SimulatedClusterWithTurns<State>> {
   checkOptions('simulateCluster', options, {
     seed: true,
     nodes: true,

@@ -20,4 +20,4 @@ export { draftOf, writeOptionsOf } from './messages/from-message.js';
 export { searchablePart } from './engine/searchable-part.js';
 export { resultMessage } from './messages/to-message.js';
 export type { AgedPattern } from '../core/patterns/consolidation-record.js';
-export type { PatternsOptions } from './patterns/consolidator.js';
+export type { EarlierPatterns, PatternsOptions } from './patterns/consolidator.js';

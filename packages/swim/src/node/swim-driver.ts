@@ -62,7 +62,8 @@ export type Datagrams = Pick<
   'port' | 'received' | 'reaches' | 'send' | 'countUnresolved' | 'counters' | 'close'
 >;
 /** The part of the TCP transport that a node uses. */
-export type Streams = Pick<TcpTransport, 'received' | 'open' | 'keep' | 'send' | 'end' | 'counters' | 'close'>;
+export type Streams = Pick<TcpTransport, 'received' | 'open' | 'send' | 'end' | 'counters' | 'close'> &
+  Partial<Pick<TcpTransport, 'keep'>>;
 
 /** The parts that `createSwim` assembles. */
 export interface SwimParts<M> {
@@ -167,7 +168,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       membership: this.#core,
       clock: catching(parts.clock, (error) => this.#fail(error)),
       open: (stream, to, frame) => this.#openStream(stream, to, frame),
-      keep: (stream) => tcp.keep(stream),
+      keep: (stream) => tcp.keep?.(stream),
       send: (stream, frame) => tcp.send(stream, frame),
       end: (stream) => this.#closeStream(stream),
       sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),

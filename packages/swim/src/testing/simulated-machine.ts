@@ -109,7 +109,6 @@ class SimulatedStreams implements Streams {
   }
 
   /** Simulated streams have no limits to be exempt from. */
-  keep(): void {}
 
   send(id: StreamId, frame: Uint8Array): void {
     const bytes = framed(frame);
