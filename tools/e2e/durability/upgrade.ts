@@ -149,7 +149,7 @@ async function checkPatterns(nodes: readonly ClusterNodeProcess[]): Promise<void
   const logged = older.map((node) => node.output().length);
   let refused = 0;
   for (let at = 0; at < 30; at++) {
-    const { statusCode, body } = await request(`${nodes[at % 3]!.url}/api/v1/spaces/space-${at}/patterns`);
+    const { statusCode, body } = await request(`${nodes[at % 3]!.url}/api/v1/consolidations?space=space-${at}`);
     await body.dump();
     if (statusCode !== 200) refused++;
   }
