@@ -88,6 +88,7 @@ export function startServer(
         tracing,
         log,
         warnings: () => [
+          ...engine.warnings.texts(),
           ...warningsOf(loaded),
           ...certificates.warnings(Date.now()),
           ...models.warnings(),
@@ -105,6 +106,7 @@ export function startServer(
       backups: () => backup.counters(),
       spans: () => tracing?.counts,
       models: models.status,
+      warnings: () => engine.warnings.byName(),
     });
     log.info(
       { node: nodeId, http: httpAddress, grpc: grpc.address, data: dataDirectory, version },

@@ -47,6 +47,12 @@ export const metricDefinitions = {
     labels: { version: 'the version of the server' },
   },
 
+  engram_warning: {
+    type: 'gauge',
+    help: '1 while /health has this warning.',
+    labels: { name: 'its subject, such as clock' },
+  },
+
   engram_tls_certificate_expires_seconds: {
     type: 'gauge',
     help: 'Time until the certificate in use expires; negative afterwards. Replaced files are used without a restart.',

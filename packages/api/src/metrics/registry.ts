@@ -62,6 +62,8 @@ export interface MetricSources {
   /** Undefined where nothing is traced. */
   readonly spans: () => SpanCounts | undefined;
   readonly models: () => readonly ModelStatus[];
+  /** The text of each warning that holds, by name. */
+  readonly warnings: () => ReadonlyMap<string, string | undefined>;
 }
 
 /**
@@ -228,6 +230,8 @@ export class ServerMetrics {
       setCounter(this.#counters.engram_trace_spans_total, counts?.[outcome] ?? 0, { outcome });
     const embedder = this.#sources.models?.().find(({ role }) => role === 'embedder');
     gauges.engram_memories_without_vector.set(embedder?.memories_without_vector ?? 0);
+    for (const [name, text] of this.#sources.warnings?.() ?? [])
+      gauges.engram_warning.set({ name }, text === undefined ? 0 : 1);
     if (pendingStores) gauges.engram_store_pending_operations.set(pendingStores());
     if (!status) return;
     const { health, memories, spaces, conflicts, provisional, consolidation, damaged, log, store, ...applied } =

@@ -70,6 +70,7 @@ import { recalledPatterns } from './recalled-patterns.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
 import { Upkeep } from './upkeep.js';
+import { Warnings } from './warnings.js';
 import { WithoutPrimary } from './without-primary.js';
 import { WriteAdmission } from './write-admission.js';
 import { StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
@@ -95,6 +96,8 @@ export class Engine {
   readonly backup: BackupSource;
   /** The patterns that this node has computed, or has heard of. @internal */
   readonly consolidator: Consolidator;
+  /** What the health of the node warns of. @internal */
+  readonly warnings = new Warnings();
   /** Takes writes while no primary can be reached. Undefined on a node that runs alone. */
   withoutPrimary: WithoutPrimary | undefined;
 
