@@ -1,6 +1,7 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { checkEmbedding, type Memory } from '../core/index.js';
 import type { SpaceState, VectorsGone } from './space-state.js';
+import type { SpaceTable } from './space-table.js';
 
 /**
  * Vectors for memories that were stored without one. They are only in the index of this process: the memories stay as they are, and
@@ -36,7 +37,7 @@ export interface LateVectors {
 }
 
 export function lateVectorsOf(
-  spaces: ReadonlyMap<SpaceId, SpaceState>,
+  spaces: Pick<SpaceTable, 'get' | 'values'>,
   read: (space: SpaceId, id: MemoryId) => Memory | undefined,
   watchers: Set<VectorsGone>,
 ): LateVectors {
@@ -55,7 +56,8 @@ export function lateVectorsOf(
     },
     *wanting(dimension, limit, admits = () => true) {
       let left = limit;
-      for (const [space, state] of spaces) {
+      for (const state of spaces.values()) {
+        const { space } = state;
         if (left <= 0) return;
         if (state.index.withoutVector === 0 || !takes(state, dimension) || !admits(space)) continue;
         for (const id of state.index.idsWithoutVector(left)) {

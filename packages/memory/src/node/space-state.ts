@@ -20,21 +20,31 @@ export interface SpaceSummary {
 /** Hears that a memory has left the index. Without an id, all late vectors of the space have. */
 export type VectorsGone = (space: SpaceId, id?: MemoryId) => void;
 
+/** What the spaces of a store share. */
+export interface SpaceHost {
+  readonly unread: UnreadTexts;
+  readonly onGone: VectorsGone;
+  /** Hears by how much a space of this partition has grown. */
+  counted(partition: number, memories: number, bytes: number): void;
+}
+
 /** The data of one space in RAM: the recall index and statistics. The contents of memories stay on disk. */
 export class SpaceState {
-  readonly #space: SpaceId;
+  readonly space: SpaceId;
+  readonly partition: number;
   readonly #index: SpaceIndex;
-  readonly #onGone: VectorsGone;
+  readonly #host: SpaceHost;
   #embedded: MemoryId | undefined;
   #forgotten = 0;
   #bytes = 0;
   #dimension: number | undefined;
   #policy: SpacePolicy = {};
 
-  constructor(space: SpaceId, unread: UnreadTexts, onGone: VectorsGone, record?: SpaceRecord) {
-    this.#onGone = onGone;
-    this.#space = space;
-    this.#index = new SpaceIndex({}, unread);
+  constructor(space: SpaceId, partition: number, host: SpaceHost, record?: SpaceRecord) {
+    this.#host = host;
+    this.partition = partition;
+    this.space = space;
+    this.#index = new SpaceIndex({}, host.unread);
     this.#policy = record?.policy ?? {};
     this.#dimension = record?.dimension;
   }
@@ -45,6 +55,10 @@ export class SpaceState {
 
   get memories(): number {
     return this.#index.size;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get forgotten(): number {
@@ -71,12 +85,13 @@ export class SpaceState {
     // Until now, the index can only have late vectors.
     if (first && this.#index.dimension !== undefined && this.#index.dimension !== this.#dimension) {
       this.#index.removeVectors();
-      this.#onGone(this.#space);
+      this.#host.onGone(this.space);
     }
     const searchable = this.#searchable(memory);
     this.#index.add(searchable);
     if (searchable.embedding !== undefined) this.#embedded ??= memory.id;
     this.#bytes += bytes;
+    this.#host.counted(this.partition, 1, bytes);
     return first;
   }
 
@@ -84,14 +99,15 @@ export class SpaceState {
   remove(id: MemoryId, memory: Memory | undefined, bytes: number): void {
     if (!this.#index.remove(id, memory)) return;
     this.#bytes -= bytes;
+    this.#host.counted(this.partition, -1, -bytes);
     if (id === this.#embedded) this.#embedded = undefined;
-    this.#onGone(this.#space, id);
+    this.#host.onGone(this.space, id);
   }
 
   /** Must be called before the state is dropped. */
   release(): void {
     this.#index.release();
-    this.#onGone(this.#space);
+    this.#host.onGone(this.space);
   }
 
   noteForgotten(count = 1): void {
@@ -108,7 +124,7 @@ export class SpaceState {
 
   summary(): SpaceSummary {
     return {
-      space: this.#space,
+      space: this.space,
       memories: this.#index.size,
       forgotten: this.#forgotten,
       bytes: this.#bytes,
