@@ -39,11 +39,11 @@ export const metricDefinitions = {
   },
   engram_event_loop_utilization: {
     type: 'gauge',
-    help: 'Share of the time since the last scrape in which the main thread worked, from 0 to 1. Near 1, requests wait for each other.',
+    help: 'Busy share of the main thread since the last scrape, from 0 to 1.',
   },
   engram_build_info: {
     type: 'gauge',
-    help: 'Always 1; its label says which version runs.',
+    help: 'Always 1.',
     labels: { version: 'the version of the server' },
   },
 
@@ -55,56 +55,56 @@ export const metricDefinitions = {
 
   engram_tls_certificate_expires_seconds: {
     type: 'gauge',
-    help: 'Time until the certificate in use expires; negative afterwards. Replaced files are used without a restart.',
+    help: 'Time until the certificate in use expires; negative afterwards.',
     labels: { certificate: 'clients, nodes' },
   },
   engram_tls_certificate_refused: {
     type: 'gauge',
-    help: '1 while the files of a certificate cannot be used and the previous one stays in use.',
+    help: '1 while changed certificate files are invalid and the previous certificate stays in use.',
     labels: { certificate: 'clients, nodes' },
   },
 
   engram_operations_total: {
     type: 'counter',
-    help: 'Operations of clients that were answered, whether they succeeded or not. Each counts once, on the node that the client asked.',
+    help: 'Completed client operations, including failures, counted on the node that the client called.',
     labels: operationLabel,
   },
   engram_operation_errors_total: {
     type: 'counter',
-    help: 'Operations of clients that were answered with an error, by its code.',
+    help: 'Failed client operations.',
     labels: { ...operationLabel, error_type: 'the error codes, such as invalid_argument' },
   },
   engram_memory_operation_duration_seconds: {
     type: 'histogram',
-    help: 'Time from a checked request of a client to its answer. For a store this includes the wait for the disk.',
+    help: 'Latency of client operations after validation, including the disk sync.',
     labels: operationLabel,
     buckets: operationBuckets,
   },
   engram_forwarded_duration_seconds: {
     type: 'histogram',
-    help: 'Time that this node took for operations that other nodes forwarded to it, whether they succeeded or not.',
+    help: 'Latency of operations that other nodes forwarded here.',
     labels: operationLabel,
     buckets: operationBuckets,
   },
   engram_batch_items_total: {
     type: 'counter',
-    help: 'Items of batches, by what became of them.',
+    help: 'Batch items.',
     labels: { outcome: batchOutcomes.join(', ') },
   },
-  engram_store_pending_operations: { type: 'gauge', help: 'Store requests at work over HTTP at this moment.' },
+  engram_store_pending_operations: { type: 'gauge', help: 'HTTP store requests in flight.' },
 
   engram_http_refused_hosts_total: {
     type: 'counter',
-    help: 'Requests answered 421 because they called the node by a name that is not its own. Either a name is missing in server.allowed_hosts, or a web page tries to reach the node through a browser.',
+    help: 'Requests refused with 421: the Host is missing from server.allowed_hosts, or a web page attempts DNS rebinding.',
   },
 
   engram_auth_without_key_total: {
     type: 'counter',
-    help: 'Requests that were answered without a key, where server.auth_mode is "optional". Set it to "keys" when this stands still.',
+    help: 'Requests served without a key while server.auth_mode is "optional". Switch to "keys" once this stops growing.',
   },
   engram_auth_refused_total: {
     type: 'counter',
-    help: 'Requests refused for their key, by what is wrong with it.',
+    help: 'Requests with a rejected key.',
     labels: { reason: refusedKeys.join(', ') },
   },
 
@@ -114,249 +114,249 @@ export const metricDefinitions = {
   },
   engram_consolidation_runs_total: {
     type: 'counter',
-    help: 'How often this node has brought patterns up to date in the background: at consolidation.interval_ms, and after a restart or failover. Only spaces whose patterns somebody has asked for have any.',
+    help: 'Background refreshes of patterns: periodic, and after a restart or failover.',
   },
-  engram_consolidation_last_run_seconds: { type: 'gauge', help: 'How long the last of these runs took.' },
+  engram_consolidation_last_run_seconds: { type: 'gauge', help: 'Duration of the last refresh of patterns.' },
   engram_consolidation_last_success_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last of these runs ended, in seconds since 1970. 0 before the first.',
+    help: 'Unix time of the last refresh of patterns, or 0.',
   },
   engram_consolidation_patterns: {
     type: 'gauge',
-    help: 'Patterns that this node keeps up to date, all spaces together. Those gossiped by other nodes are not counted.',
+    help: 'Patterns that this node maintains, without gossiped ones.',
   },
   engram_provisional_writes: {
     type: 'gauge',
-    help: 'Writes that this node accepted while no primary could be reached, and that are not replicated yet. They are on this disk only.',
+    help: 'Provisional writes that exist only on this disk.',
   },
   engram_memory_conflicts: {
     type: 'gauge',
-    help: 'Ids that several memories were stored under, on sides that did not see each other. GET /api/v1/cluster/conflicts lists them.',
+    help: 'Ids with conflicting memories. GET /api/v1/cluster/conflicts lists them.',
   },
-  engram_memories: { type: 'gauge', help: 'Memories held, all spaces together, forgotten ones not counted.' },
+  engram_memories: { type: 'gauge', help: 'Memories on this node.' },
   engram_memories_without_vector: {
     type: 'gauge',
-    help: 'Memories held that are found by their words only. It falls while `memory.embedder` computes their vectors; 0 without that key.',
+    help: 'Memories that wait for a vector from `memory.embedder`; 0 without it.',
   },
-  engram_spaces: { type: 'gauge', help: 'Spaces held.' },
+  engram_spaces: { type: 'gauge', help: 'Spaces on this node.' },
   engram_store_bytes: {
     type: 'gauge',
-    help: 'Bytes of the memories held, as encoded, without the overhead of the embedded store.',
+    help: 'Encoded size of the memories, without store overhead.',
   },
   engram_store_unflushed_operations: {
     type: 'gauge',
-    help: 'Log entries visible to reads that are not yet durable in the store; a restart applies them again from the log.',
+    help: 'Applied log entries that the store has not synced yet.',
   },
 
   engram_disk_free_bytes: {
     type: 'gauge',
-    help: 'Space that this node may still use on the file system of its data directory.',
+    help: 'Available space on the file system of the data directory.',
   },
   engram_disk_size_bytes: { type: 'gauge', help: 'Size of that file system.' },
 
   engram_wal_fsync_seconds: {
     type: 'histogram',
-    help: 'Time one fdatasync of the write-ahead log takes. One covers a group of stores.',
+    help: 'Latency of a write-ahead log fdatasync.',
     buckets: [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
   },
   engram_wal_bytes: { type: 'gauge', help: 'Bytes of the write-ahead log on disk.' },
-  engram_wal_segments: { type: 'gauge', help: 'Files the write-ahead log consists of.' },
+  engram_wal_segments: { type: 'gauge', help: 'Segment files of the write-ahead log.' },
   engram_wal_queued_bytes: { type: 'gauge', help: 'Bytes that wait for the next fdatasync.' },
   engram_wal_state: {
     type: 'gauge',
-    help: '1 for the state the write-ahead log is in, 0 for the others.',
+    help: '1 for the current state of the write-ahead log.',
     labels: { state: walStates.join(', ') },
   },
 
   engram_trace_spans_total: {
     type: 'counter',
-    help: 'Spans of traced requests: sent to the collector, dropped because too many waited for it, or failed because it did not take them.',
+    help: 'Trace spans: sent, dropped from a full queue, or refused by the collector.',
     labels: { outcome: spanOutcomes.join(', ') },
   },
 
   engram_backup_last_taken_timestamp_seconds: {
     type: 'gauge',
-    help: 'The moment that the last complete backup on this node shows, in seconds since 1970. 0 without one.',
+    help: 'Unix time of the last complete backup on this node, or 0.',
   },
   engram_backup_archived_until_timestamp_seconds: {
     type: 'gauge',
-    help: 'Up to when the log is archived on this node, in seconds since 1970. `time()` less this is what would be lost. 0 without an archive.',
+    help: 'Unix time up to which this node has archived the log, or 0.',
   },
-  engram_backup_last_bytes: { type: 'gauge', help: 'Size of that backup.' },
+  engram_backup_last_bytes: { type: 'gauge', help: 'Size of the last backup.' },
   engram_backup_failures_total: {
     type: 'counter',
-    help: 'Backups that this node could not complete. `engram backup list` says why.',
+    help: 'Failed backups. `engram backup list` gives the reasons.',
   },
 
   engram_cluster_members_alive: {
     type: 'gauge',
-    help: 'Other nodes that are alive, as this node sees them. 0 on a node that runs alone, as are all metrics of the cluster.',
+    help: 'Live peers. All cluster metrics are 0 on a single node, except the quorum.',
   },
-  engram_cluster_members_suspect: { type: 'gauge', help: 'Other nodes that have not answered lately.' },
+  engram_cluster_members_suspect: { type: 'gauge', help: 'Suspect peers.' },
   engram_cluster_members_dead: {
     type: 'gauge',
-    help: 'Other nodes that are gone without a goodbye, or belong to the cluster and were not seen since this node started.',
+    help: 'Dead peers, including members not seen since this node started.',
   },
-  engram_cluster_members_left: { type: 'gauge', help: 'Other nodes that said goodbye and are not yet forgotten.' },
+  engram_cluster_members_left: { type: 'gauge', help: 'Peers that left gracefully and are still listed.' },
 
   engram_cluster_quorum: {
     type: 'gauge',
-    help: '1 while this node reaches a majority of its cluster, and on a node that runs alone; 0 while it does not, and takes no writes.',
+    help: '1 while this node reaches a majority or runs alone.',
   },
   engram_cluster_coordinator_failing: {
     type: 'gauge',
-    help: '1 while the etcd that keeps the map of the cluster does not answer this node, refuses changes or has a wrong map. Always 0 with the built-in coordinator.',
+    help: '1 while the etcd coordinator is unreachable, refuses changes or holds a wrong map.',
   },
   engram_cluster_partitioned: {
     type: 'gauge',
-    help: '1 while this node does not hear from another one that has not said that it stops, or from no majority. A node that has crashed looks the same as one that is cut off. `engram cluster partition` names them.',
+    help: '1 while a peer that has not left is unreachable, whether crashed or cut off. `engram cluster partition` names it.',
   },
   engram_cluster_minority_mode: {
     type: 'gauge',
-    help: '1 while an operator has turned minority mode on, so that this node takes no writes itself; otherwise 0.',
+    help: '1 in minority mode, in which this node leads no partitions.',
   },
   engram_cluster_joined: {
     type: 'gauge',
-    help: '1 while this node belongs to a cluster, 0 while one has yet to be formed or found, and on a node that runs alone.',
+    help: '1 once this node belongs to a formed cluster.',
   },
 
   engram_router_requests_total: {
     type: 'counter',
-    help: 'Requests and items of batches, by who answered: this node, the primary elsewhere, a copy because the primary could not be asked, or nobody. 0 on a node that runs alone.',
+    help: 'Requests and batch items, by where they were served. A fallback is a follower that stood in for its primary.',
     labels: { ...operationLabel, route: requestRoutes.join(', ') },
   },
   engram_router_retries_total: {
     type: 'counter',
-    help: 'Times a request was tried again on another node or after a pause. Many of them mean a failover, or a node that is hard to reach.',
+    help: 'Routing retries. A burst indicates a failover or an unreachable node.',
   },
 
   engram_query_fanout: {
     type: 'histogram',
-    help: 'Nodes that were asked for a recall from several spaces. Recalls from one space are in engram_router_requests_total.',
+    help: 'Nodes queried per multi-space recall.',
     buckets: [1, 2, 3, 5, 7, 10, 20, 50],
   },
   engram_query_gather_seconds: {
     type: 'histogram',
-    help: 'Time until the answers of these nodes were put together.',
+    help: 'Scatter-gather latency of multi-space recalls.',
     buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
   },
   engram_query_partial_total: {
     type: 'counter',
-    help: 'Recalls answered with `partial`, because a node or a copy could not be asked or was behind. 0 on a node that runs alone.',
+    help: 'Partial recalls: a replica was unreachable or behind.',
   },
 
   engram_cluster_epoch: {
     type: 'gauge',
-    help: 'Version of the map that this node knows: it grows with every change of who holds what. 0 before there is one.',
+    help: 'Version of the cluster map on this node, or 0.',
   },
   engram_cluster_imbalance_ratio: {
     type: 'gauge',
-    help: 'The largest share of copies on a node over the fair one, less 1: 0.2 is a fifth too much.',
+    help: 'Excess of the fullest node over its fair share of replicas; 0.2 is 20 %.',
   },
   engram_cluster_under_replicated_partitions: {
     type: 'gauge',
-    help: 'Partitions with fewer copies than the cluster wants.',
+    help: 'Partitions with fewer replicas than configured.',
   },
   engram_cluster_refusals_total: {
     type: 'counter',
-    help: 'What was turned away of other nodes: calls of who is none of this cluster or cannot prove it, and claims that cannot be true. The log names who.',
+    help: 'Rejected peer input: unauthenticated or foreign calls, and impossible claims. The log names the sender.',
     labels: { what: 'call or claim' },
   },
   engram_cluster_divergence_count: {
     type: 'gauge',
-    help: 'Copies that differ from their primary on this node. They are repaired by themselves; one that stays needs somebody to look at the disks.',
+    help: 'Replicas that differ from their primary on this node. Repair is automatic; check the disks if one persists.',
   },
   engram_cluster_records_repaired_total: {
     type: 'counter',
-    help: 'Records that a copy or its primary on this node lacked, although their logs were equal. Any is a reason to look at the disks.',
+    help: 'Records repaired between replicas with equal logs. Check the disks if it grows.',
   },
   engram_gossip_rounds_total: {
     type: 'counter',
-    help: 'How often this node has compared its copies with those of other nodes. It stands still while nothing changes.',
+    help: 'Replica comparisons. Constant while the data is idle.',
   },
   engram_gossip_bytes_total: {
     type: 'counter',
-    help: 'Payload sent and received for these comparisons and for repairs, counted where the primary is.',
+    help: 'Payload of comparisons and repairs, counted at the primary.',
   },
   engram_gossip_waiting_copies: {
     type: 'gauge',
-    help: 'Copies that this node has yet to compare since they, or it, were away.',
+    help: 'Replicas that await comparison after an absence.',
   },
   engram_gossip_failing_nodes: {
     type: 'gauge',
-    help: 'Nodes that are alive, but whose copies this node could not compare the last time. The log says why.',
+    help: 'Live peers whose last comparison failed. The log says why.',
   },
   engram_cluster_moves_paused: {
     type: 'gauge',
-    help: 'Whether an operator has paused moves: 1 while no copy is sent on its way, also none in place of what is gone.',
+    help: '1 while replica moves, including repairs, are paused.',
   },
   engram_cluster_partitions: {
     type: 'gauge',
-    help: 'Partitions of which this node holds a copy, by its role.',
+    help: 'Partitions on this node.',
     labels: { role: 'primary, replica' },
   },
   engram_replication_unshipped_entries: {
     type: 'gauge',
-    help: 'Entries that this node has as a primary and a majority of copies has not: what is at stake if its disk were lost now.',
+    help: 'Entries of this primary that no quorum has yet, which are lost with its disk.',
   },
   engram_replication_lagging_replicas: {
     type: 'gauge',
-    help: 'Nodes that are further behind this one than is usual: 10 000 entries or 5 s. They count again as level below half of that.',
+    help: 'Peers more than 10 000 entries or 5 s behind, until they are below half of that.',
   },
   engram_replication_lag_entries: {
     type: 'gauge',
-    help: 'Entries of partitions that this node leads, which another node has not acknowledged.',
+    help: 'Entries of this primary that a peer has not acknowledged.',
     labels: { replica: 'the id of that node' },
   },
   engram_replication_lag_seconds: {
     type: 'histogram',
-    help: 'How long the oldest of those entries has been waiting, seen whenever the metrics are read.',
+    help: 'Age of the oldest unacknowledged entry, sampled at each scrape.',
     labels: { replica: 'the id of that node' },
     buckets: [0.01, 0.05, 0.1, 0.5, 1, 2.5, 5, 10, 30, 60, 300],
   },
 
   engram_discovery_attempts_total: {
     type: 'counter',
-    help: 'Times a source of discovery was asked.',
+    help: 'Discovery lookups.',
     labels: sourceLabel,
   },
-  engram_discovery_successes_total: { type: 'counter', help: 'Times it answered.', labels: sourceLabel },
+  engram_discovery_successes_total: { type: 'counter', help: 'Successful discovery lookups.', labels: sourceLabel },
   engram_discovery_duration_seconds: {
     type: 'histogram',
-    help: 'Time a source took to answer or to fail.',
+    help: 'Latency of discovery lookups.',
     labels: sourceLabel,
     buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
   },
-  engram_discovery_peers: { type: 'gauge', help: 'Endpoints in the last answer of a source.', labels: sourceLabel },
+  engram_discovery_peers: { type: 'gauge', help: 'Endpoints in the last discovery result.', labels: sourceLabel },
 
   engram_swim_probes_total: {
     type: 'counter',
-    help: 'Probes of other nodes, by how they ended.',
+    help: 'Probes of peers.',
     labels: { outcome: probeOutcomes.join(', ') },
   },
   engram_swim_probe_rtt_seconds: {
     type: 'histogram',
-    help: 'Time from ping to acknowledgement of direct probes.',
+    help: 'Round-trip time of direct probes.',
     buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5],
   },
-  engram_swim_suspicions_total: { type: 'counter', help: 'Suspicions that began, raised by this node or by others.' },
-  engram_swim_deaths_declared_total: { type: 'counter', help: 'Other nodes that this node itself declared dead.' },
+  engram_swim_suspicions_total: { type: 'counter', help: 'Suspicions raised by any node.' },
+  engram_swim_deaths_declared_total: { type: 'counter', help: 'Peers that this node declared dead.' },
   engram_swim_refutations_total: {
     type: 'counter',
-    help: 'Times this node was taken for dead or suspect and denied it. Many of them mean that it is slow or its network is.',
+    help: 'Suspicions that this node refuted. Many indicate a slow node or network.',
   },
-  engram_swim_syncs_total: { type: 'counter', help: 'Full comparisons of the view with another node.' },
+  engram_swim_syncs_total: { type: 'counter', help: 'Full state syncs with a peer.' },
   engram_swim_stalls_total: {
     type: 'counter',
-    help: 'Times the process could not run for long enough to matter to its probes.',
+    help: 'Process stalls long enough to affect probes.',
   },
   engram_swim_health_score: {
     type: 'gauge',
-    help: '0 while this node keeps up; up to 8 when it is slow and stretches its own timeouts.',
+    help: 'Local health score, from 0 (healthy) to 8. It stretches the probe timeouts.',
   },
   engram_swim_isolated: {
     type: 'gauge',
-    help: '1 while no other node is alive as far as this one knows, though some were.',
+    help: '1 while all known peers appear dead.',
   },
   engram_swim_datagrams_total: {
     type: 'counter',
@@ -365,13 +365,13 @@ export const metricDefinitions = {
   },
   engram_swim_bytes_total: {
     type: 'counter',
-    help: 'Bytes of payload, by direction and transport. UDP and IP add 28 to each datagram on IPv4, 48 on IPv6.',
+    help: 'Payload bytes. UDP and IP add 28 per datagram on IPv4, 48 on IPv6.',
     labels: { direction: directions.join(', '), transport: transports.join(', ') },
   },
-  engram_swim_send_errors_total: { type: 'counter', help: 'Datagrams that this machine did not send.' },
+  engram_swim_send_errors_total: { type: 'counter', help: 'Failed datagram sends.' },
   engram_swim_rejected_total: {
     type: 'counter',
-    help: 'Input that was dropped, by reason. `other_cluster`, `unknown_key` and `not_sealed` are usually a mistake in a configuration.',
+    help: 'Dropped input. `other_cluster`, `unknown_key` and `not_sealed` usually indicate a configuration error.',
     labels: {
       reason: 'the reasons of @engram/swim with underscores, such as malformed, other_cluster, unknown_key, replayed',
     },

@@ -2,27 +2,32 @@ import { metricDefinitions, type MetricDefinition } from './definitions.js';
 
 /** Renders `docs/metrics.md` from the definitions, so that the two cannot differ. */
 export function renderMetricsReference(): string {
-  const sections = Object.entries<MetricDefinition>(metricDefinitions).map(([name, definition]) =>
-    section(name, definition),
-  );
+  const definitions = Object.entries<MetricDefinition>(metricDefinitions);
   return `${[
     '# Metrics',
-    'Every node serves these at `GET /metrics` in the Prometheus text format. Labels have a fixed set of values; ids of spaces and memories are never labels.',
-    ...sections,
-    '## Of the process',
-    'Beside these, the process itself is described by the usual metrics of Node.js programs, whose names begin with `process_` and `nodejs_`: CPU time, resident memory, heap, open file descriptors, event loop lag and garbage collection. `nodejs_eventloop_lag_{min,max,mean,stddev,p50,p90,p99}_seconds` say how late a timer of 10 ms was since the last scrape. It runs only after a request or a scrape and while the node is busy, so that an idle node stays asleep.',
+    'Every node serves these at `GET /metrics` in the Prometheus text format. Ids of spaces and memories are never labels.',
+    definitions.map(([name, definition]) => item(name, definition)).join('\n'),
+    'The usual `process_` and `nodejs_` metrics are there too. `nodejs_eventloop_lag_{min,max,mean,stddev,p50,p90,p99}_seconds` give the delay of a 10 ms timer since the last scrape. It runs only while the node is busy, so that an idle node stays asleep.',
+    '## Labels',
+    labelValues(definitions.map(([, definition]) => definition)).join('\n'),
     '<!-- Generated from packages/api/src/metrics/definitions.ts: UPDATE=1 npx vitest run packages/api/src/metrics -->',
   ].join('\n\n')}\n`;
 }
 
-function section(name: string, { type, help, labels = {}, buckets }: MetricDefinition): string {
-  const lines = [`## \`${name}\``, `${capitalised(type)}. ${help}`];
-  const listed = Object.entries(labels).map(([label, values]) => `- \`${label}\`: ${values}`);
-  if (listed.length > 0) lines.push(listed.join('\n'));
-  if (buckets) lines.push(`Buckets: ${buckets.join(', ')}.`);
-  return lines.join('\n\n');
+function item(name: string, { type, help, labels = {}, buckets }: MetricDefinition): string {
+  const own = Object.entries(labels).map(([label, values]) =>
+    sharedLabels.has(label) ? `\`${label}\`` : `\`${label}\` (${values})`,
+  );
+  const range = buckets ? `, ${buckets[0]}–${buckets.at(-1)}` : '';
+  return `- \`${name}\` (${type}${range}): ${help}${own.length > 0 ? ` By ${own.join(' and ')}.` : ''}`;
 }
 
-function capitalised(word: string): string {
-  return word.charAt(0).toUpperCase() + word.slice(1);
+/** Labels that many metrics have. Their values are listed once. */
+const sharedLabels: ReadonlySet<string> = new Set(['operation', 'source']);
+
+function labelValues(definitions: readonly MetricDefinition[]): readonly string[] {
+  const shared = definitions
+    .flatMap(({ labels = {} }) => Object.entries(labels))
+    .filter(([label]) => sharedLabels.has(label));
+  return [...new Set(shared.map(([label, values]) => `- \`${label}\`: ${values}`))];
 }

@@ -8,11 +8,11 @@ import { readText } from './values.js';
 
 /** Variables with the prefix `ENGRAM_` that are not configuration keys. */
 export const otherVariables: Readonly<Record<string, string>> = {
-  ENGRAM_CONFIG: 'The configuration file, when `--config` does not name one.',
-  ENGRAM_URL: 'The server that the command line talks to, when `--url` does not name one.',
-  ENGRAM_KEY: 'The key that the command line sends, when `--api-key-file` does not name a file.',
-  ENGRAM_CA: 'The authority that issued the certificate of that server, as a file, when `--ca` does not name one.',
-  ENGRAM_LOCOMO_DIR: 'Where the conversations for the recall benchmark are.',
+  ENGRAM_CONFIG: 'Default for `--config`.',
+  ENGRAM_URL: 'Default for `--url`.',
+  ENGRAM_KEY: 'API key of the command line, unless `--api-key-file` is given.',
+  ENGRAM_CA: 'Default for `--ca`.',
+  ENGRAM_LOCOMO_DIR: 'Data directory of the recall benchmark.',
 };
 
 const prefix = 'ENGRAM_';

@@ -19,24 +19,20 @@ const preamble = `# Configuration
 
 <!-- Printed by \`engram config reference\` from packages/cli/src/config/schema.ts; edit there. -->
 
-A node runs without any configuration. What it is told comes from four places, each over the one before:
+A node needs no configuration. Each source overrides the one before:
 
 1. the defaults below,
 2. a TOML file named by \`--config\` or \`ENGRAM_CONFIG\`,
-3. environment variables: \`ENGRAM_\` and the path of the key in capitals, joined by \`_\`; lists are separated by commas;
-   an empty variable counts as not set,
+3. environment variables; lists are comma-separated, and an empty variable is unset,
 4. flags of \`engram start\`.
 
-\`engram config check\` prints every value and where it was written, and warns of what is odd. It takes the flags of
-\`start\`, prints JSON with \`--json\`, and exits 0 when a start would go through, with warnings or without, 1 when it would
-be refused, and 2 when it was called wrongly. A key that does not exist, a value that breaks its rule and values that do
-not go together stop the start, all reported at once, each with the line or the variable it was written in.
+Unknown keys and invalid values stop the start, and are all reported with their line or variable. \`engram config check\` takes
+the flags of \`start\` and prints every value with its source (\`--json\` for scripts). It exits with 0 if the node would start, 1 if
+not, and 2 on a usage error.
 
-Durations are written \`"250ms"\`, \`"30s"\`, \`"5m"\`, \`"24h"\` or as a number in the unit the key ends in. Sizes are written
-\`"64MiB"\`, \`"10MB"\` or as a number of bytes.
-
-A secret may stand in the file, come in its variable, or lie in a file of its own that the key ending in \`_file\` names, as
-Docker and Kubernetes mount them: \`ENGRAM_CLUSTER_SWIM_KEYS_FILE=/run/secrets/swim-keys\`. No secret is ever printed.
+Durations are written \`"250ms"\`, \`"30s"\`, \`"5m"\`, \`"24h"\` or in milliseconds; sizes \`"64MiB"\`, \`"10MB"\` or in bytes. Secrets are never
+printed or logged. Each can also come from a file, whose surrounding whitespace is ignored:
+\`ENGRAM_CLUSTER_SWIM_KEYS_FILE=/run/secrets/swim-keys\`.
 
 \`\`\`toml
 [node]
@@ -71,13 +67,22 @@ function renderTable(table: string, members: readonly Key[]): string {
 }
 
 function renderKey(key: Key): string {
-  const written =
-    key.written === undefined ? 'not set' : `\`${Array.isArray(key.written) ? '[]' : JSON.stringify(key.written)}\``;
-  const secret = key.secret ? ' Never printed or logged.' : '';
-  return `| \`${key.path.slice(key.path.lastIndexOf('.') + 1)}\`<br>\`${key.variable}\` | ${written} | ${key.description}${secret} It ${key.rule}. |`.replaceAll(
-    '\n',
-    ' ',
-  );
+  const name = key.path.slice(key.path.lastIndexOf('.') + 1);
+  const written = key.written === undefined ? '' : `\`${JSON.stringify(key.written)}\``;
+  const meaning = [key.description, key.secret ? 'Secret.' : '', allowedValues(key)].filter((part) => part !== '');
+  return `| \`${name}\`<br>\`${key.variable}\` | ${written} | ${meaning.join(' ').replaceAll('\n', ' ')} |`;
+}
+
+/** The part of a rule that neither the default nor the preamble shows. */
+function allowedValues({ rule, kind, written, isPath }: Key): string {
+  const range = / from (\S+) to ([^\s,]+)/.exec(rule);
+  if (range) return `(${range[1]}–${range[2]})`;
+  const isEvident =
+    kind === 'boolean' ||
+    isPath === true ||
+    rule.startsWith('must be text') ||
+    (kind === 'address' && written !== undefined);
+  return isEvident ? '' : `It ${rule}.`;
 }
 
 function renderOtherVariables(): string {
@@ -85,8 +90,7 @@ function renderOtherVariables(): string {
   return [
     '## Other variables',
     '',
-    'Any other variable that begins with `ENGRAM_` stops the start. Those that Kubernetes adds for a Service named',
-    '`engram` are left alone.',
+    'Any other `ENGRAM_` variable stops the start, except those that Kubernetes adds for a Service named `engram`.',
     '',
     '| variable | meaning |',
     '|---|---|',
@@ -95,7 +99,7 @@ function renderOtherVariables(): string {
 }
 
 const spellingRules = [
-  'These are read as well, in the file and as variables. Two spellings of a key in one place must have the same value.',
+  'These work in the file and as variables. Two spellings of a key in one source must agree.',
   '',
   '- The table of a source, such as `[cluster.dns]`, is read as `[cluster.discovery.dns]`.',
   '- A key that ends in `_ms` is read without it when its value says its unit (`refresh = "30s"`), and with `_sec`, `_secs`',
@@ -103,11 +107,12 @@ const spellingRules = [
 ];
 
 function renderAliases(): string {
-  const rows = [...aliases.values()]
-    .filter(({ derived }) => derived !== true)
-    .map(
-      (alias) =>
-        `| \`${alias.path}\` | \`${alias.of}\`${alias.portOnly === true ? ' (its port)' : ''}${alias.deprecated === true ? ' (with a warning)' : ''} |`,
-    );
-  return ['## Other spellings', '', ...spellingRules, '', '| spelling | key |', '|---|---|', ...rows].join('\n');
+  const byKey = new Map<string, string[]>();
+  for (const { path, of, derived, portOnly, deprecated } of aliases.values()) {
+    if (derived === true) continue;
+    const spelling = `\`${path}\`${portOnly === true ? ' (its port)' : ''}${deprecated === true ? ' (with a warning)' : ''}`;
+    byKey.set(of, [...(byKey.get(of) ?? []), spelling]);
+  }
+  const rows = [...byKey].map(([key, spellings]) => `| \`${key}\` | ${spellings.join(', ')} |`);
+  return ['## Other spellings', '', ...spellingRules, '', '| key | spellings |', '|---|---|', ...rows].join('\n');
 }

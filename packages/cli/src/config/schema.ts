@@ -33,76 +33,74 @@ import {
 const node = z.object({
   id: optionalNodeId({
     description:
-      'Name of this node. When it is not set, the first start makes one up and keeps it in the data directory. A data directory that already has a name refuses another.',
+      'Node name. If unset, the first start generates one. It is kept in the data directory and cannot change.',
   }),
   data_dir: directory({
     default: './data',
-    description: 'Where the log and the store live. Made when it is missing; one running node at a time.',
+    description: 'Directory of the log and the store. Created if missing; one running node at a time.',
   }),
 });
 
 const server = z.object({
-  http_bind: address({ default: '127.0.0.1:7432', description: 'Where HTTP listens. Port 0 takes any free port.' }),
-  grpc_bind: address({ default: '127.0.0.1:50051', description: 'Where gRPC listens. Port 0 takes any free port.' }),
+  http_bind: address({ default: '127.0.0.1:7432', description: 'Listen address for HTTP. Port 0 picks a free port.' }),
+  grpc_bind: address({ default: '127.0.0.1:50051', description: 'Listen address for gRPC. Port 0 picks a free port.' }),
   auth_mode: choice({
     default: 'none',
     of: ['none', 'optional', 'keys'],
     description:
-      'Whether clients need a key, which `engram keys create` makes. `keys`: every request needs one, over HTTP and gRPC. `optional`: requests without a key are answered as well, which is meant for the time in which clients are given keys. `none`: everybody who reaches the port may do everything. The same on every node of a cluster.',
+      'With `keys`, every request needs a key from `engram keys create`. With `optional`, requests without a key are served too, while clients migrate. With `none`, anyone who reaches the port has full access. Use the same value on every node.',
   }),
   allow_unauthenticated: boolean({
     default: false,
     description:
-      'Confirms that listening beyond loopback without authentication is meant, for HTTP and gRPC. Everybody who reaches the port may read, write and forget.',
+      'Allows listening beyond loopback without authentication. Anyone who reaches the port can read, write and forget.',
   }),
   allow_plain_http: boolean({
     default: false,
     description:
-      'Confirms that listening beyond loopback without `server.tls` is meant, for HTTP and gRPC: something else encrypts what passes between clients and this node. `allow_unauthenticated` includes it.',
+      'Allows listening beyond loopback without `server.tls`, such as behind a TLS proxy. Implied by `allow_unauthenticated`.',
   }),
   tls: z.object({
     cert_file: optionalFile({
       description:
-        'The certificate for clients in PEM format, with those of intermediate authorities after it. With it, HTTP and gRPC need TLS 1.3. Changed files are used within seconds, without a restart.',
+        'Server certificate chain (PEM). Makes HTTP and gRPC require TLS 1.3. Reloaded within seconds of a change.',
     }),
-    key_file: optionalFile({ description: 'The key of `cert_file` in PEM format, without a password.' }),
+    key_file: optionalFile({ description: 'Unencrypted private key of `cert_file` (PEM).' }),
   }),
   allowed_hosts: hostNames({
     description:
-      'Names that this node is called by over HTTP. Addresses, `localhost` and those of `http_bind`, `cluster.advertise` and `cluster.swim.bind` need not be listed; nor, when `http_bind` is reached from other machines, names without a dot and those below `.local`, `.internal` and `.svc`. A request that calls it by any other name is answered 421: a web page could otherwise make a browser read and write here. Add the name that a proxy in front passes on. `*` lets every name in.',
+      'Extra accepted `Host` names, such as that of a proxy; `*` accepts all. Others get 421, which prevents DNS rebinding. Always accepted: IP addresses, `localhost`, the names in `http_bind`, `cluster.advertise` and `cluster.swim.bind`, and, when listening beyond loopback, names without a dot or under `.local`, `.internal` and `.svc`.',
   }),
   headers_timeout_ms: duration({
     default: '20s',
     minMs: 100,
     maxMs: 600_000,
-    description: 'How long a client may take to send its headers.',
+    description: 'Timeout for receiving request headers.',
   }),
   body_timeout_ms: duration({
     default: '30s',
     minMs: 100,
     maxMs: 86_400_000,
     description:
-      'How long a client may take to send a body of `limits.body_bytes` or less, or one message over gRPC. A larger body may take as many times as long; a streamed batch has `request_timeout_ms`.',
+      'Timeout for receiving a gRPC message, or each `limits.body_bytes` of a body. Streamed batches use `request_timeout_ms`.',
   }),
   request_timeout_ms: duration({
     default: '10m',
     minMs: 100,
     maxMs: 86_400_000,
-    description: 'How long a client may take to send a whole request, streamed batches included.',
+    description: 'Timeout for receiving a whole request, including streamed batches.',
   }),
   keep_alive_timeout_ms: duration({
     default: '72s',
     minMs: 1,
     maxMs: 3_600_000,
-    description:
-      'How long an idle connection is kept. Longer than the idle time of a proxy in front, or it will meet closed connections.',
+    description: 'Idle timeout of connections. Keep it above that of a proxy in front.',
   }),
   shutdown_timeout_ms: duration({
     default: '10s',
     minMs: 100,
     maxMs: 600_000,
-    description:
-      'How long a graceful stop may take before the process leaves anyway. Nothing acknowledged is lost either way.',
+    description: 'Timeout of a graceful stop. Exceeding it loses no acknowledged write.',
   }),
 });
 
@@ -110,13 +108,13 @@ const log = z.object({
   level: choice({
     default: 'info',
     of: ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'],
-    description: 'The least severe message that is written.',
+    description: 'Minimum severity.',
   }),
   format: choice({
     default: 'auto',
     of: ['auto', 'json', 'pretty'],
     description:
-      'How it is written: `json` is one object per line, `pretty` is for eyes; `auto` is pretty on a terminal and JSON elsewhere.',
+      'Log format: `json` writes one object per line; `auto` is `pretty` on a terminal and `json` elsewhere.',
   }),
 });
 
@@ -124,11 +122,11 @@ const tracing = z.object({
   endpoint: optionalUrl({
     like: 'http://127.0.0.1:4318',
     description:
-      'The collector that gets the traces of requests, by OTLP over HTTP at `/v1/traces` below this URL. When it is not set, `OTEL_EXPORTER_OTLP_ENDPOINT` names it; without either nothing is traced.',
+      'OTLP/HTTP collector; `/v1/traces` is appended. Defaults to `OTEL_EXPORTER_OTLP_ENDPOINT`; without either, tracing is off.',
   }),
   sample: optionalShare({
     description:
-      'Of the requests that come without a trace, the share that gets one. A request that comes with one is traced if its sender says so. When it is not set, `OTEL_TRACES_SAMPLER` decides, and without that all are traced.',
+      'Sampling ratio for requests without a trace context; the others follow their parent. Defaults to `OTEL_TRACES_SAMPLER`, else 1.',
   }),
 });
 
@@ -137,36 +135,31 @@ const wal = z.object({
     default: '64MiB',
     min: '6MiB',
     max: '1GiB',
-    description:
-      'Size at which the write-ahead log starts a new file. Smaller files are given back to the disk sooner and need less memory in recovery, which reads one at a time.',
+    description: 'Segment size. Smaller segments free disk space sooner and need less RAM in recovery.',
   }),
   group_bytes: size({
     default: '8MiB',
     min: '5MiB',
     max: '256MiB',
-    description:
-      'The most that one write and one fdatasync carry together. It bounds how long a store waits for the bytes of others.',
+    description: 'Maximum size of a group commit.',
   }),
   queue_bytes: size({
     default: '64MiB',
     min: '5MiB',
     max: '4GiB',
-    description:
-      'The most that may wait for the disk. Beyond it stores are answered with 429 instead of filling the memory.',
+    description: 'Maximum bytes waiting for the disk. Beyond it, stores get 429.',
   }),
   retain_bytes: size({
     default: '128MiB',
     min: '0',
     max: '1TiB',
-    description:
-      'How much of the log is kept after the store has it, for replicas that still have to catch up. Nothing on a single node depends on it.',
+    description: 'Log retained after a checkpoint, so that replicas can catch up without a snapshot.',
   }),
   checkpoint_every_ms: duration({
     default: '5s',
     minMs: 100,
     maxMs: 3_600_000,
-    description:
-      'How often the store is synced so that the log can be cut. Longer means less disk traffic and a longer recovery after a crash.',
+    description: 'Checkpoint interval. Longer means less disk I/O and slower crash recovery.',
   }),
 });
 
@@ -176,51 +169,49 @@ const memory = z.object({
     min: 1,
     max: 1_000_000_000,
     description:
-      'How many memories the node holds. Beyond it stores are refused with `capacity_exhausted`; recall and forget go on.',
+      'Maximum memories on this node. Beyond it, stores fail with `capacity_exhausted`; recall and forget still work.',
   }),
   flush_every_ms: duration({
     default: '200ms',
     minMs: 1,
     maxMs: 60_000,
-    description:
-      'How long applied operations may wait before they are written to the embedded store. They are visible and durable in the log already.',
+    description: 'Maximum delay before logged operations are committed to the store.',
   }),
   flush_at_operations: wholeNumber({
     default: 4_096,
     min: 1,
     max: 1_000_000,
-    description: 'How many applied operations are written at the latest, however short the wait was.',
+    description: 'Number of pending operations that triggers an earlier commit.',
   }),
   embedder: optionalText({
     isPath: true,
     description:
-      'Finds memories by their meaning too: `minilm` (23 MB) or `e5` (134 MB; trained with questions and answers, half as fast), which are fetched at the first start, or a folder with another model. Needs the package `@engram/embedder`. This node then gives vectors to the texts that it receives; memories that were stored before get one in the background, on each replica. A space has the vectors of one model: after a change, `engram reembed` copies it.',
+      'Embedding model for recall by meaning: `minilm` (23 MB) or `e5` (134 MB, half as fast), fetched at the first start, or a model directory. Needs `@engram/embedder`. Each replica embeds existing memories in the background. A space holds vectors of one model; `engram reembed` copies it after a change.',
   }),
   embedder_wait_ms: duration({
     default: '10m',
     minMs: 0,
     maxMs: 3_600_000,
     description:
-      'How long a start waits while the embedder is fetched and loaded. After that the node goes on by words until it is ready. `engram fetch-models` fetches it beforehand.',
+      'How long a start waits for the embedder; after that, recall uses words until it is ready. `engram fetch-models` prefetches it.',
   }),
   reranker: optionalText({
     isPath: true,
     description:
-      'A model that reads the cue together with each of the best hits, and ranks them again: `ms-marco` (91 MB) or `mxbai` (150 MB; better with questions in other words, half as fast), which are fetched at the first start, or a folder with another one. Needs the package `@engram/embedder`. The best memory comes first more often, and a recall takes one or two seconds of one core.',
+      'Cross-encoder that reranks the best hits: `ms-marco` (91 MB) or `mxbai` (150 MB, better with paraphrases, half as fast), fetched at the first start, or a model directory. Needs `@engram/embedder`. Costs one or two CPU seconds per recall.',
   }),
   reranker_hits: wholeNumber({
     default: 20,
     min: 1,
     max: 50,
     description:
-      'How many of the best hits the reranker reads. Its time grows with them. 30 finds a little more; for `mxbai` that needs `onnxruntime-node`, or a longer `reranker_timeout_ms`.',
+      'Number of hits to rerank. 30 finds slightly more; with `mxbai` that needs `onnxruntime-node` or a longer `reranker_timeout_ms`.',
   }),
   reranker_timeout_ms: duration({
     default: '3s',
     minMs: 1,
     maxMs: 60_000,
-    description:
-      'How long a recall waits for the reranker. After that it answers with the first ranking, and says so in `rerank_skipped`.',
+    description: 'Reranker timeout. After it, a recall returns the first ranking with `rerank_skipped`.',
   }),
 });
 
@@ -230,46 +221,45 @@ const limits = z.object({
     min: '2MiB',
     max: '256MiB',
     description:
-      'The largest body of a request that carries one memory or one cue, and the largest item of a batch sent as one JSON array. Wider than the 1 MiB of content, because JSON may escape a byte into six.',
+      'Maximum body with one memory or cue, and maximum item of a JSON batch. Above the 1 MiB of content, to allow for JSON escapes.',
   }),
   line_bytes: size({
     default: '4MiB',
     min: '2MiB',
     max: '256MiB',
-    description:
-      'The longest line of a batch streamed as NDJSON. A longer one is refused and skipped; the stream goes on.',
+    description: 'Maximum line of an NDJSON batch. A longer one is refused, and the stream continues.',
   }),
   batch_body_bytes: size({
     default: '32MiB',
     min: '2MiB',
     max: '1GiB',
-    description: 'The largest body of a batch sent as one JSON array. The length of an NDJSON stream has no bound.',
+    description: 'Maximum body of a JSON batch. NDJSON streams are unlimited.',
   }),
   batch_items: wholeNumber({
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    description: 'The most memories in a batch sent as one JSON array.',
+    description: 'Maximum memories in a JSON batch.',
   }),
   stores_in_flight: wholeNumber({
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    description: 'The most store requests at work at the same time; the next one is answered with 429.',
+    description: 'Maximum concurrent store requests; further ones get 429.',
   }),
   request_bytes_in_flight: size({
     default: '256MiB',
     min: '2MiB',
     max: '64GiB',
     description:
-      'The most bytes that requests at work at the same time may have in their bodies, over HTTP and gRPC together; the next one is answered with 429, or `RESOURCE_EXHAUSTED`.',
+      'Maximum body bytes of concurrent HTTP and gRPC requests; further ones get 429 or `RESOURCE_EXHAUSTED`.',
   }),
   connections: wholeNumber({
     default: 10_000,
     min: 1,
     max: 1_000_000,
     description:
-      'The most open connections over HTTP, and as many over gRPC; the next one is closed at once. Over gRPC one address may have a tenth of them. They are fewer where the process may not open enough files.',
+      'Maximum connections for each of HTTP and gRPC, lowered to fit the open-file limit. One address may use a tenth of those for gRPC.',
   }),
 });
 
@@ -278,7 +268,7 @@ const query = z.object({
     default: '5s',
     minMs: 1,
     maxMs: 600_000,
-    description: 'Deadline of a recall that names none.',
+    description: 'Default recall deadline.',
   }),
 });
 
@@ -287,7 +277,7 @@ const consolidation = z.object({
     default: '5m',
     minMs: 1_000,
     maxMs: 86_400_000,
-    description: 'How often the patterns of a space are brought up to date, once somebody has asked for them.',
+    description: 'Refresh interval of patterns, for spaces where they were requested.',
   }),
 });
 
@@ -295,26 +285,26 @@ const backup = z.object({
   directory: optionalText({
     isPath: true,
     description:
-      'Where this node writes the backups that it is asked for. On another disk than `node.data_dir`, and not within it. Without it `engram backup create` is refused on this node.',
+      'Backup directory, outside `node.data_dir` and preferably on another disk. Required for `engram backup create` on this node.',
   }),
   bytes_per_second: size({
     default: '64MiB',
     min: '64KiB',
     max: '64GiB',
-    description: 'The most that a backup reads per second, so that other requests stay fast.',
+    description: 'Read rate limit of a backup.',
   }),
   archive_every_ms: optionalDuration({
     minMs: 1_000,
     maxMs: 60_000,
     description:
-      'Archives the log of the whole cluster this often, so that `engram restore --to` can return to any moment. After the loss of the cluster, what was written since the last time is missing. Set it on one node. The first backup is made by itself. Without it only backups are kept.',
+      'Interval for archiving the log of the cluster, which enables `engram restore --to` and bounds the data lost with the cluster. Set it on one node. The first backup is automatic.',
   }),
   part_bytes: size({
     default: '64MiB',
     min: '64KiB',
     max: '1GiB',
     description:
-      'Size at which a backup starts a new file. An interrupted export or restore repeats one file at most, and an export keeps one in memory.',
+      'Size of a backup file. An interrupted export or restore repeats at most one, and an export holds one in RAM.',
   }),
 });
 
@@ -323,134 +313,124 @@ const network = z.object({
     default: '4MiB',
     min: '64KiB',
     max: '256MiB',
-    description: 'The largest message that is sent or accepted, over gRPC and between nodes.',
+    description: 'Maximum message size, for gRPC and between nodes.',
   }),
   connection_pool_size: wholeNumber({
     default: 4,
     min: 1,
     max: 256,
-    description:
-      'Has no effect any more: a node opens one connection to another node for each purpose. Still accepted, so that existing files stay valid.',
+    description: 'Ignored; accepted for compatibility.',
   }),
 });
 
 const cluster = z.object({
   enabled: boolean({
     default: false,
-    description:
-      'Take part in a cluster: find other nodes, see who is alive, agree on who holds what, and keep copies of each other’s spaces.',
+    description: 'Run as a member of a cluster.',
   }),
   name: clusterId({
     default: 'engram',
-    description:
-      'Nodes of differently named clusters never meet. Give each cluster its own, or a reused address may join two.',
+    description: 'Only nodes with the same name join. Use a unique one, or a reused address may merge two clusters.',
   }),
   allow_keyless: boolean({
     default: false,
     description:
-      'Confirms that a cluster beyond loopback without `cluster.swim.keys` is meant. Everybody who reaches its ports may then say who is in it, and be sent every memory.',
+      'Allows a cluster beyond loopback without `cluster.swim.keys`. Anyone who reaches its ports can join and receive every memory.',
   }),
   allow_plain_nodes: boolean({
     default: false,
     description:
-      'Confirms that a cluster beyond loopback without `cluster.tls` is meant. What nodes send each other can then be read on the way, and each holder of a key can pass itself off as any node. `server.allow_unauthenticated` and `allow_keyless` include it.',
+      'Allows a cluster beyond loopback without `cluster.tls`. Traffic is then unencrypted, and any key holder can impersonate any node. Implied by `server.allow_unauthenticated` and `allow_keyless`.',
   }),
   tls: z.object({
     ca_file: optionalFile({
       description:
-        'The authorities that issue the certificates of nodes, in PEM format. With it, nodes speak TLS and prove to each other who they are: a certificate has to name the cluster and the node, as those of `engram certs create` do. Set it on all nodes or on none. Several authorities are valid at the same time.',
+        'CA certificates (PEM). Enables mutual TLS; set it on all nodes or none. A certificate must name the cluster and the node, as those of `engram certs create` do.',
     }),
     crl_file: optionalFile({
       description:
-        'The certificates that these authorities have revoked, as revocation lists in PEM format. `engram certs revoke` adds to it. A revoked node is refused, and its open connections end. An outdated list stays valid.',
+        'Revocation lists (PEM), extended by `engram certs revoke`. A revoked node is refused and disconnected. Expired lists still apply.',
     }),
-    cert_file: optionalFile({ description: 'The certificate of this node. Without it, that of `server.tls`.' }),
+    cert_file: optionalFile({ description: 'Node certificate. Defaults to that of `server.tls`.' }),
     key_file: optionalFile({ description: 'The key of `cert_file`.' }),
     optional: boolean({
       default: false,
-      description:
-        'Also speak to nodes without TLS. For the time in which a running cluster gets its certificates, node by node.',
+      description: 'Also accept nodes without TLS, while rolling out certificates.',
     }),
   }),
   coordinator: choice({
     default: 'builtin',
     of: ['builtin', 'etcd'],
     description:
-      'Who keeps the map of the cluster, which says who holds what. `builtin`: some of the nodes vote on it, and nothing else is needed. `etcd`: an etcd that runs already, which `cluster.coordination` names. The same on every node, and fixed when the cluster is formed.',
+      'Where the cluster map is kept: on voting nodes (`builtin`) or in the etcd of `cluster.coordination`. The same on every node; fixed at formation.',
   }),
   coordination: z.object({
     endpoints: endpoints({
-      description:
-        'Where the members of etcd answer, at most 16. If one does not, the next is asked. Needed when `cluster.coordinator` is `etcd`.',
+      description: 'Up to 16 etcd members, tried in order. Required when `cluster.coordinator` is `etcd`.',
     }),
     prefix: optionalText({
-      description:
-        'Every key of this cluster begins with it. It ends with a slash. `/engram/clusters/NAME/` when not set, with the name of the cluster. Two clusters in one etcd need two prefixes.',
+      description: 'Key prefix, ending with a slash and unique to the cluster. Defaults to `/engram/clusters/NAME/`.',
     }),
-    username: optionalText({ description: 'User of etcd, when it authenticates.' }),
-    password: optionalText({ secret: true, description: 'Password of that user.' }),
+    username: optionalText({ description: 'User name in etcd.' }),
+    password: optionalText({ secret: true, description: 'Its password.' }),
     password_file: secretFile({ of: 'password' }),
     ca_file: optionalFile({
-      description: 'The authorities that issue the certificates of etcd, in PEM format. Those of Node.js when not set.',
+      description: 'CA certificates of etcd (PEM). Defaults to those of Node.js.',
     }),
     cert_file: optionalFile({
-      description:
-        'The certificate that this node shows to etcd, when it asks for one. If etcd has users, the certificate must have no common name.',
+      description: 'Client certificate. If etcd has users, it must have no common name.',
     }),
     key_file: optionalFile({ description: 'The key of `cert_file`.' }),
   }),
   advertise: optionalAddress({
     like: '10.0.0.5:7946',
-    description:
-      'The SWIM address that other nodes are told, when it is not the bind address. Needed when SWIM listens on every network.',
+    description: 'SWIM address advertised to other nodes. Required when binding to all interfaces.',
   }),
   bootstrap_expect: optionalWholeNumber({
     min: 1,
     max: 1_000,
     description:
-      'Form a cluster without being told to, once this many nodes have met, this one counted. Give all first nodes the same number, 1, 3 or 5. Without it an operator forms the cluster with `engram cluster init`. A node that belongs to a cluster already never forms another, and one that finds nobody waits.',
+      'Form a cluster once this many nodes (1, 3 or 5, including this one) have met; otherwise run `engram cluster init`. Use the same number on all. Ignored by a node that already belongs to a cluster.',
   }),
   join_timeout_ms: duration({
     default: '5s',
     minMs: 100,
     maxMs: 600_000,
-    description:
-      'How long one round of trying to join may take, all seeds together. Rounds are repeated, with growing pauses, until one succeeds.',
+    description: 'Timeout of one join attempt across all seeds. Attempts repeat with backoff.',
   }),
   discovery,
   swim: z.object({
-    bind: address({ default: '127.0.0.1:7946', description: 'Where SWIM listens, UDP and TCP.' }),
+    bind: address({ default: '127.0.0.1:7946', description: 'UDP and TCP listen address.' }),
     preset: choice({
       default: 'lan',
       of: ['fast', 'lan', 'wan'],
-      description: 'A set of timings that fit together; the keys below change single ones.',
+      description: 'Set of timings, which the keys below override.',
     }),
-    period_ms: optionalDuration({ minMs: 20, maxMs: 60_000, description: 'Time between two probes.' }),
+    period_ms: optionalDuration({ minMs: 20, maxMs: 60_000, description: 'Probe interval.' }),
     timeout_ms: optionalDuration({
       minMs: 10,
       maxMs: 60_000,
-      description: 'How long a probe waits before others are asked to try. Less than the period.',
+      description: 'Timeout of a direct probe, below the period.',
     }),
-    indirect_probes: optionalWholeNumber({ min: 0, max: 16, description: 'How many others are asked to try.' }),
+    indirect_probes: optionalWholeNumber({ min: 0, max: 16, description: 'Number of indirect probes.' }),
     suspicion_multiplier: optionalWholeNumber({
       min: 1,
       max: 32,
-      description: 'How long a suspect may take to answer, in periods per tenfold of the cluster size.',
+      description: 'Suspicion timeout, in periods × log10 of the cluster size.',
     }),
     gossip_interval_ms: optionalDuration({
       minMs: 10,
       maxMs: 60_000,
-      description: 'Time between two rounds of gossip besides probing.',
+      description: 'Gossip interval.',
     }),
     sync_interval_ms: optionalDuration({
       minMs: 1_000,
       maxMs: 3_600_000,
-      description: 'Time between two full comparisons with another node.',
+      description: 'Interval of full state syncs.',
     }),
     keys: texts({
       secret: true,
-      description:
-        'Base64 keys of 32 bytes for AES-256-GCM; the first encrypts, all decrypt. Empty sends in the clear.',
+      description: 'Base64 AES-256-GCM keys; the first encrypts, all decrypt. Empty disables encryption.',
     }),
     keys_file: secretFile({ of: 'keys', content: 'with one key per line', isReloaded: true }),
   }),
@@ -459,42 +439,44 @@ const cluster = z.object({
       default: 2,
       min: 0,
       max: followersMax,
-      description:
-        'Replicas of each space besides its primary, so one less than the copies. What a cluster is formed with; changed later by `replication/config`.',
+      description: 'Replicas of each space besides the primary. Change it later through `replication/config`.',
     }),
     ack: choice({
       default: 'quorum',
       of: ['local', 'replica', 'quorum', 'all'],
-      description:
-        'How far a write has come when it is acknowledged, unless the request or the space says otherwise. A single node knows only `local`.',
+      description: 'Default ack level, which a request or space can override. A single node has only `local`.',
     }),
     timeout_ms: duration({
       default: '1s',
       minMs: 10,
       maxMs: 600_000,
-      description: 'How long a write waits for that level before it is answered as indeterminate.',
+      description: 'Timeout for reaching that level; the result is then indeterminate.',
     }),
     batch_size: wholeNumber({
       default: 100,
       min: 1,
       max: defaultReplicationOptions.windowEntries,
-      description: 'The most log entries in one replication message.',
+      description: 'Maximum log entries per message.',
     }),
     session_wait_ms: duration({
       default: '1s',
       minMs: 0,
       maxMs: 60_000,
-      description:
-        'How long a read that carries a session token waits on a copy for what the token stands for, before it is refused as `copy_behind`.',
+      description: 'How long a replica waits to catch up with a session token before it returns `copy_behind`.',
     }),
   }),
   placement: z.object({
-    partitions: wholeNumber({ default: 1_024, min: 1, max: 65_536, description: 'Fixed when a cluster is formed.' }),
+    partitions: wholeNumber({
+      default: 1_024,
+      min: 1,
+      max: 65_536,
+      description: 'Fixed at formation; the same on every node.',
+    }),
     strategy: choice({
       default: 'random',
       of: ['random', 'rack_aware', 'zone_aware'],
       description:
-        'What copies of one space are kept apart by. What a cluster is formed with; changed later by `replication/config`.',
+        'Failure domain that separates replicas. Applies at formation; change it later through `replication/config`.',
     }),
     zone: optionalText({ lengthMax: labelLengthMax, description: 'The availability zone of this node.' }),
     rack: optionalText({ lengthMax: labelLengthMax, description: 'The rack of this node.' }),
@@ -504,7 +486,7 @@ const cluster = z.object({
       default: 'majority',
       of: ['majority', 'available'],
       description:
-        'What happens to partitions of which a majority of the copies is gone: they wait for it, or the best copy in reach leads them, marked as provisional. With `available`, a copy that reaches no primary accepts writes provisionally, also for spaces without a policy of their own. What a cluster is formed with; changed later by `replication/config`.',
+        'With `majority`, a partition waits for a majority of its replicas. With `available`, the best reachable replica leads it, and writes are provisional, also in spaces without a policy. Applies at formation; change it later through `replication/config`.',
     }),
   }),
   gossip: z.object({
@@ -512,8 +494,7 @@ const cluster = z.object({
       default: '5s',
       minMs: 100,
       maxMs: 3_600_000,
-      description:
-        'How often a node looks for copies to compare with its own. Those that were equal and at rest wait longer.',
+      description: 'Interval of replica comparisons. Idle, equal replicas are compared less often.',
     }),
   }),
 });
@@ -544,29 +525,26 @@ type DeepReadonly<T> = T extends string | number | boolean | undefined
 
 /** The purpose of each table, in the order of the reference. */
 export const tableTitles: Readonly<Record<string, string>> = {
-  node: 'Who this node is and where its data lives.',
-  server: 'What listens, for whom.',
+  node: 'Identity and data directory.',
+  server: 'Client-facing listeners.',
   'server.tls': 'Encryption for clients. `engram certs create` makes the files.',
-  log: 'What the process writes about itself. Not to be confused with `[wal]`.',
-  tracing:
-    'Traces of requests through the nodes, for OpenTelemetry. See [the runbook](operations/tracing.md), also for the `OTEL_` variables.',
-  wal: 'The write-ahead log: what makes an acknowledged memory durable.',
+  log: 'Process logging.',
+  tracing: 'OpenTelemetry tracing. See [the runbook](operations/tracing.md), also for the `OTEL_` variables.',
+  wal: 'The write-ahead log.',
   memory: 'The memory store.',
-  limits: 'Bounds that protect the node from its callers.',
+  limits: 'Request limits.',
   query: 'Recalls.',
   consolidation: 'Patterns: the topics that keep coming up in a space.',
   backup: 'Backups of the whole cluster. See [the runbook](operations/backup-and-restore.md).',
   network: 'Messages over gRPC and between nodes.',
-  cluster:
-    'More than one node. Nodes find each other, agree on who is alive and on who holds which space, and keep copies of it.',
+  cluster: 'Membership and formation.',
   ...discoveryTitles,
   'cluster.coordination':
-    'The etcd that keeps the map of the cluster, when `cluster.coordinator` is `etcd`. Its files are read once, at the start. Not to be confused with `[cluster.discovery.etcd]`, where nodes find each other. See [the runbook](operations/etcd.md).',
-  'cluster.tls': 'Encryption between nodes, and proof of who they are. Membership is sealed by `cluster.swim.keys`.',
-  'cluster.swim': 'Who is here and who is alive. Keys without a value follow the preset.',
-  'cluster.replication': 'Copies. `factor` and `ack` are those that a cluster is formed with.',
-  'cluster.placement':
-    'Which node holds which space. `partitions` is fixed when the cluster is formed and must be the same on every node.',
+    'The [etcd](operations/etcd.md) that keeps the cluster map when `cluster.coordinator` is `etcd`. Its files are read once, at the start.',
+  'cluster.tls': 'Mutual TLS between nodes. `cluster.swim.keys` encrypts membership traffic.',
+  'cluster.swim': 'Membership and failure detection. Unset keys follow the preset.',
+  'cluster.replication': '`factor` and `ack` apply when the cluster is formed.',
+  'cluster.placement': 'Placement of replicas.',
   'cluster.partition': 'What happens when the network splits.',
-  'cluster.gossip': 'How copies that differ become equal again.',
+  'cluster.gossip': 'Anti-entropy.',
 };

@@ -145,7 +145,7 @@ export function optionalName(options: Common & { readonly like: string; readonly
 
 /** The path of a file that contains the secret of the key `of`, as Docker and Kubernetes mount them. */
 export function secretFile(options: { readonly of: string; readonly content?: string; readonly isReloaded?: boolean }) {
-  const description = `A file ${options.content ?? 'whose text it is'}, instead of \`${options.of}\`; ${options.isReloaded === true ? 'changes are used within seconds, without a restart' : 'read once, at the start'}. White space around it does not count.`;
+  const description = `A file ${options.content ?? 'that holds it'}, instead of \`${options.of}\`. ${options.isReloaded === true ? 'Reloaded within seconds of a change' : 'Read at the start'}.`;
   const rule = 'must be the path of a file';
   return described(plainText(rule).optional(), 'text', rule, { description, isPath: true });
 }
