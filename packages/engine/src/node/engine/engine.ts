@@ -34,6 +34,7 @@ import {
   type MemoryDraft,
   type MemoryStore,
   type Operation,
+  type SpaceDirectory,
   type SpacePolicy,
   type SpaceSummary,
 } from '@engram/memory';
@@ -160,6 +161,7 @@ export class Engine {
     });
     this.#time = options.clock ?? backgroundClock;
     this.#state = new MemoryState({
+      spacesOf: (partition) => this.spaceDirectory.spacesOf(partition),
       nodeId: this.nodeId,
       store: this.#store,
       partitionOf: (space) => this.#partitions.of(space),
@@ -428,6 +430,11 @@ export class Engine {
     return this.#store.lateVectors;
   }
 
+  /** The names of the spaces of this node, by page and by partition, and their totals. */
+  get spaceDirectory(): SpaceDirectory {
+    return this.#store.spaceDirectory!;
+  }
+
   /** The spaces of this node. @throws EngramError `shutting_down`. */
   spaces(): readonly SpaceSummary[] {
     this.#checkReadable();
@@ -512,7 +519,7 @@ export class Engine {
 
   /** The current state, for status pages and metrics. */
   status(): EngineStatus {
-    const summaries = this.#store.spaces();
+    const { spaces, memories, bytes } = this.spaceDirectory.totals;
     return {
       nodeId: this.nodeId,
       version: this.version,
@@ -520,8 +527,8 @@ export class Engine {
       startedAtMs: this.#startedAtMs,
       uptimeMs: Math.round(msBetween(this.#startedAt, this.#time.now())),
       health: this.health(),
-      memories: summaries.reduce((sum, { memories }) => sum + memories, 0),
-      spaces: summaries.length,
+      memories,
+      spaces,
       conflicts: this.#store.conflictCount,
       provisional: this.withoutPrimary?.waiting ?? 0,
       consolidation: this.#upkeep.consolidation,
@@ -529,7 +536,7 @@ export class Engine {
       log: this.#log.status(),
       store: {
         ...this.#store.status(),
-        bytes: summaries.reduce((sum, { bytes }) => sum + bytes, 0),
+        bytes,
         backlog: this.#store.backlog(),
       },
       appliedLsn: this.#store.applied.lsn,

@@ -36,6 +36,8 @@ export interface MemoryStateParts {
   >;
   /** The partition of a space. */
   partitionOf(space: SpaceId): number;
+  /** The spaces of a partition. @default found among all spaces of the store */
+  spacesOf?(partition: number): readonly SpaceId[];
   /** Hands durable entries to the store, in log order and without gaps. Throws when the store refuses them. */
   apply(entries: readonly LoggedOperation[]): void;
   /** Compares operations of a diverged log with the store. Writes of the same ids wait until `release` is called. */
@@ -153,6 +155,7 @@ export class MemoryState implements ReplicatedState {
   }
 
   #spacesOf(partition: number): readonly SpaceId[] {
+    if (this.#parts.spacesOf) return this.#parts.spacesOf(partition);
     return this.#parts.store
       .spaces()
       .map(({ space }) => space)
