@@ -50,6 +50,7 @@ export type HttpEngine = Pick<
   | 'get'
   | 'list'
   | 'forget'
+  | 'finalizeUpgrade'
   | 'recall'
   | 'spaces'
   | 'listSpaces'

@@ -64,8 +64,8 @@ test('a text that is no version is refused', () => {
 });
 
 test.each([
-  ['finalized', 2, 'finalized: the cluster writes format 2 from now on\n'],
-  ['nothing_to_finalize', 1, 'nothing to finalize: the cluster writes format 1, the newest that its nodes read\n'],
+  ['finalized', 2, 'finalized: format 2 is written from now on\n'],
+  ['nothing_to_finalize', 1, 'nothing to finalize: format 1 is written already, and no node reads a newer one\n'],
 ])('the answer %s is put into words', async (status, format, words) => {
   const cli = fakeCli();
   const client = { postCluster: async () => ({ status, format }) } as unknown as ApiClient;

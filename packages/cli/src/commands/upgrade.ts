@@ -57,8 +57,8 @@ export async function finalizeUpgrade(cli: Cli, client: ApiClient, { json }: Rem
   });
   const words =
     answer.status === 'finalized'
-      ? `finalized: the cluster writes format ${answer.format} from now on`
-      : `nothing to finalize: the cluster writes format ${answer.format}, the newest that its nodes read`;
+      ? `finalized: format ${answer.format} is written from now on`
+      : `nothing to finalize: format ${answer.format} is written already, and no node reads a newer one`;
   print(cli.stdout, json === true ? jsonText(answer) : words);
 }
 

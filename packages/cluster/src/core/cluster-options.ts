@@ -40,6 +40,8 @@ export interface ClusterCoreOptions {
   readonly bootstrapWaitMs?: number;
   /** @default those of this release */
   readonly formats?: ReadableFormats;
+  /** The format of what this node wrote while it ran alone. A cluster that forms around that data begins in it. @default 1 */
+  readonly dataFormat?: number;
   /** Whether an engine outside of the cluster keeps the map, which answers `ask-external`. @default false */
   readonly isExternal?: boolean;
 }
@@ -54,6 +56,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     lostMs: lostAfterMs,
     bootstrapWaitMs: 5_000,
     formats: readableFormats,
+    dataFormat: 1,
     isExternal: false,
   };
   checkOptions('ClusterCore', options, { founding: true, ...defaults });

@@ -10,14 +10,22 @@ interface BootstrapNode {
   hasEntries(partition: number): boolean;
 }
 
+interface FirstMapOptions {
+  readonly founding: BootstrapPolicies;
+  readonly formats: ReadableFormats;
+  readonly dataFormat?: number;
+}
+
 /**
  * The first map of a cluster, with all partitions placed on `nodes`. A partition that the bootstrapping node wrote while
  * it ran alone starts with that replica only. The others are added as soon as they have its data.
+ *
+ * A cluster keeps the format of such data: a newer one would end the way back, and in an older one it could not be read.
  */
 export function firstMap(
   clusterId: ClusterId,
   nodes: readonly NodeInfo[],
-  { founding, formats }: { readonly founding: BootstrapPolicies; readonly formats: ReadableFormats },
+  { founding, formats, dataFormat = 1 }: FirstMapOptions,
   self: BootstrapNode,
 ): MapContent {
   const roster: RosterNode[] = nodes
@@ -26,7 +34,7 @@ export function firstMap(
   const { factor, ack, partition, partitions, strategy } = founding;
   const table = initialTable(roster, partitions, { followersWanted: factor }, { strategy });
   const { possible } = formatStatus({ roster }, (id) => self.newestFormatOf(id));
-  const format = formatInMap(possible, formats);
+  const format = formatInMap(table.some((_, at) => self.hasEntries(at)) ? dataFormat : possible, formats);
   const content: MapContent = {
     clusterId,
     policies: { followersWanted: factor, ack, partitionPolicy: partition, strategy },

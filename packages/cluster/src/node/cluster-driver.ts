@@ -70,6 +70,7 @@ import type { ReplicatedNodeOptions } from './driver-options.js';
 import { checkCoordinator, checkPromises, mapMismatch, readAcceptor, votedForOtherCluster } from './join-checks.js';
 import { reportReplication } from './replication-reports.js';
 import { FormatRecorder } from './format-recorder.js';
+import { recordedFormat } from './storage/data-directory.js';
 import { ClusterRumour } from './cluster-rumour.js';
 import { CoreWaiters } from './core-waiters.js';
 import { TurnChannel } from './turn-channel.js';
@@ -123,6 +124,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   static async open(parts: ReplicatedParts, options: ReplicatedNodeOptions): Promise<ClusterDriver> {
     const { dataDirectory, random, ports } = options;
     if (parts.log.recovery.nextLsn > 1) await checkPromises(dataDirectory, ports?.files);
+    const format = (await recordedFormat(dataDirectory, ports?.files)) ?? 1;
     return new ClusterDriver(
       parts,
       await openStateStore(join(dataDirectory, promisesIn), random.fork('storage'), {
@@ -130,10 +132,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         clock: ports?.clock,
       }),
       options,
+      format,
     );
   }
 
-  private constructor(parts: ReplicatedParts, state: StateStore, options: ReplicatedNodeOptions) {
+  private constructor(parts: ReplicatedParts, state: StateStore, options: ReplicatedNodeOptions, format: number) {
     const { nodeId: id, zone, rack, log, ports, random } = options;
     this.#clock = ports?.clock ?? backgroundClock;
     this.#sleep = new SleepWatch(this.#clock, ports?.wallClockMs ?? wallClockMs);
@@ -147,7 +150,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#options = options;
     this.#state = state;
     this.#formats = options.formats ?? readableFormats;
-    this.#formatRecorder = new FormatRecorder(options, this.#clock);
+    this.#formatRecorder = new FormatRecorder(options, this.#clock, format);
     this.#isInMinorityMode = state.minorityMode();
     this.#batchEntries = options.replication.batchEntries ?? defaultReplicationOptions.batchEntries;
     this.#card = { id, storageId: state.storageId, addresses: {}, zone, rack, capacity: 1 };
@@ -390,7 +393,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         replication: start,
         minorityMode: this.#isInMinorityMode,
       },
-      { founding, replication, formats: this.#formats, isExternal, ...timing },
+      {
+        founding,
+        replication,
+        formats: this.#formats,
+        dataFormat: this.#formatRecorder.atStart,
+        isExternal,
+        ...timing,
+      },
     );
     const performer = new ReplicationPerformer(
       this.#parts,

@@ -11,18 +11,21 @@ type RecorderOptions = Pick<ReplicatedNodeOptions, 'nodeId' | 'dataDirectory' | 
 
 /** The format that this node may write. Nothing is written in a new format before the data directory says so. */
 export class FormatRecorder {
+  readonly atStart: number;
   readonly #options: RecorderOptions;
   readonly #clock: Clock;
-  #recorded = 1;
+  #writable = 1;
   #isRecording = false;
 
-  constructor(options: RecorderOptions, clock: Clock) {
+  /** @param atStart The format that the data directory named when it was opened. */
+  constructor(options: RecorderOptions, clock: Clock, atStart: number) {
+    this.atStart = atStart;
     this.#options = options;
     this.#clock = clock;
   }
 
   mayWrite(format: number): boolean {
-    return format <= this.#recorded;
+    return format <= this.#writable;
   }
 
   /** Records formats, and retries, until `wanted` returns one that may be written, or none. */
@@ -32,8 +35,9 @@ export class FormatRecorder {
     const { nodeId, dataDirectory, ports, log } = this.#options;
     for (let format = wanted(); format !== undefined && !this.mayWrite(format.number); format = wanted()) {
       try {
-        await recordFormat(dataDirectory, nodeId, format, ports?.files);
-        this.#recorded = format.number;
+        // A node that restarts with a full disk could not record it again.
+        if (format.number > this.atStart) await recordFormat(dataDirectory, nodeId, format, ports?.files);
+        this.#writable = format.number;
       } catch (error) {
         log.warn({ err: error }, `format ${format.number} of the cluster cannot be used yet: it could not be recorded`);
         await sleep(this.#clock, retryMs);

@@ -443,13 +443,16 @@ function upgradeOperations(server: HttpServer, context: RouteContext): void {
       },
       async (request) => {
         rejectCrossOrigin(request);
-        mapOf(context);
-        const { changed } = await context.operator.execute({ kind: 'finalize-upgrade' });
-        return {
-          status: changed ? ('finalized' as const) : ('nothing_to_finalize' as const),
-          format: mapOf(context).format?.number ?? 1,
-        };
+        const { changed, format } = await finalizeUpgrade(context);
+        return { status: changed ? ('finalized' as const) : ('nothing_to_finalize' as const), format };
       },
     );
   }
+}
+
+async function finalizeUpgrade(context: RouteContext): Promise<{ readonly changed: boolean; readonly format: number }> {
+  if (context.membership.mode === 'single' && !context.placement.map()) return context.engine.finalizeUpgrade();
+  mapOf(context);
+  const { changed } = await context.operator.execute({ kind: 'finalize-upgrade' });
+  return { changed, format: mapOf(context).format?.number ?? 1 };
 }

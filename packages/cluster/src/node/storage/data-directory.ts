@@ -23,7 +23,7 @@ import type { ClusterFormat } from '@engram/placement';
 import type { LogFileSystem } from '@engram/replication';
 import { formatProblem, readableFormats, type ReadableFormats } from '../../core/index.js';
 import { lockDirectory } from './directory-lock.js';
-import { writeDurably } from './durable-file.js';
+import { readText, writeDurably } from './durable-file.js';
 
 /** A data directory that this process has locked. Other processes are refused until `release`. */
 export interface DataDirectory {
@@ -31,6 +31,8 @@ export interface DataDirectory {
   readonly walPath: string;
   readonly storePath: string;
   readonly nodeId: NodeId;
+  /** Whether no node has used the directory before. */
+  readonly isNew?: boolean;
   /**
    * Moves everything but the identity of the node and its provisional writes to `damaged/`, and returns that path. The node is then one with a new
    * disk. Nothing may be open. Undefined when it has been done before: a disk that damages its data again must be replaced.
@@ -60,12 +62,14 @@ export async function openDataDirectory(
   await mkdirOrExplain(root);
   const lock = await lockDirectory(root);
   try {
+    const isNew = !(await readdir(root)).includes('node.json') && !(await holdsData(root));
     const identity = await loadOrCreateIdentity(root, nodeId, random, formats);
     return {
       path: root,
       walPath: join(root, 'wal'),
       storePath: join(root, 'store'),
       nodeId: identity,
+      isNew,
       setAside: () => setAside(root),
       release: () => lock.close(),
     };
@@ -142,6 +146,12 @@ export async function recordFormat(
 ): Promise<void> {
   const { number = 1, release } = format ?? {};
   await writeDurably(identityFile(root), `${JSON.stringify({ format: number, release, node_id: nodeId })}\n`, files);
+}
+
+/** The number that `recordFormat` wrote last. Undefined without an identity, as on a simulated machine. */
+export async function recordedFormat(root: string, files?: LogFileSystem): Promise<number | undefined> {
+  const text = await readText(identityFile(root), files);
+  return text === undefined ? undefined : parseIdentity(identityFile(root), text).format.number;
 }
 
 const identityFile = (root: string): string => join(root, 'node.json');

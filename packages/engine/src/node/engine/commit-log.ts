@@ -58,6 +58,10 @@ export interface CommitLog {
   trimmed(): void;
   /** The primaries of the partitions, for writes that were accepted without them. Undefined on a node that runs alone. */
   readonly primaries?: Primaries | undefined;
+  /** Whether something that came with a format may be written. @default only format 1 */
+  mayWrite?(format: number): boolean;
+  /** Lets a node that runs alone write the newest format. Undefined in a cluster, whose map holds the format. */
+  finalizeUpgrade?(): Promise<{ readonly changed: boolean; readonly format: number }>;
   /** No write may follow. */
   close(): Promise<void>;
 }

@@ -497,6 +497,18 @@ export class Engine {
     return { summary: this.space(space), durability };
   }
 
+  /** Whether this node may store or send something that came with a format. It may once the upgrade is finalized. */
+  mayWrite(format: number): boolean {
+    return this.#commitLog.mayWrite?.(format) ?? format === 1;
+  }
+
+  /** Lets a node that runs alone write the newest format. The release before refuses its data from then on. */
+  async finalizeUpgrade(): Promise<{ readonly changed: boolean; readonly format: number }> {
+    this.#checkOpen();
+    assert(this.#commitLog.finalizeUpgrade !== undefined, 'a cluster finalizes an upgrade in its map');
+    return this.#commitLog.finalizeUpgrade();
+  }
+
   /** Refuses writes while `reason` returns a text, for example until the node belongs to its cluster. */
   blockWritesWhile(reason: () => string | undefined): void {
     this.#admission.blockWhile(reason);

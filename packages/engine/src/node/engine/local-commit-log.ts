@@ -1,5 +1,6 @@
 /** The commit log of a node that runs alone: writes are durable in its own log only. */
 import { EngramError } from '@engram/kernel';
+import type { FinalizedFormat, SingleNodeFormat } from '@engram/cluster/internal/membership';
 import { PartitionSequences } from './partition-sequences.js';
 import { appliedEntry } from './replay.js';
 import type { AckLevel, Durability } from './engine-types.js';
@@ -13,8 +14,10 @@ export class LocalCommitLog implements CommitLog {
   readonly isReplicated = false;
   readonly #parts: CommitLogContext;
   readonly #sequences: PartitionSequences;
+  readonly #format: SingleNodeFormat | undefined;
 
-  constructor(parts: CommitLogContext) {
+  constructor(parts: CommitLogContext, format?: SingleNodeFormat) {
+    this.#format = format;
     this.#parts = parts;
     this.#sequences = new PartitionSequences(parts.state.storage.positions());
   }
@@ -47,6 +50,14 @@ export class LocalCommitLog implements CommitLog {
 
   async confirm(_partition: number, level: AckLevel): Promise<Durability> {
     return reached(level);
+  }
+
+  mayWrite(format: number): boolean {
+    return this.#format?.mayWrite(format) ?? format === 1;
+  }
+
+  async finalizeUpgrade(): Promise<FinalizedFormat> {
+    return (await this.#format?.finalize()) ?? { changed: false, format: 1 };
   }
 
   retainFrom(): undefined {

@@ -1,7 +1,9 @@
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { SingleNodeFormat } from '@engram/cluster/internal/membership';
 import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/node';
 import { openMemoryStore, type MemoryStore } from '@engram/memory';
 import { openWriteAheadLog } from '@engram/replication';
+import type { CommitLogFactory } from './commit-log.js';
 import type { EngineOptions } from './engine-types.js';
 import { Engine } from './engine.js';
 import { LocalCommitLog } from './local-commit-log.js';
@@ -62,7 +64,12 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
       try {
         await replay(log, store, options.log);
         const engine = new Engine(options, directory, log, store, partitions);
-        const openLog = options.commitLog ?? ((parts) => new LocalCommitLog(parts));
+        const alone: CommitLogFactory = async (parts) =>
+          new LocalCommitLog(
+            parts,
+            await SingleNodeFormat.open(directory, log.recovery.nextLsn === 1, options.wal?.fileSystem),
+          );
+        const openLog = options.commitLog ?? alone;
         await engine.openCommitLog(options.aroundCommitLog?.(openLog) ?? openLog);
         return engine;
       } catch (error) {
