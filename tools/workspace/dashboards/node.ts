@@ -58,7 +58,7 @@ export const node: Dashboard = {
           showsNames: true,
         },
         {
-          title: 'Runs for',
+          title: 'Uptime',
           description: 'Time since the process started.',
           kind: 'value',
           unit: 's',
@@ -66,20 +66,20 @@ export const node: Dashboard = {
         },
         {
           title: 'Memories',
-          description: 'Held by this node, all spaces together.',
+          description: 'On this node, in all spaces.',
           kind: 'value',
           unit: 'short',
           queries: [{ expr: `engram_memories{${here}}` }],
         },
         {
-          title: 'Copies held',
+          title: 'Partitions',
           description: 'Partitions that it leads, and those that it follows.',
           kind: 'value',
           unit: 'none',
           queries: [{ expr: `engram_cluster_partitions{${here}}`, legend: '{{role}}' }],
         },
         {
-          title: 'At stake',
+          title: 'Unreplicated entries',
           description: 'Entries that a majority does not have yet. They are on this disk only.',
           kind: 'value',
           unit: 'none',
@@ -92,7 +92,7 @@ export const node: Dashboard = {
       panels: [
         {
           title: 'Operations per second',
-          description: 'Of the clients that ask this node, also those with an error.',
+          description: 'Client operations on this node, including failures.',
           kind: 'lines',
           unit: 'ops',
           queries: [{ expr: rate('engram_operations_total'), legend: '{{operation}}' }],
@@ -112,7 +112,7 @@ export const node: Dashboard = {
         },
         {
           title: 'Errors per second',
-          description: 'By code, including mistakes of the callers. Runbook: failing-requests.md',
+          description: 'By code, including client errors. Runbook: failing-requests.md',
           kind: 'lines',
           unit: 'ops',
           queries: [
@@ -121,23 +121,22 @@ export const node: Dashboard = {
           ],
         },
         {
-          title: 'Who answers',
-          description:
-            'Requests of clients and of other nodes: this node, the primary elsewhere, a copy in its place, or nobody.',
+          title: 'Routing',
+          description: 'Requests served here, forwarded to the primary, served by a follower, or refused.',
           kind: 'lines',
           unit: 'ops',
           queries: [{ expr: `sum by (route) (${rate('engram_router_requests_total')})`, legend: '{{route}}' }],
         },
         {
-          title: 'Repeated requests per second',
+          title: 'Retries per second',
           description: 'Many of them mean a failover, or a node that is hard to reach.',
           kind: 'lines',
           unit: 'ops',
-          queries: [{ expr: rate('engram_router_retries_total'), legend: 'repeated' }],
+          queries: [{ expr: rate('engram_router_retries_total'), legend: 'retries' }],
         },
         {
-          title: 'Stores at work',
-          description: 'Requests over HTTP that wait for their answer. The node refuses more when there are too many.',
+          title: 'Stores in flight',
+          description: 'HTTP stores that await their response. Beyond the limit, the node refuses them.',
           kind: 'lines',
           unit: 'none',
           queries: [{ expr: `engram_store_pending_operations{${here}}`, legend: 'stores' }],
@@ -148,7 +147,7 @@ export const node: Dashboard = {
       title: 'Disk',
       panels: [
         {
-          title: 'Time of a sync',
+          title: 'Disk sync latency',
           description: 'Every write waits for one. Runbook: slow-answers.md',
           kind: 'lines',
           unit: 's',
@@ -166,7 +165,7 @@ export const node: Dashboard = {
           ],
         },
         {
-          title: 'Entries that the store has yet to write',
+          title: 'Store backlog',
           description: 'At 65 536 new writes are refused. Runbook: disk-full.md',
           kind: 'lines',
           unit: 'none',
@@ -179,9 +178,8 @@ export const node: Dashboard = {
       title: 'Process',
       panels: [
         {
-          title: 'Processors',
-          description:
-            'Processors that all threads use, and the share of the time in which the main thread works or waits for a processor. Near 1, requests wait for each other.',
+          title: 'CPU',
+          description: 'CPU cores used by all threads, and the event loop utilization. Near 1, requests queue.',
           kind: 'lines',
           unit: 'none',
           queries: [
@@ -209,11 +207,11 @@ export const node: Dashboard = {
       ],
     },
     {
-      title: 'Other nodes, as this one sees them',
+      title: 'Peers',
       panels: [
         {
           title: 'Nodes',
-          description: 'By state. Those that left said goodbye.',
+          description: 'By state. Those that left stopped gracefully.',
           kind: 'lines',
           unit: 'none',
           queries: ['alive', 'suspect', 'dead', 'left'].map((state) => ({
@@ -222,24 +220,24 @@ export const node: Dashboard = {
           })),
         },
         {
-          title: 'Time of a probe',
-          description: 'The network and the processors of both sides.',
+          title: 'Probe round-trip time',
+          description: 'Includes CPU delays on both sides.',
           kind: 'lines',
           unit: 's',
           queries: quantiles('engram_swim_probe_rtt_seconds'),
         },
         {
-          title: 'Signs of a slow node',
-          description: 'Its health score, and how often it was suspected and denied it.',
+          title: 'Local health',
+          description: 'The health score, and the suspicions that this node refuted.',
           kind: 'lines',
           unit: 'none',
           queries: [
             { expr: `engram_swim_health_score{${here}}`, legend: 'health score, 0 is good' },
-            { expr: `increase(engram_swim_refutations_total{${here}}[$__rate_interval])`, legend: 'denied suspicions' },
+            { expr: `increase(engram_swim_refutations_total{${here}}[$__rate_interval])`, legend: 'refutations' },
           ],
         },
         {
-          title: 'Entries that others lack',
+          title: 'Replication lag in entries',
           description: 'Of the partitions that this node leads. Runbook: replica-behind.md',
           kind: 'lines',
           unit: 'none',
@@ -247,8 +245,8 @@ export const node: Dashboard = {
           limit: 10_000,
         },
         {
-          title: 'Comparison of copies',
-          description: 'Copies yet to be compared, and those that differ. Runbook: copies-differ.md',
+          title: 'Anti-entropy',
+          description: 'Replicas that await comparison, and diverged ones. Runbook: copies-differ.md',
           kind: 'lines',
           unit: 'none',
           queries: [
@@ -257,8 +255,8 @@ export const node: Dashboard = {
           ],
         },
         {
-          title: 'Traffic of the cluster itself',
-          description: 'Membership and the comparison of copies, without replication.',
+          title: 'Control traffic',
+          description: 'Membership and anti-entropy, without replication.',
           kind: 'lines',
           unit: 'Bps',
           queries: [
@@ -268,7 +266,7 @@ export const node: Dashboard = {
         },
         {
           title: 'Discovery',
-          description: 'Addresses in the last answer of each source. Runbook: cluster.md',
+          description: 'Addresses in the last result of each source. Runbook: cluster.md',
           kind: 'lines',
           unit: 'none',
           queries: [{ expr: `engram_discovery_peers{${here}}`, legend: '{{source}}' }],

@@ -5,7 +5,7 @@ import type { Dashboard } from './grafana.js';
 const pictures = resolve(import.meta.dirname, '../../../docs/pictures');
 
 /**
- * Opens each dashboard in a Grafana that has them, and writes its last ten minutes to `docs/pictures`.
+ * Opens each dashboard in a Grafana that has them, and writes the last ten minutes of the cluster overview to `docs/pictures`.
  *
  * @returns Whether every panel is there and has data.
  */
@@ -32,7 +32,7 @@ export async function takeScreenshots(grafana: string, dashboards: readonly Dash
       );
       for (const panel of empty) console.error(`no data: ${title}, ${panel.title}`);
       isComplete &&= empty.length === 0;
-      await grid.screenshot({ path: resolve(pictures, `${uid}.png`) });
+      if (uid === 'engram-cluster') await grid.screenshot({ path: resolve(pictures, `${uid}.png`) });
       console.log(`${title}: ${panels.length - empty.length} panels have data`);
     }
   } finally {
