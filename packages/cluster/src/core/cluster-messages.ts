@@ -8,6 +8,14 @@ import type { ExternalAnswer, ExternalRequest } from './external-messages.js';
 /** What a node publishes about itself through membership. The roster stores the same information. */
 export type NodeInfo = Omit<RosterNode, 'state'>;
 
+/** Why a node has no room for more data. Such a node gets no new replicas. */
+export interface LackOfRoom {
+  /** A clause about the node, such as `its disk is full`. */
+  readonly reason: string;
+  /** Whether its disk refuses writes, so that it can neither be primary nor acknowledge anything. */
+  readonly cannotWrite: boolean;
+}
+
 /** Another node, as membership describes it. */
 export interface SeenNode {
   readonly id: NodeId;
@@ -20,6 +28,8 @@ export interface SeenNode {
   readonly newestFormat?: number;
   /** Rises with each start of its process. */
   readonly generation?: number;
+  /** Absent while it has room, and for a release that does not announce it. */
+  readonly lackOfRoom?: LackOfRoom;
 }
 
 /** Inputs of a cluster node. */

@@ -25,6 +25,7 @@ export type {
   ClusterEffect,
   ClusterEvent,
   BootstrapPolicies,
+  LackOfRoom,
   NodeInfo,
   SeenNode,
 } from './cluster-messages.js';

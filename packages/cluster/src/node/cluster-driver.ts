@@ -22,6 +22,7 @@ import {
   type AdminCommand,
   type FormatStatus,
   type JoinedHow,
+  type LackOfRoom,
   type ReadableFormats,
   type SplitFacts,
   type SplitStatus,
@@ -61,6 +62,7 @@ import { unsplit, type PeerRefusals, type PlacementView } from './placement-view
 import type { Primaries } from './replica-contents.js';
 import { checkCopies, measured } from './replica-count.js';
 import { NodeAddresses } from './node-addresses.js';
+import { RoomWatch } from './room-watch.js';
 import { SleepWatch } from './sleep-watch.js';
 import { ReplicatedLog, type Durability, type NewWrite } from './replicated-log.js';
 import { ReplicationPerformer, type ReplicatedParts } from './replication-performer.js';
@@ -98,6 +100,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly #state: StateStore;
   readonly #clock: Clock;
   readonly #sleep: SleepWatch;
+  readonly #room: RoomWatch;
   /** Undefined if the state cannot be compared. */
   readonly #comparer: ReplicaComparer | undefined;
   readonly #comparisons: RequestStreams;
@@ -155,6 +158,12 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#batchEntries = options.replication.batchEntries ?? defaultReplicationOptions.batchEntries;
     this.#card = { id, storageId: state.storageId, addresses: {}, zone, rack, capacity: 1 };
     this.#external = options.engine && new ExternalRequests(options.engine, this.#clock, log);
+    this.#room = new RoomWatch({
+      clock: this.#clock,
+      logs: () => [parts.log.status().state, state.logState?.()],
+      storeProblem: () => parts.state.storage.problem?.(),
+      onChanged: () => options.onRoomChanged?.(),
+    });
     const linkRandom = random.fork('links');
     this.links = new PeerLinks({
       self: id,
@@ -476,6 +485,18 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     await this.#handOver({ kind: 'leave' }, limitMs);
   }
 
+  get lackOfRoom(): LackOfRoom | undefined {
+    return this.#room.lack;
+  }
+
+  /**
+   * Adds a reason why this node has no room, as a clause such as `its RAM is nearly used up`. While there is one, the
+   * node gets no new replicas and is named in the health of the cluster, but stays primary. It is asked every 600 ms.
+   */
+  lacksRoomWhile(reason: () => string | undefined): void {
+    this.#room.add(reason);
+  }
+
   get isInMinorityMode(): boolean {
     return this.#isInMinorityMode;
   }
@@ -638,6 +659,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
 
   async #runClose(): Promise<void> {
+    this.#room.stop();
     this.#rumour?.stop();
     await this.#comparisons.close(0);
     await this.#comparer?.close();

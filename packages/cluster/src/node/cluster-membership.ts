@@ -23,6 +23,7 @@ import type { FormationRecord, FormationStatus, JoinedHow } from '../core/index.
 import type { ClusterDriver } from './cluster-driver.js';
 import { FormationDriver, type Initialized } from './formation-driver.js';
 import { nodeInfoOf, type MemberMetadata, type NodeServices } from './member-metadata.js';
+import type { PlacementView } from './placement-view.js';
 import type { FormationFile } from './storage/formation-file.js';
 
 /** The parts of a node that `ClusterMembership` connects, and the callbacks that report changes. */
@@ -38,7 +39,8 @@ export interface ClusterMembershipOptions {
     | 'members'
     | 'newestFormat'
     | 'setAddresses'
-  >;
+  > &
+    Pick<PlacementView, 'lackOfRoom'>;
   readonly file: FormationFile;
   /** The content of the file. */
   readonly record: FormationRecord;
@@ -144,6 +146,7 @@ export class ClusterMembership {
           ...(state === 'suspect' && { suspect: true }),
           ...(card && { card }),
           ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),
+          ...(metadata?.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),
         };
       }),
     );
@@ -180,6 +183,7 @@ export class ClusterMembership {
       ...(zone !== '' && { zone }),
       ...(rack !== '' && { rack }),
       ...(driver.isInMinorityMode && { minorityMode: true }),
+      ...(driver.lackOfRoom && { lackOfRoom: driver.lackOfRoom }),
       ...(keyIds && { keyIds: keyIds() }),
       ...(driver.newestFormat > 1 && { newestFormat: driver.newestFormat }),
       ...(clusterId !== undefined ? { clusterId } : expect !== undefined && { expect }),

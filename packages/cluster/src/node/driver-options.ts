@@ -38,6 +38,8 @@ export interface ReplicatedNodeOptions {
   readonly onLeaseChanged: (held: boolean) => void;
   /** Called when an operator has turned the minority mode on or off. @default nothing */
   readonly onMinorityModeChanged?: (isOn: boolean) => void;
+  /** Called when this node runs out of room, and when it has room again. @default nothing */
+  readonly onRoomChanged?: () => void;
   /** Called when another process or a failure ended a replication stream. The node may have failed. */
   readonly onStreamLost: (peer: NodeId) => void;
   /** Called when a follower has fallen far behind this primary, and when it has caught up. */

@@ -1,6 +1,6 @@
 import { isClusterId, type ClusterId, type NodeId } from '@engram/kernel';
 import { jsonMetadata, type MetadataCodec } from '@engram/swim';
-import type { NodeInfo } from '../core/index.js';
+import type { LackOfRoom, NodeInfo } from '../core/index.js';
 
 /** Addresses and version that a node publishes. */
 export interface NodeServices {
@@ -28,6 +28,8 @@ export interface MemberMetadata extends NodeServices {
   readonly keyIds?: readonly string[];
   /** The newest format of a cluster that it reads. Absent for format 1. */
   readonly newestFormat?: number;
+  /** Absent while it has room. */
+  readonly lackOfRoom?: LackOfRoom;
 }
 
 /**
@@ -35,8 +37,9 @@ export interface MemberMetadata extends NodeServices {
  * invalid.
  */
 export const memberMetadata: MetadataCodec<MemberMetadata> = jsonMetadata((value) => {
-  const { http, grpc, version, clusterId, expect, storageId, zone, rack, minorityMode, keyIds, newestFormat } =
-    (value ?? {}) as Record<string, unknown>;
+  const fields = (value ?? {}) as Record<string, unknown>;
+  const { http, grpc, version, clusterId, expect, storageId, zone, rack, minorityMode, keyIds, newestFormat } = fields;
+  const { reason, cannotWrite } = (fields['lackOfRoom'] ?? {}) as Record<string, unknown>;
   if ((http !== undefined && !isHostAndPort(http)) || !isHostAndPort(grpc) || !isShortText(version))
     throw new TypeError('this is not the metadata of an Engram node');
   return {
@@ -51,6 +54,7 @@ export const memberMetadata: MetadataCodec<MemberMetadata> = jsonMetadata((value
     ...(minorityMode === true && { minorityMode }),
     ...(areKeyIds(keyIds) && { keyIds }),
     ...(isCount(newestFormat) && { newestFormat }),
+    ...(isShortText(reason) && { lackOfRoom: { reason, cannotWrite: cannotWrite === true } }),
   };
 });
 

@@ -2,7 +2,7 @@
 import type { NodeId, SpaceId } from '@engram/kernel';
 import type { ClusterMap, PartitionPlacement } from '@engram/placement';
 import type { ReplicationStatus } from '@engram/replication/core';
-import type { FormatStatus, SplitFacts, SplitStatus } from '../core/index.js';
+import type { FormatStatus, LackOfRoom, SplitFacts, SplitStatus } from '../core/index.js';
 import type { CoordinatorStatus } from './external-engine.js';
 import type { ComparisonReport } from './replica-comparer.js';
 import { partitionsShortOf } from './replica-count.js';
@@ -38,6 +38,8 @@ export interface PlacementView {
   readonly coordinator: CoordinatorStatus | undefined;
   /** Whether an operator has turned the minority mode of this node on. */
   readonly isInMinorityMode: boolean;
+  /** Why this node has no room for more data. Undefined while it has, and on a node that runs alone. */
+  readonly lackOfRoom?: LackOfRoom | undefined;
   /** Whether the network is split, as this node sees it. It asks no other node. */
   split(known: Pick<SplitFacts, 'hasLeft' | 'mayBeProvisional'>): SplitStatus;
   /** Why replication has stopped on this node. Undefined while it works, and on a node that runs alone. */

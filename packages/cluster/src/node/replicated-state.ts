@@ -54,6 +54,8 @@ export interface StateStorage {
   isSaturated(): boolean;
   /** Resolves when everything that was applied or merged is durable. */
   flush(): Promise<void>;
+  /** Why nothing can be made durable at the moment, as a clause such as `its disk is full`. @default nothing */
+  problem?(): string | undefined;
   /** Bytes of a snapshot that may be merged before the storage is flushed. @default 8 MiB */
   readonly mergedBytesMax?: number;
   /** The last entry of each partition that was applied, by partition. */

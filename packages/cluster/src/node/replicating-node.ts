@@ -140,6 +140,7 @@ export class ReplicatingNode {
         observer.onMinorityModeChanged?.(isOn);
         void peers?.publish();
       },
+      onRoomChanged: () => void peers?.publish(),
       onStreamLost: (peer) => peers?.swim.doubt(peer),
       onLagChanged: (lag, isHigh) => observer.onLagChanged?.(lag, isHigh),
     });

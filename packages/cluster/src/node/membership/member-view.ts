@@ -1,5 +1,6 @@
 import type { NodeId } from '@engram/kernel';
 import type { MemberState } from '@engram/swim';
+import type { LackOfRoom } from '../../core/index.js';
 import type { NodeServices } from '../member-metadata.js';
 
 /** A node of the cluster as the local node sees it. */
@@ -12,6 +13,8 @@ export interface MemberView {
   readonly services?: NodeServices;
   /** Whether an operator has turned its minority mode on, as it says. @default false */
   readonly isInMinorityMode?: boolean;
+  /** Why it has no room for more data, as it says. Absent while it has. */
+  readonly lackOfRoom?: LackOfRoom;
   /** Whether it runs af5a3e8, with which this node cannot replicate. @default false */
   readonly isIncompatible?: boolean;
   /** Ids of the keys that it accepts, as it says. It encrypts with the first one. Absent without keys. */

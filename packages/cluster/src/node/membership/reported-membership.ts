@@ -293,6 +293,7 @@ export class ReportedMembership implements MembershipLifecycle {
               version: metadata.version,
             },
             ...(metadata.minorityMode && { isInMinorityMode: true }),
+            ...(metadata.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),
             ...(this.#incompatible.has(name) && { isIncompatible: true }),
             ...(metadata.keyIds && { keyIds: metadata.keyIds }),
           }),

@@ -8,7 +8,7 @@ import {
   type Lsn,
   type WriteAheadLog,
 } from '@engram/replication';
-import type { ReplicaRecord } from '@engram/replication/core';
+import type { LogState, ReplicaRecord } from '@engram/replication/core';
 import { damaged, decodeReplicaRecord, encodeReplicaRecord, rebuildHint } from './replica-record-codec.js';
 
 /**
@@ -53,6 +53,8 @@ export interface StateStore {
   minorityMode(): boolean;
   /** Resolves once it is durable. */
   putMinorityMode(isOn: boolean): Promise<void>;
+  /** Whether the log of the store takes writes. */
+  logState?(): LogState;
   /** Closes the log of the store. Nothing may be put afterwards. */
   close(): Promise<void>;
 }
@@ -183,6 +185,10 @@ class LoggedStateStore implements StateStore {
 
   async putMinorityMode(isOn: boolean): Promise<void> {
     if (isOn || this.#values.has('minority_mode')) await this.#put('minority_mode', isOn ? switchedOn : switchedOff);
+  }
+
+  logState(): LogState {
+    return this.#log.status().state;
   }
 
   async close(): Promise<void> {

@@ -33,6 +33,7 @@ export interface MemoryStateParts {
     | 'readSnapshot'
     | 'removeSpace'
     | 'spaces'
+    | 'status'
   >;
   /** The partition of a space. */
   partitionOf(space: SpaceId): number;
@@ -65,6 +66,7 @@ export class MemoryState implements ReplicatedState {
     this.storage = {
       isSaturated: () => store.backlog().saturated,
       flush: () => store.flush(),
+      problem: () => storeProblems[store.status().state],
       positions: () => store.applied.partitions,
     };
     this.contents = {
@@ -162,3 +164,5 @@ export class MemoryState implements ReplicatedState {
       .filter((space) => this.#parts.partitionOf(space) === partition);
   }
 }
+
+const storeProblems = { ok: undefined, stalled: 'its disk is full', failed: 'its store has failed' };
