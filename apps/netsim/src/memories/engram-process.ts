@@ -32,6 +32,8 @@ export class EngramProcess {
   files!: NodeHost['files'];
   #serving: Serving | undefined;
   readonly #env: SimEnv;
+  /** Requests of clients that have no answer yet. */
+  readonly #requests = new Set<unknown>();
 
   constructor(env: SimEnv, machine: Machine) {
     this.id = machine.id;
@@ -46,7 +48,10 @@ export class EngramProcess {
   stop(): void {
     const { clock } = this.#env;
     const { node } = this;
-    const servers = { closeHttp: async () => undefined, closeGrpc: (ms: number) => this.#serving!.closeGrpc(ms) };
+    const servers = {
+      closeHttp: async (ms: number) => void (await within(ms, Promise.allSettled(this.#requests), clock)),
+      closeGrpc: (ms: number) => this.#serving!.closeGrpc(ms),
+    };
     // A process that is still starting exits at once.
     const stopped = node && leaveCluster(node, servers, stopMs, clock).then(() => closeInTime(node, stopMs, clock));
     this.node = undefined;
@@ -69,7 +74,9 @@ export class EngramProcess {
     const endsAtMs = nowMs(clock) + budgetMs;
     const caller: Caller = { header: () => undefined, remainingMs: () => endsAtMs - nowMs(clock), requestId: '' };
     const { routed, engine } = this.node;
-    return ask(routed?.for(caller) ?? engine);
+    const answer = Promise.resolve(ask(routed?.for(caller) ?? engine));
+    this.#requests.add(answer);
+    return answer.finally(() => this.#requests.delete(answer));
   }
 
   /** Whether the node claims to take writes now, on the conditions of `/readyz`. */

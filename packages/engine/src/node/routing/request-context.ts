@@ -51,7 +51,7 @@ export interface OperationsParts {
 }
 
 export type Terms = Pick<RoutedRequest<unknown>, 'operation' | 'kind' | 'space'> &
-  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags'>>;
+  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags' | 'bytes'>>;
 export type LocalAndRemote<Result> = Pick<RoutedRequest<Result>, 'local' | 'remote'>;
 
 const notHandedOver = 'writes that this node has accepted are on their way to the primary';
@@ -170,7 +170,7 @@ export class RequestContext {
     { local, remote }: LocalAndRemote<Result>,
     budgetMs = terms.budgetMs ?? this.budgetMs(),
   ): Promise<Result> {
-    const { operation, kind, space, consistency = this.consistency, idempotent = true, lags } = terms;
+    const { operation, kind, space, consistency = this.consistency, idempotent = true, lags, bytes } = terms;
     const [mayForward, caller] = [this.mayForward, this.caller];
     return this.parts.router.run({
       operation,
@@ -182,6 +182,7 @@ export class RequestContext {
       budgetMs,
       caller,
       lags,
+      bytes,
       local,
       remote,
     });

@@ -4,7 +4,7 @@ import { EngramError, OptionsError, type Random } from '@engram/kernel';
 /** How often a failed request is retried, and how long to pause. */
 export interface RetryOptions {
   /**
-   * Total number of attempts. More of them help a client to wait for the end of a failover, but each may take time.
+   * Total number of attempts. Beyond them, a write is held until its time limit while this node reaches a majority.
    * @default 3
    */
   readonly triesMax?: number;
@@ -30,9 +30,28 @@ export function resolveRetryOptions(options: RetryOptions = {}): Required<RetryO
  * are not retried at the same moment.
  *
  * @param tries Number of attempts so far, from 1 on.
+ * @param limitMs A further limit, for this pause.
  */
-export function pauseMs(tries: number, random: Random, { backoffMs, backoffMaxMs }: Required<RetryOptions>): number {
-  return random.float() * Math.min(backoffMaxMs, backoffMs * 2 ** (tries - 1));
+export function pauseMs(
+  tries: number,
+  random: Random,
+  { backoffMs, backoffMaxMs }: Required<RetryOptions>,
+  limitMs = Infinity,
+): number {
+  return random.float() * Math.min(limitMs, backoffMaxMs, backoffMs * 2 ** (tries - 1));
+}
+
+/** Whether a write failed because no primary takes it now. */
+export function isWithoutPrimary(error: unknown): error is EngramError {
+  return (
+    error instanceof EngramError &&
+    (error.code === 'unavailable' || error.code === 'not_primary' || error.code === 'deadline_exceeded')
+  );
+}
+
+/** Whether the next primary may take a write that failed. It cannot help one whose level needs more replicas than exist. */
+export function mayHold(error: unknown): boolean {
+  return error instanceof EngramError && error.details['needed'] === undefined;
 }
 
 /**

@@ -8,9 +8,11 @@ import type { WithoutPrimary } from '../engine/without-primary.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { storeResultOf } from '../messages/from-message.js';
 import { draftMessage } from '../messages/to-message.js';
+import { refusedLater } from '../requests/forward-failures.js';
 import { provisionalHeader } from '../requests/forwarded.js';
 import type { OperationName } from './operation-names.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
+import { isWithoutPrimary, mayTryAgain } from './retry.js';
 import type { RequestContext, LocalAndRemote, LocalEngine, Terms } from './request-context.js';
 
 /** How long a write without a majority looks for its primary, if a replica may take it. */
@@ -23,21 +25,44 @@ interface WriteWays<Result> {
   remote(node: NodeId, deadlineMs: number, isProvisional: boolean): Promise<Result>;
 }
 
-export function store(
+export async function store(
   context: RequestContext,
   operation: OperationName,
   given: MemoryDraft,
   options: WriteOptions,
   budgetMs: number,
 ): Promise<StoreResult> {
+  const draft = repeatableDraft(context, given, options);
+  const result = await storeDraft(context, operation, draft, options, budgetMs);
+  return draft === given ? result : asNew(result);
+}
+
+/**
+ * Gives the memory its id here, unless the client has named an id or a key. A write whose outcome is unknown can then be sent to the
+ * next primary, or be taken provisionally, and is stored once.
+ */
+function repeatableDraft(context: RequestContext, draft: MemoryDraft, { idempotencyKey }: WriteOptions): MemoryDraft {
+  if (draft.id !== undefined || idempotencyKey !== undefined) return draft;
+  return { ...draft, id: context.parts.engine.newMemoryId() };
+}
+
+/** For a memory that got its id here: only an earlier attempt of the same request can have stored it. */
+function asNew<Result extends BatchResult>(result: Result): Result {
+  return result.outcome === 'already-stored' ? { ...result, outcome: 'stored' } : result;
+}
+
+/** @param draft Has an id, unless `options` have an idempotency key. */
+function storeDraft(
+  context: RequestContext,
+  operation: OperationName,
+  draft: MemoryDraft,
+  options: WriteOptions,
+  budgetMs: number,
+): Promise<StoreResult> {
   const { engine, requests } = context.parts;
   const { ack, idempotencyKey } = options;
-  // With an id, a write that the primary may have taken can be taken provisionally as well.
-  const needsId =
-    given.id === undefined && idempotencyKey === undefined && engine.withoutPrimary?.accepts(given.space) === true;
-  const draft = needsId ? { ...given, id: engine.newMemoryId() } : given;
-  const repeatable = draft.id !== undefined || idempotencyKey !== undefined;
-  return write(context, { operation, kind: 'write', space: draft.space, idempotent: repeatable, budgetMs }, options, {
+  const bytes = (): number => bytesOf(draft);
+  return write(context, { operation, kind: 'write', space: draft.space, idempotent: true, budgetMs, bytes }, options, {
     local: async () => context.wrote(await engine.store(draft, options)),
     provisional: (replica) => replica.store(draft, options),
     remote: async (node, deadlineMs, isProvisional) => {
@@ -49,7 +74,7 @@ export function store(
           node,
           'store',
           { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey },
-          context.writing(deadlineMs, repeatable, isProvisional),
+          context.writing(deadlineMs, true, isProvisional),
         ),
         draft,
       );
@@ -57,12 +82,18 @@ export function store(
   });
 }
 
+/** About how much memory a draft takes. */
+function bytesOf({ content, embedding, tags, metadata }: MemoryDraft): number {
+  return JSON.stringify([content, tags, metadata]).length + (embedding?.byteLength ?? 0);
+}
+
 /** Items for other nodes are forwarded one by one. Items for this node are stored together. */
 export async function storeBatch(
   context: RequestContext,
-  drafts: readonly MemoryDraft[],
+  given: readonly MemoryDraft[],
   options: WriteOptions,
 ): Promise<readonly BatchResult[]> {
+  const drafts = given.map((draft) => repeatableDraft(context, draft, options));
   const { engine, router, batchInFlightMax } = context.parts;
   const endsAtMs = router.nowMs() + context.budgetMs();
   const results = new Array<BatchResult>(drafts.length);
@@ -80,13 +111,20 @@ export async function storeBatch(
   }
   const alone = async (index: number): Promise<void> => {
     const key = itemKey(options.idempotencyKey, (options.firstItem ?? 0) + index);
-    results[index] = await store(
+    const earlier = results[index];
+    results[index] = await storeDraft(
       context,
       'store_batch',
       drafts[index]!,
       key === undefined ? options : { ...options, idempotencyKey: key },
       endsAtMs - router.nowMs(),
-    ).catch(refusal);
+    ).catch((error: unknown) =>
+      refusal(
+        earlier?.outcome === 'refused' && isIndeterminate(earlier.error) && error instanceof EngramError
+          ? refusedLater(error)
+          : error,
+      ),
+    );
   };
   const together = async (): Promise<void> => {
     // The idempotency key of an item contains its index in the whole batch, so a part of the batch cannot be stored
@@ -106,8 +144,7 @@ export async function storeBatch(
       });
     for (const [place, index] of ours.entries()) results[index] = stored[place]!;
     for (const result of stored) if (result.outcome !== 'refused') context.wrote(result);
-    // The primary may have changed before the items reached the log. Items that were refused for this reason are
-    // forwarded, or accepted provisionally.
+    // The primary may have changed before the items were acknowledged. They are held, forwarded, or accepted provisionally.
     const moved = ours.filter((index) => context.mayForward && isMoved(results[index]!, drafts[index]!, engine));
     await forEachConcurrent(batchInFlightMax, moved, alone);
   };
@@ -115,12 +152,12 @@ export async function storeBatch(
     together(),
     ...[...theirs.values()].map((indexes) => forEachConcurrent(batchInFlightMax, indexes, alone)),
   ]);
-  return results;
+  return results.map((result, index) => (drafts[index] === given[index] ? result : asNew(result)));
 }
 
 /**
  * Writes through the primary. If it cannot be reached, a replica accepts the write provisionally, unless the client names
- * a level or the policy of the space forbids it.
+ * a level or the policy of the space forbids it. The write must be idempotent.
  */
 export async function write<Result>(
   context: RequestContext,
@@ -145,7 +182,7 @@ export async function write<Result>(
   if (!context.mayForward || (hasReplica && !withoutPrimary.accepts(space))) return context.run(terms, ordinary);
   if (ack !== undefined)
     return context.run(terms, ordinary).catch((error: unknown) => {
-      throw hasReplica && isWithoutPrimary(error, false) ? wouldBeAccepted(error as EngramError) : error;
+      throw hasReplica && isWithoutPrimary(error) && !isIndeterminate(error) ? wouldBeAccepted(error) : error;
     });
   const endsAtMs = router.nowMs() + budgetMs;
   // Where a majority can be reached, another primary takes over within seconds.
@@ -156,7 +193,7 @@ export async function write<Result>(
     const isPatient = !hasReplica && hasQuorum;
     return await context.run(terms, ordinary, isPatient ? budgetMs : waitMs);
   } catch (error) {
-    if (!isWithoutPrimary(error, terms.idempotent === true)) throw error;
+    if (!isWithoutPrimary(error)) throw error;
     // The primary may have the write all the same, and then a refusal here would say the wrong thing.
     if (hasReplica)
       return ways.provisional(withoutPrimary).catch((refusal: unknown) => {
@@ -174,8 +211,8 @@ export async function write<Result>(
 function isMoved(result: BatchResult, { space }: MemoryDraft, engine: LocalEngine): boolean {
   if (result.outcome !== 'refused') return false;
   return (
-    result.error.code === 'not_primary' ||
-    (result.error.code === 'unavailable' && engine.withoutPrimary?.accepts(space) === true)
+    mayTryAgain(result.error, true, false) ||
+    (isWithoutPrimary(result.error) && engine.withoutPrimary?.accepts(space) === true)
   );
 }
 
@@ -186,15 +223,6 @@ function wouldBeAccepted(error: EngramError): EngramError {
     details: error.details,
     cause: error,
   });
-}
-
-/** Whether a write failed because no primary takes it now. One that may have happened must be the same when repeated. */
-function isWithoutPrimary(error: unknown, isRepeatable: boolean): boolean {
-  return (
-    error instanceof EngramError &&
-    ['unavailable', 'not_primary', 'deadline_exceeded'].includes(error.code) &&
-    (isRepeatable || !isIndeterminate(error))
-  );
 }
 
 function isIndeterminate(error: unknown): boolean {

@@ -296,3 +296,15 @@ test('if no other node can answer, a read waits for the one that hangs', async (
       : Promise.reject(error('unavailable'));
   await expect(routerOf().run(work([], [], { operation: 'get', kind: 'read', remote: late }))).resolves.toBe('late');
 });
+
+test.each([
+  { hasQuorum: true, details: {}, attempts: 7 },
+  { hasQuorum: false, details: {}, attempts: 3 },
+  { hasQuorum: true, details: { copies: 1, needed: 2 }, attempts: 3 },
+])('a write is held only while another primary can take it: %j', async ({ hasQuorum, details, attempts }) => {
+  const asked: NodeId[] = [];
+  const router = routerOf([], n2, [n3], { cluster: { ...routerOf().cluster, hasQuorum: () => hasQuorum } });
+  const refusals = Array.from({ length: 6 }, () => error('unavailable', details));
+  await router.run(work([...refusals, 'done'], asked)).catch(() => undefined);
+  expect(asked).toHaveLength(attempts);
+});

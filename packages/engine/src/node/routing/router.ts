@@ -4,9 +4,18 @@ import { EngramError, isNodeId, nowMs, type Clock, type NodeId, type Random, typ
 import { sleep, systemClock } from '@engram/kernel/node';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import { HangingNodes } from './hanging-nodes.js';
+import { HeldWrites, holdPauseMaxMs } from './held-writes.js';
 import type { OperationName } from './operation-names.js';
 import { repeatHint } from '../engine/refusals.js';
-import { mayAskAnother, mayTryAgain, pauseMs, resolveRetryOptions, type RetryOptions } from './retry.js';
+import {
+  isWithoutPrimary,
+  mayAskAnother,
+  mayHold,
+  mayTryAgain,
+  pauseMs,
+  resolveRetryOptions,
+  type RetryOptions,
+} from './retry.js';
 import type { SessionView } from './session-token.js';
 import { chooseRoute, whyNotLeading, type Consistency, type Route } from './route.js';
 
@@ -81,6 +90,8 @@ export interface RoutedRequest<Result> {
   readonly mayForward: boolean;
   /** Time limit for the whole request, in milliseconds. */
   readonly budgetMs: number;
+  /** For writes: about how many bytes the request keeps in memory while it is held. @default 0 */
+  readonly bytes?: (() => number) | undefined;
   /** Has the signal that aborts when the client is gone. It is only read before a retry. */
   readonly caller?: { readonly signal?: AbortSignal | undefined };
   /** For reads: whether the local replica lacks writes of the client. @default never */
@@ -99,6 +110,8 @@ interface Answered<Result> {
 
 /** Sends each request to a node that can answer it, and retries what may be retried. */
 export class Router {
+  /** The writes that wait for a primary. @internal */
+  readonly held: HeldWrites;
   readonly #options: RouterOptions;
   readonly #retry: Required<RetryOptions>;
   readonly #clock: Clock;
@@ -109,6 +122,10 @@ export class Router {
     this.#retry = resolveRetryOptions(options.retry);
     this.#clock = options.clock ?? systemClock;
     this.#hanging = new HangingNodes(this.#clock);
+    this.held = new HeldWrites(
+      () => this.nowMs(),
+      (partition) => this.cluster.map()?.table[partition]?.epoch,
+    );
   }
 
   /** Current time in milliseconds, on the clock that times the requests. */
@@ -202,6 +219,7 @@ export class Router {
     let redirectTo: NodeId | undefined;
     let behind: EngramError | undefined;
     let mayHaveHappened = false;
+    const hold = work.kind === 'write' ? this.held.begin(partition, work.budgetMs, work.bytes) : undefined;
     for (let tries = 1; ; ) {
       const route: Route =
         redirectTo === undefined
@@ -211,6 +229,7 @@ export class Router {
       try {
         const answer = await this.#follow(route, work, partition, endsAtMs, failed);
         this.count(work.operation, answer.route);
+        hold?.end('written');
         return answer.result;
       } catch (thrown) {
         // If a node refused because it lacks writes of the client, that error is more useful than "no node can be
@@ -231,14 +250,17 @@ export class Router {
           this.#options.metrics?.routeRetried();
           continue;
         }
-        const waitMs = pauseMs(tries, this.#options.random, this.#retry);
+        // Where a majority can be reached, a partition soon has a primary again.
+        const isHeld = hold !== undefined && mayHold(error) && this.cluster.hasQuorum?.() === true;
+        const waitMs = pauseMs(tries, this.#options.random, this.#retry, isHeld ? holdPauseMaxMs : Infinity);
         const again =
           work.mayForward &&
-          tries < this.#retry.triesMax &&
           mayTryAgain(error, work.idempotent, route.kind === 'remote') &&
-          work.caller?.signal?.aborted !== true;
+          work.caller?.signal?.aborted !== true &&
+          (tries < this.#retry.triesMax || (isHeld && hold.allows(waitMs)));
         if (!again || this.nowMs() + waitMs >= endsAtMs) {
           this.count(work.operation, route);
+          hold?.end(isWithoutPrimary(error) ? 'no-primary' : 'refused');
           throw this.#lastError(error, work, mayHaveHappened);
         }
         tries += 1;
