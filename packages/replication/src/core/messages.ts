@@ -34,7 +34,10 @@ export type LogEvent =
   | { readonly kind: 'truncate-failed'; readonly message: string }
   | { readonly kind: 'segment-deleted'; readonly segment: Lsn }
   | { readonly kind: 'segment-delete-failed'; readonly message: string }
-  | { readonly kind: 'checkpoint'; readonly applied: Lsn }
+  /** With `discards`, the segments that it covers are deleted regardless of `retainBytes`. */
+  | { readonly kind: 'checkpoint'; readonly applied: Lsn; readonly discards?: boolean }
+  /** Finish the newest segment if it has entries. Answer: rolled. */
+  | { readonly kind: 'roll' }
   | { readonly kind: 'close' };
 
 /** `no-space` is temporary: the log retries until the disk has room. `other` stops the log. */
@@ -60,6 +63,8 @@ export type LogEffect =
   | { readonly kind: 'state-changed'; readonly state: LogState; readonly reason: string }
   /** No segment is left to delete for the checkpoints so far, or a deletion failed for the reason in `failure`. */
   | { readonly kind: 'retention-settled'; readonly failure?: string }
+  /** The newest segment begins at `first` and is empty, unless the log does not accept entries: then there is a `refusal`. */
+  | { readonly kind: 'rolled'; readonly first: Lsn; readonly refusal?: Refusal }
   /** The last effect. `mark` is absent if the log failed. */
   | { readonly kind: 'finish'; readonly mark?: CleanShutdownMarker };
 

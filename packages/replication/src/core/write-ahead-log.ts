@@ -71,6 +71,9 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   /** The highest checkpoint so far, and the segment that is being deleted because of it. */
   #applied = lsn(0);
   #deleting: Lsn | undefined;
+  /** The highest checkpoint that `retainBytes` does not apply to. */
+  #discarded = lsn(0);
+  #isRolling = false;
 
   constructor(checksum: Checksum, start: LogStart, options: LogOptions = {}) {
     assert(start.segments.length > 0, 'a log has at least one segment');
@@ -149,7 +152,10 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
       case 'segment-delete-failed':
         return this.#deleteFailed(event.message);
       case 'checkpoint':
-        return this.#deleteCovered(event.applied);
+        return this.#deleteCovered(event.applied, event.discards === true);
+      case 'roll':
+        this.#isRolling = true;
+        return this.#proceed();
       case 'close':
         return this.#close();
       case 'wake':
@@ -176,13 +182,22 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
     return undefined;
   }
 
-  /** Starts the next operation if the disk is idle: queued appends first, then the steps of closing. */
+  /** Starts the next operation if the disk is idle: a roll, then queued appends, then the steps of closing. */
   #proceed(): void {
+    if (this.#isRolling && (this.#step === 'idle' || this.#step === 'finished')) this.#roll();
     if (this.#step !== 'idle') return;
     if (this.#state === 'accepting' && !this.#queue.empty) return this.#startGroup(this.#queue.takeGroup());
     if (!this.#closing) return;
     if (this.#state === 'accepting' && !this.#sealed) return this.#writeSeal('sync-marker', this.#newest());
     this.#finish();
+  }
+
+  #roll(): void {
+    const { firstLsn: first, lastLsn } = this.#newest();
+    const refusal = lastLsn < first ? undefined : this.#refusalByState();
+    if (lastLsn >= first && refusal === undefined) return this.#openSegment();
+    this.#isRolling = false;
+    this.#effects.push({ kind: 'rolled', first, ...(refusal && { refusal }) });
   }
 
   #startGroup(calls: readonly SizedCall[]): void {
@@ -330,12 +345,13 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
     this.#proceed();
   }
 
-  #deleteCovered(applied: Lsn): void {
+  #deleteCovered(applied: Lsn, discards: boolean): void {
     assert(applied <= this.durableLsn, 'a checkpoint cannot cover what is not durable', {
       applied,
       durable: this.durableLsn,
     });
     if (applied > this.#applied) this.#applied = applied;
+    if (discards && applied > this.#discarded) this.#discarded = applied;
     if (this.#deleting === undefined) this.#deleteNext();
   }
 
@@ -344,8 +360,8 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
    * A segment that is still being written stays until the next checkpoint.
    */
   #deleteNext(): void {
-    const [oldest] =
-      this.#step === 'finished' ? [] : deletableSegments(this.#segments, this.#applied, this.#options.retainBytes);
+    const retainBytes = this.#segments[0]!.lastLsn <= this.#discarded ? 0 : this.#options.retainBytes;
+    const [oldest] = this.#step === 'finished' ? [] : deletableSegments(this.#segments, this.#applied, retainBytes);
     this.#deleting = oldest && oldest.firstLsn !== this.#group?.segment.firstLsn ? oldest.firstLsn : undefined;
     this.#effects.push(
       this.#deleting === undefined
