@@ -1,7 +1,18 @@
+import { renameSync } from 'node:fs';
 import { chmod, mkdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import { isDiskFull } from '@engram/kernel/node';
+import { isDiskFull, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
+import {
+  checkRoomForCopy,
+  copyDirectory,
+  copyTables,
+  dataFile,
+  keepOldFile,
+  ownTurn,
+  removeCopy,
+} from './database-copy.js';
 import { damaged, rebuildHint } from './memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
 import { inspectDataFile, readTable } from './page-check.js';
@@ -23,6 +34,11 @@ type Key = [SpaceId, MemoryId];
 const afterEveryId = '\x7f';
 const beforeEveryId = '!';
 const formatVersion = 1;
+/**
+ * Has the value of `applied` as long as nothing was removed. A release that does not know the key changes only `applied`, so what
+ * it has forgotten is purged too.
+ */
+const cleanKey = 'clean';
 
 /**
  * The lmdb file: one table per kind of record, and one kind of write, a whole overlay in one transaction.
@@ -36,21 +52,36 @@ const formatVersion = 1;
  */
 export class Database {
   readonly directory: string;
-  readonly #root: RootDatabase;
-  readonly #memories: Table<Uint8Array, Key>;
-  readonly #tombstones: Table<Uint8Array, Key>;
-  readonly #conflicts: Table<Uint8Array, Key>;
-  readonly #spaces: Table<Uint8Array, string>;
+  #root!: RootDatabase;
+  #memories!: Table<Uint8Array, Key>;
+  #tombstones!: Table<Uint8Array, Key>;
+  #conflicts!: Table<Uint8Array, Key>;
+  #spaces!: Table<Uint8Array, string>;
   /**
    * Keyed by the lsn of the operation that added the idempotency key. This keeps the order of arrival and allows any
    * characters in the idempotency key.
    */
-  readonly #idempotency: Table<Uint8Array, number>;
-  readonly #state: Table<Uint8Array, string>;
-  readonly #partitions: Table<Uint8Array, number>;
+  #idempotency!: Table<Uint8Array, number>;
+  #state!: Table<Uint8Array, string>;
+  #partitions!: Table<Uint8Array, number>;
+  #hasRemains = false;
+  /** The new file while it is being written. It gets every commit too. */
+  #copy: Database | undefined;
+  #copyFailure: unknown;
+  #rewriting: Promise<unknown> | undefined;
+  readonly #closing = new AbortController();
+  /** The last of the commits and changes of the file, which run one at a time. */
+  #writing: Promise<unknown> = Promise.resolve();
+  /** A crash could still bring the old file back. */
+  #isRenameUnsynced = false;
 
   private constructor(directory: string, root: RootDatabase) {
     this.directory = directory;
+    this.#attach(root);
+    this.#hasRemains = !isSame(this.#state.get(cleanKey), this.#state.get('applied'));
+  }
+
+  #attach(root: RootDatabase): void {
     this.#root = root;
     this.#memories = root.openDB<Uint8Array, Key>('memories', { encoding: 'binary' });
     this.#tombstones = root.openDB<Uint8Array, Key>('tombstones', { encoding: 'binary' });
@@ -69,16 +100,9 @@ export class Database {
       // lmdb creates files that every user can read, and the directory may already exist with open permissions.
       await chmod(directory, 0o700);
       inspectDataFile(directory);
-      // Event-turn batching would add writes whose failures no caller can await.
-      root = openLmdb({
-        path: directory,
-        // Otherwise lmdb takes a name with a dot, such as `notes.db`, for a file.
-        noSubdir: false,
-        overlappingSync: false,
-        eventTurnBatching: false,
-        maxDbs: 8,
-        encoding: 'binary',
-      });
+      // Only a rewrite that was interrupted leaves it.
+      await removeCopy(directory);
+      root = openRoot(directory);
       const database = new Database(directory, root);
       database.#checkFormat();
       return database;
@@ -176,13 +200,93 @@ export class Database {
    * EngramError `disk_full` (the same commit can succeed later) or `internal`; in both cases nothing was written.
    */
   async commit(overlay: Overlay): Promise<void> {
+    await this.#inOrder(async () => {
+      try {
+        if (this.#isRenameUnsynced) await this.#syncRename();
+        await this.#root.batch(() => this.#write(overlay));
+      } catch (error) {
+        throw await this.#commitFailure(error, overlay.bytes);
+      }
+      // Later reads must see the commit, not the snapshot that an earlier read left open.
+      this.#root.resetReadTxn();
+      await this.#copy?.commit(overlay).catch((error: unknown) => (this.#copyFailure ??= error));
+    });
+  }
+
+  /** Whether the file, or the log that leads to it, may have text that was removed since the last `rewrite` began. */
+  get hasRemains(): boolean {
+    return this.#hasRemains;
+  }
+
+  /**
+   * Replaces the file by a copy of its records. Reads and commits go on meanwhile, but no iterator may be kept across turns of the
+   * event loop. One call at a time.
+   *
+   * @throws EngramError `disk_full`, `internal`, `shutting_down`; the reason of the signal
+   */
+  async rewrite(given: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([given, this.#closing.signal]);
+    signal.throwIfAborted();
+    const rewriting = this.#rewrite(signal).finally(() => removeCopy(this.directory));
+    this.#rewriting = rewriting.catch(() => undefined);
     try {
-      await this.#root.batch(() => this.#write(overlay));
+      await rewriting;
     } catch (error) {
-      throw await this.#commitFailure(error, overlay);
+      throw error instanceof EngramError || error === signal.reason ? error : await this.#commitFailure(error, 0);
     }
-    // Later reads must see the commit, not the snapshot that an earlier read left open.
-    this.#root.resetReadTxn();
+  }
+
+  async #rewrite(signal: AbortSignal): Promise<void> {
+    await removeCopy(this.directory);
+    await checkRoomForCopy(this.#root, this.directory);
+    const copy = await Database.open(copyDirectory(this.directory));
+    try {
+      await this.#inOrder(async () => {
+        [this.#copy, this.#copyFailure] = [copy, undefined];
+        const applied = this.#state.get('applied');
+        if (applied !== undefined) await copy.#state.put(cleanKey, applied);
+      });
+      const isMark = (table: string, key: Buffer): boolean => table === 'state' && key.toString() === cleanKey;
+      await copyTables(this.#root, copy.#root, this.directory, isMark, signal);
+      await keepOldFile(this.directory);
+      await this.#inOrder(async () => {
+        this.#copy = undefined;
+        if (this.#copyFailure !== undefined) throw this.#copyFailure;
+        await copy.close();
+        await retryWhileBusy(() => this.#replaceFile(join(copy.directory, dataFile)));
+        this.#hasRemains = copy.#hasRemains;
+        await this.#syncRename();
+      });
+    } finally {
+      this.#copy = undefined;
+      await copy.close();
+    }
+  }
+
+  /**
+   * Windows replaces no file that is mapped, so lmdb is closed for the rename. Without pending writes it closes within the turn, so
+   * no read finds it closed.
+   */
+  async #replaceFile(by: string): Promise<void> {
+    await ownTurn();
+    await this.#root.close();
+    try {
+      renameSync(by, join(this.directory, dataFile));
+      this.#isRenameUnsynced = true;
+    } finally {
+      this.#attach(openRoot(this.directory));
+    }
+  }
+
+  async #syncRename(): Promise<void> {
+    await syncDirectory(this.directory);
+    this.#isRenameUnsynced = false;
+  }
+
+  #inOrder(work: () => Promise<void>): Promise<void> {
+    const done = this.#writing.then(work);
+    this.#writing = done.catch(() => undefined);
+    return done;
   }
 
   /** Converts an error of a read into an EngramError that names the directory. */
@@ -191,6 +295,10 @@ export class Database {
   }
 
   async close(): Promise<void> {
+    if (this.#closing.signal.aborted) return;
+    this.#closing.abort(new EngramError('shutting_down', `the store in ${this.directory} is closed`));
+    await this.#rewriting;
+    await this.#writing;
     await this.#root.close();
   }
 
@@ -215,7 +323,10 @@ export class Database {
     }
     for (const [partition, position] of overlay.partitions)
       void this.#partitions.put(partition, partitionRecord.encode(position));
-    void this.#state.put('applied', appliedRecord.encode(overlay));
+    const applied = appliedRecord.encode(overlay);
+    void this.#state.put('applied', applied);
+    this.#hasRemains ||= overlay.leavesRemains;
+    void (this.#hasRemains ? this.#state.remove(cleanKey) : this.#state.put(cleanKey, applied));
   }
 
   #checkFormat(): void {
@@ -228,10 +339,10 @@ export class Database {
     }
   }
 
-  async #commitFailure(error: unknown, overlay: Overlay): Promise<EngramError> {
+  async #commitFailure(error: unknown, bytes: number): Promise<EngramError> {
     const cause = await underlying(error);
     const details = { directory: this.directory, code: codeOf(cause) };
-    if (await this.#isFull(cause, overlay.bytes)) {
+    if (await this.#isFull(cause, bytes)) {
       return new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`, {
         cause,
         details,
@@ -257,7 +368,25 @@ export class Database {
 }
 
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<Database, keyof Database>;
+export type StoreDatabase = Pick<Database, Exclude<keyof Database, 'hasRemains' | 'rewrite'>> &
+  Partial<Pick<Database, 'hasRemains' | 'rewrite'>>;
+
+function openRoot(directory: string): RootDatabase {
+  // Event-turn batching would add writes whose failures no caller can await.
+  return openLmdb({
+    path: directory,
+    // Otherwise lmdb takes a name with a dot, such as `notes.db`, for a file.
+    noSubdir: false,
+    overlappingSync: false,
+    eventTurnBatching: false,
+    maxDbs: 8,
+    encoding: 'binary',
+  });
+}
+
+function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a === undefined || b === undefined ? a === b : Buffer.compare(a, b) === 0;
+}
 
 const inputOutputError = 5;
 const mapFull = -30792;

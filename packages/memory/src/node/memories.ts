@@ -66,11 +66,20 @@ export interface Memories {
   close(): Promise<void>;
 }
 
+/** Memories that can remove what is left of forgotten ones. */
+export interface Purges {
+  /**
+   * Rewrites the file without the text of the memories that were forgotten so far, while other calls go on. Needs free disk space for
+   * the remaining memories, or rejects with `disk_full`. A crash meanwhile loses nothing.
+   */
+  purge(): Promise<void>;
+}
+
 /**
  * Opens the memories in `directory`, which is created if it is missing. Only one process at a time can open them.
  * Throws EngramError `store_damaged`, `disk_full` or `invalid_options`.
  */
-export async function openMemories(options: MemoriesOptions): Promise<Memories> {
+export async function openMemories(options: MemoriesOptions): Promise<Memories & Purges> {
   checkOptions<MemoriesOptions>('openMemories', options, { directory: true, maxMemories: true, maxSpaces: true });
   const store = await openMemoryStore(options);
   if (isOwn(store)) return new StoredMemories(store);
@@ -102,7 +111,7 @@ const detailNames: Readonly<Record<keyof MemoryDetails, true>> = {
   metadata: true,
 };
 
-class StoredMemories implements Memories {
+class StoredMemories implements Memories, Purges {
   readonly #store: MemoryStore;
   readonly #clock: HybridClock;
   readonly #ids = new UlidFactory(systemRandom());
@@ -176,6 +185,10 @@ class StoredMemories implements Memories {
   async patterns(given: InSpace = {}): Promise<readonly Pattern[]> {
     checkOptions<InSpace>('patterns', given, { space: true });
     return this.#store.patterns(spaceOf(given.space));
+  }
+
+  async purge(): Promise<void> {
+    await this.#store.purge?.run();
   }
 
   close(): Promise<void> {

@@ -37,6 +37,9 @@ export class Overlay {
   /** Bytes of the encoded memories: a measure of the RAM that uncommitted changes use while commits are stalled. */
   bytes = 0;
 
+  /** Whether the changes leave text in files that no read returns any more. */
+  leavesRemains = false;
+
   get(space: SpaceId, id: MemoryId): PendingRecord | undefined {
     return this.memories.get(space)?.get(id);
   }
@@ -46,6 +49,7 @@ export class Overlay {
     if (records === undefined) this.memories.set(space, (records = new Map()));
     this.bytes += bytesOf(record) - bytesOf(records.get(id));
     records.set(id, record);
+    if (record.kind !== 'memory') this.leavesRemains = true;
   }
 
   putConflict(space: SpaceId, id: MemoryId, bytes: Uint8Array | undefined): void {

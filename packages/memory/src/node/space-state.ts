@@ -28,11 +28,18 @@ export interface SpaceHost {
   counted(partition: number, memories: number, bytes: number): void;
 }
 
+/** The tables of an index that never had this many memories are too small to matter. */
+const sparsePeakMin = 64;
+
 /** The data of one space in RAM: the recall index and statistics. The contents of memories stay on disk. */
 export class SpaceState {
   readonly space: SpaceId;
   readonly partition: number;
-  readonly #index: SpaceIndex;
+  #index: SpaceIndex;
+  /** The index that is being built to replace it. */
+  #next: SpaceIndex | undefined;
+  /** The most memories that the index has had. Its tables do not shrink. */
+  #peak = 0;
   readonly #host: SpaceHost;
   #embedded: MemoryId | undefined;
   #forgotten = 0;
@@ -89,6 +96,8 @@ export class SpaceState {
     }
     const searchable = this.#searchable(memory);
     this.#index.add(searchable);
+    this.#next?.add(searchable);
+    this.#peak = Math.max(this.#peak, this.#index.size);
     if (searchable.embedding !== undefined) this.#embedded ??= memory.id;
     this.#bytes += bytes;
     this.#host.counted(this.partition, 1, bytes);
@@ -98,14 +107,48 @@ export class SpaceState {
   /** @param memory Undefined if it cannot be read any more. */
   remove(id: MemoryId, memory: Memory | undefined, bytes: number): void {
     if (!this.#index.remove(id, memory)) return;
+    this.#next?.remove(id, memory);
     this.#bytes -= bytes;
     this.#host.counted(this.partition, -1, -bytes);
     if (id === this.#embedded) this.#embedded = undefined;
     this.#host.onGone(this.space, id);
   }
 
+  /** Whether a new index would be much smaller. */
+  get isSparse(): boolean {
+    return this.#peak >= sparsePeakMin && 2 * this.#index.size <= this.#peak;
+  }
+
+  /**
+   * Builds a new index beside the old one, and then replaces that. The space may change whenever this yields. It gives up if the
+   * old index has late vectors, which would have to be computed again.
+   *
+   * @yields about how many characters were indexed
+   */
+  *rebuildIndex(pages: Iterable<readonly Memory[]>): Generator<number, void> {
+    const next = (this.#next = new SpaceIndex({}, this.#host.unread));
+    try {
+      for (const page of pages) {
+        for (const memory of page) if (!next.has(memory.id)) next.add(this.#searchable(memory));
+        if (page.some(({ id }) => this.#index.hasVector(id) !== next.hasVector(id))) return;
+        yield page.reduce((characters, { content }) => characters + 128 + content.length, 0);
+        if (this.#next !== next) return;
+      }
+      if (next.size !== this.#index.size || next.withoutVector !== this.#index.withoutVector) return;
+      [this.#index, this.#next, this.#peak] = [next, this.#index, next.size];
+    } finally {
+      this.#dropNext();
+    }
+  }
+
+  #dropNext(): void {
+    this.#next?.release();
+    this.#next = undefined;
+  }
+
   /** Must be called before the state is dropped. */
   release(): void {
+    this.#dropNext();
     this.#index.release();
     this.#host.onGone(this.space);
   }

@@ -7,6 +7,7 @@ import type { IdempotencyRecord } from './record-codec.js';
 import type { RecordDigests } from './record-digests.js';
 import type { RecordFingerprint } from './record-fingerprints.js';
 import type { LateVectors } from './late-vectors.js';
+import type { StorePurge } from './store-purge.js';
 import type { SpaceSummary } from './space-state.js';
 import type { SpaceDirectory } from './space-table.js';
 import type { StoreStatus } from './store-options.js';
@@ -224,6 +225,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly knownPatterns: { readonly spaces: number; readonly patterns: number };
   /** What it takes to judge patterns that were computed earlier, or elsewhere. Every store of this package has it. */
   readonly patternBasis?: PatternBasis;
+  /** Takes forgotten memories off the disk. Every store of this package has it. */
+  readonly purge?: StorePurge;
   /** Vectors for memories that were stored without one. */
   readonly lateVectors: LateVectors;
   /** All spaces ordered by id, always with `default`. */

@@ -23,6 +23,18 @@ export class SimulatedTables {
   readonly partitions = new Map<number, Position>();
   /** @internal */
   applied: AppliedRecord = { lsn: 0, hlc: 0n };
+  /** Records that were deleted or replaced, which a real file keeps in its free pages. @internal */
+  freed: Uint8Array[] = [];
+  /** Commits that left remains since the last rewrite began. @internal */
+  removals = 0;
+
+  /** The encoded memories that somebody who reads the file would find, including deleted ones. @internal */
+  *bytes(): Iterable<Uint8Array> {
+    yield* this.freed;
+    for (const conflicts of this.conflicts.values()) yield* conflicts.values();
+    for (const records of this.records.values())
+      for (const record of records.values()) if (record.kind === 'memory') yield record.bytes;
+  }
 }
 
 /** The speed of the database, and whether its disk is full. */
@@ -112,11 +124,14 @@ class SimulatedDatabase implements StoreDatabase {
     const { clock, commitMs = () => 1, isFull = () => false } = this.#options;
     await sleep(clock, commitMs());
     if (isFull()) throw new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`);
+    if (overlay.leavesRemains) this.#tables.removals++;
     const { records, conflicts, spaces, idempotency, partitions } = this.#tables;
     for (const [space, changed] of overlay.memories) {
       const known = records.get(space) ?? new Map<MemoryId, PendingRecord>();
       records.set(space, known);
       for (const [id, record] of changed) {
+        const old = known.get(id);
+        if (old?.kind === 'memory') this.#tables.freed.push(old.bytes);
         if (record.kind === 'removed') known.delete(id);
         else known.set(id, record);
       }
@@ -125,6 +140,7 @@ class SimulatedDatabase implements StoreDatabase {
       const known = conflicts.get(space) ?? new Map<MemoryId, Uint8Array>();
       conflicts.set(space, known);
       for (const [id, bytes] of changed) {
+        if (known.has(id)) this.#tables.freed.push(known.get(id)!);
         if (bytes === undefined) known.delete(id);
         else known.set(id, bytes);
       }
@@ -139,6 +155,21 @@ class SimulatedDatabase implements StoreDatabase {
     }
     for (const [partition, position] of overlay.partitions) partitions.set(partition, position);
     this.#tables.applied = { lsn: overlay.lsn, hlc: overlay.hlc };
+  }
+
+  get hasRemains(): boolean {
+    return this.#tables.removals > 0;
+  }
+
+  /** Takes as long as ten commits. A process that dies before its end has changed nothing. */
+  async rewrite(signal: AbortSignal): Promise<void> {
+    const { clock, commitMs = () => 1, isFull = () => false } = this.#options;
+    const [freed, removals] = [this.#tables.freed.length, this.#tables.removals];
+    await sleep(clock, 10 * commitMs(), signal);
+    signal.throwIfAborted();
+    if (isFull()) throw new EngramError('disk_full', `${this.directory} has no room for a copy of the store`);
+    this.#tables.freed = this.#tables.freed.slice(freed);
+    this.#tables.removals -= removals;
   }
 
   named(error: unknown): EngramError {

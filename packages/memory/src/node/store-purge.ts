@@ -1,0 +1,74 @@
+import { EngramError, type Clock, type SpaceId } from '@engram/kernel';
+import { backgroundClock } from '@engram/kernel/node';
+import type { Memory } from '../core/index.js';
+import type { StoreDatabase } from './database.js';
+import type { SpaceTable } from './space-table.js';
+
+/** Takes forgotten memories off the disk of a store, while it is read and written. */
+export interface StorePurge {
+  /** Whether something was forgotten or removed since the last `run` began. It is known after a restart and a crash too. */
+  readonly isOwed: boolean;
+  /**
+   * Rewrites the file of the store without what has been forgotten so far, and rebuilds the indexes that are mostly empty. A crash at
+   * any point loses nothing. Needs free disk space for the memories that remain.
+   *
+   * @throws EngramError `disk_full`, `internal`, `shutting_down`; the reason of the signal
+   */
+  run(signal?: AbortSignal): Promise<void>;
+}
+
+export interface StorePurgeParts {
+  readonly database: StoreDatabase;
+  readonly spaces: SpaceTable;
+  readonly clock: Clock | undefined;
+  /** @throws EngramError `shutting_down` */
+  flush(): Promise<void>;
+  /** The memories of a space, a few at a time. Each page is read when it is asked for. */
+  pagesOf(space: SpaceId): Iterable<readonly Memory[]>;
+}
+
+/** Characters of text that are indexed, or spaces that are looked at, in one turn of the event loop. */
+const charactersPerTurn = 32_768;
+const spacesPerTurn = 4_096;
+
+export function storePurgeOf(parts: StorePurgeParts): StorePurge {
+  const { database } = parts;
+  let latest: Promise<unknown> = Promise.resolve();
+  const run = async (signal: AbortSignal): Promise<void> => {
+    await parts.flush();
+    await database.rewrite?.(signal);
+    await rebuildIndexes(parts, signal);
+  };
+  return {
+    get isOwed() {
+      return database.hasRemains === true;
+    },
+    run(signal = new AbortController().signal) {
+      const next = latest.then(() => run(signal));
+      latest = next.catch(() => undefined);
+      return next;
+    },
+  };
+}
+
+async function rebuildIndexes(
+  { spaces, pagesOf, clock = backgroundClock }: StorePurgeParts,
+  signal: AbortSignal,
+): Promise<void> {
+  let characters = 0;
+  const spend = async (more: number): Promise<void> => {
+    if ((characters += more) < charactersPerTurn) return;
+    characters = 0;
+    await new Promise<void>((resolve) => clock.soon(resolve));
+    signal.throwIfAborted();
+  };
+  for (const state of spaces.values()) {
+    try {
+      if (state.isSparse) for (const length of state.rebuildIndex(pagesOf(state.space))) await spend(length);
+    } catch (error) {
+      // The old index serves as well, and the next purge tries again.
+      if (!(error instanceof EngramError) || error.code !== 'store_damaged') throw error;
+    }
+    await spend(charactersPerTurn / spacesPerTurn);
+  }
+}
