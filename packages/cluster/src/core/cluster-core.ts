@@ -24,6 +24,7 @@ import {
   ReplicationCore,
   type Checksum,
   type PartitionStatus,
+  type ReplicaProgress,
   type ReplicationEffect,
   type ReplicationEvent,
   type ReplicationStatus,
@@ -334,6 +335,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Whether this node has applied the position in a session token. The event `await-position` waits for that. */
   hasApplied(token: SessionToken): boolean {
     return this.#replication?.hasApplied(token) === true;
+  }
+  /** How far the entries of a partition are known to have got. @internal */
+  progress(partition: number): ReplicaProgress | undefined {
+    return this.#replication?.progress(partition);
   }
   /** State of replication on this node. Visits all partitions. */
   replicationStatus(now: Instant): ReplicationStatus | undefined {

@@ -43,6 +43,7 @@ import {
   defaultReplicationOptions,
   type AckLevel,
   type Position,
+  type ReplicaProgress,
   type ReplicationInput,
   type ReplicationStatus,
   type SessionToken,
@@ -324,6 +325,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    */
   async awaitPosition(token: SessionToken, waitMs: number): Promise<boolean> {
     return (await this.#running?.replicatedLog.awaitPosition(token, waitMs).catch(() => undefined))?.fresh === true;
+  }
+  /** How far the entries of a partition are known to have got. Undefined before the node belongs to a cluster. */
+  progress(partition: number): ReplicaProgress | undefined {
+    return this.core?.progress(partition);
+  }
+  /** Whether a majority of the replicas confirms that this node is the primary of `epoch`. Needs format 2. */
+  async checkEpoch(partition: number, epoch: number): Promise<boolean> {
+    return (await this.#running?.replicatedLog.checkEpoch(partition, epoch)) === true;
   }
   get card(): NodeInfo {
     return this.#card;

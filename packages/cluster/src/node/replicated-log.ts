@@ -110,6 +110,17 @@ export class ReplicatedLog {
   }
 
   /**
+   * Resolves when a majority of the replicas has accepted this node as the primary of `epoch` after this call, and has every entry
+   * that was applied before it. False if that does not happen in time.
+   */
+  async checkEpoch(partition: number, epoch: number): Promise<boolean> {
+    const settlement = await this.#performer
+      .ask((request) => ({ kind: 'check-epoch', request, partition, epoch }))
+      .catch(() => undefined);
+    return settlement?.kind === 'position-reached';
+  }
+
+  /**
    * The first entry that no quorum may have yet, which must stay in the log. For followers that are behind, the log
    * keeps `wal.retain_bytes` anyway, and those further behind receive a snapshot. The replica records are stored
    * first, because after a truncation only they describe the removed entries.

@@ -118,6 +118,7 @@ export {
   refusalReasons,
   type AppendedItem,
   type EntryGroup,
+  type EpochCheckMessage,
   type FencedMessage,
   type GoodbyeMessage,
   type GoodbyeReason,
@@ -133,6 +134,8 @@ export {
   type WireEntry,
   type WireMessage,
 } from './shipping/wire.js';
+
+export type { ReplicaProgress } from './shipping/replica-progress.js';
 
 // Names of earlier releases.
 export * from './deprecated.js';

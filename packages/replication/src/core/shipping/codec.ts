@@ -60,6 +60,8 @@ const numberOf = {
   'snapshot-end': 13,
   'snapshot-ack': 14,
   heartbeat: 15,
+  'check-epoch': 16,
+  'epoch-checked': 17,
 } as const satisfies Record<WireMessage['kind'], number>;
 const goodbyeReasons: readonly GoodbyeReason[] = [
   'other-cluster',
@@ -165,6 +167,8 @@ function fieldsOf(message: WireMessage): readonly unknown[] {
     case 'offer':
       return [n, message.partition, message.epoch, message.id, message.entries.map((e) => [...entryFields(e), e.seq])];
     case 'offered':
+    case 'check-epoch':
+    case 'epoch-checked':
       return [n, message.partition, message.epoch, message.id];
     case 'snapshot-begin':
       return [
@@ -255,6 +259,11 @@ function messageOf([number, a, b, c, d, e, f, ...rest]: readonly unknown[]): Wir
     case numberOf.offered:
       return isPartition(a) && isEpoch(b) && isSeq(c) && absent(d, e, f)
         ? { kind: 'offered', partition: a, epoch: b, id: c }
+        : undefined;
+    case numberOf['check-epoch']:
+    case numberOf['epoch-checked']:
+      return isPartition(a) && isEpoch(b) && isSeq(c) && absent(d, e, f)
+        ? { kind: number === numberOf['check-epoch'] ? 'check-epoch' : 'epoch-checked', partition: a, epoch: b, id: c }
         : undefined;
     case numberOf['snapshot-begin']: {
       const lineage = stepsOf(d, c);

@@ -3,6 +3,7 @@ import { EpochHistory } from './epoch-history.js';
 import type { PrimaryRole } from './primary-role.js';
 import type { Continuation, Following, PartitionReplica } from './partition-replica.js';
 import type { Peer, Peers } from './peers.js';
+import { confirmAsFollower } from './replica-progress.js';
 import { replicaOf, fromWire, persist, type ReplicationContext } from './context.js';
 import type {
   EntryGroup,
@@ -321,6 +322,7 @@ export class Follower {
 
   #heard(copy: PartitionReplica, committed: number, seq: number, now: Instant): void {
     copy.committed = Math.max(copy.committed, committed);
+    copy.confirmed = Math.max(copy.confirmed, committed);
     copy.primarySeq = Math.max(copy.primarySeq, seq);
     copy.heardAt = now;
   }
@@ -340,6 +342,7 @@ export class Follower {
       case 'answer-position':
         if (step.epoch !== copy.promisedEpoch || copy.reign !== undefined) return undefined;
         copy.following = { stream: step.stream, epoch: step.epoch, asked: undefined };
+        confirmAsFollower(copy, this.#shared.self);
         this.#peers.reply(step.stream, {
           kind: 'positions',
           items: [{ partition: copy.partition, epoch: step.epoch, seq: copy.durable, resume: this.#resume(copy) }],
@@ -394,6 +397,7 @@ export class Follower {
     }
     copy.primarySeq = item.seq;
     copy.committed = Math.max(copy.committed, item.committed);
+    copy.confirmed = Math.max(Math.min(copy.confirmed, copy.durable), item.committed);
     const record = aside || copy.promisedEpoch > copy.promiseRecorded ? persist(this.#shared, copy) : copy.recordAsked;
     return { kind: 'answer-position', stream, epoch: item.epoch, record };
   }

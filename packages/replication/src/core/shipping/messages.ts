@@ -77,6 +77,11 @@ export type CurrentEvent =
    */
   | { readonly kind: 'await-position'; readonly request: number; readonly token: SessionToken; readonly waitMs: number }
   /**
+   * Answered by `position-reached` once a majority of the replicas has accepted this node as the primary of `epoch` after this
+   * event, and has every entry that was applied before it. Otherwise `refused`. Every replica must read cluster format 2.
+   */
+  | { readonly kind: 'check-epoch'; readonly request: number; readonly partition: number; readonly epoch: number }
+  /**
    * A failover on this node fences these replicas, including the local one if it is listed. Each answer is a
    * `replica-fenced`.
    */

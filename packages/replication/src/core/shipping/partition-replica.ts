@@ -55,6 +55,11 @@ export class PartitionReplica {
   durable = 0;
   /** A quorum has everything up to here, as far as this node knows. */
   committed = 0;
+  /**
+   * The same for reads. It includes what a follower concludes by itself, and unlike `committed` it goes back when entries diverge
+   * after a failover without a majority.
+   */
+  confirmed = 0;
   /** The end of the primary's log, and when it was reported. */
   primarySeq = 0;
   heardAt: Instant | undefined;
@@ -193,7 +198,7 @@ export class PartitionReplica {
     this.lineage.replace([], 0);
     this.reappended.replace([]);
     this.logIndex.clear();
-    this.durable = this.committed = this.primarySeq = 0;
+    this.durable = this.committed = this.confirmed = this.primarySeq = 0;
     this.following = this.install = this.spareSince = undefined;
   }
 
@@ -250,6 +255,7 @@ export class PartitionReplica {
     this.reappended.cut(seq);
     this.logIndex.cut(seq);
     this.durable = seq;
+    this.confirmed = Math.min(this.confirmed, seq);
     return tail;
   }
 }

@@ -429,6 +429,7 @@ export class PrimaryRole {
     // After a failover without a majority, `committed` may be beyond the end of the local log. New entries at those
     // positions are not committed.
     copy.committed = Math.min(copy.committed, copy.durable);
+    copy.confirmed = Math.min(copy.confirmed, copy.durable);
     const reign: PrimaryState = {
       entry,
       epoch: entry.epoch,
@@ -517,6 +518,7 @@ export class PrimaryRole {
     if (quorum >= reign.epochStartSeq && quorum > reign.committed) {
       reign.committed = quorum;
       copy.committed = Math.max(copy.committed, quorum);
+      copy.confirmed = Math.max(copy.confirmed, quorum);
       this.#answerOffers(copy, reign);
     }
     this.#shared.recent.release(copy.partition, ackedByAll(copy, reign));

@@ -17,6 +17,7 @@ import { readMessage } from './codec.js';
 import { Counters, type CountersSnapshot } from './counters.js';
 import { DriverDialect, isLegacyEvent } from './deprecated-messages.js';
 import { EntryChecksum } from './entry-checksum.js';
+import { EpochChecks } from './epoch-checks.js';
 import { Follower } from './follower.js';
 import { lagOf, watchLag, type PeerLag } from './lag.js';
 import { PrimaryRole } from './primary-role.js';
@@ -35,6 +36,7 @@ import { resolveReplicationOptions, type ReplicationOptions } from './options.js
 import { PartitionReplica } from './partition-replica.js';
 import { Peers, type Peer } from './peers.js';
 import { RecentEntries } from './recent-entries.js';
+import { confirmAsFollower, progressOf, type ReplicaProgress } from './replica-progress.js';
 import { replicaOf, type Identity, type ReplicationContext } from './context.js';
 import { Shipper } from './shipper.js';
 import { assignmentProblem, holdersOf, type PartitionAssignment } from './partition-assignment.js';
@@ -113,6 +115,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   readonly #follower: Follower;
   readonly #offers: DivergedEntryOffers;
   readonly #waiters: PositionWaiters;
+  readonly #epochChecks: EpochChecks;
   #lastId = 0;
   #nextLsn: Lsn;
   #heartbeatAt: Instant | undefined;
@@ -152,6 +155,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     this.#follower = new Follower(this.#shared, this.#peers, this.#leader);
     this.#offers = new DivergedEntryOffers(this.#shared, this.#peers, this.#leader);
     this.#waiters = new PositionWaiters(this.#shared);
+    this.#epochChecks = new EpochChecks(this.#shared, this.#peers);
     this.#nextLsn = start.nextLsn;
     for (const record of start.records)
       this.#shared.replicas.set(record.partition, new PartitionReplica(record.partition, record));
@@ -192,6 +196,9 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         break;
       case 'await-position':
         this.#waiters.add(event, now);
+        break;
+      case 'check-epoch':
+        this.#epochChecks.add(event, now);
         break;
       case 'fence-replicas':
         this.#fenceCopies(event, now);
@@ -269,7 +276,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       earliest(this.#waiters.nextDeadline(), this.#peers.nextRetry()),
     );
     for (const peer of this.#peers.all) next = earliest(next, this.#shipper.nextWake(peer));
-    return next;
+    return earliest(next, this.#epochChecks.nextDeadline());
   }
 
   /**
@@ -358,6 +365,12 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   /** True if this node has applied the write of the token. `await-position` waits for it. */
   hasApplied(token: SessionToken): boolean {
     return this.#shared.replicas.get(token.partition)?.hasApplied(token) === true;
+  }
+
+  /** How far the entries of a partition are known to have got. Undefined if this node has no state of it. */
+  progress(partition: number): ReplicaProgress | undefined {
+    const copy = this.#shared.replicas.get(partition);
+    return copy && progressOf(copy);
   }
 
   /** Returns the counters since the start. */
@@ -470,6 +483,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   #landed(copy: PartitionReplica, acks: Map<number, AppendedItem[]>, now: Instant): void {
     if (copy.reign !== undefined) this.#leader.entriesDurable(copy, now);
     else if (copy.following !== undefined) {
+      confirmAsFollower(copy, this.#shared.self);
       const { stream, epoch } = copy.following;
       const items = acks.get(stream) ?? [];
       items.push({ partition: copy.partition, epoch, seq: copy.durable });
@@ -576,6 +590,9 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         return this.#shipper.snapshotAcked(peer, message.partition, message.epoch, message.cursor, message.outcome);
       case 'heartbeat':
         return this.#follower.heartbeat(stream, message.items, now);
+      case 'check-epoch':
+      case 'epoch-checked':
+        return this.#epochChecks.received(peer, storage, stream, message);
       default:
         return unreachable(message);
     }
@@ -620,6 +637,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   #due(now: Instant): void {
     this.#leader.expire(now);
     this.#waiters.expire(now);
+    this.#epochChecks.advance(now);
     this.#peers.tick(now);
     if (this.#heartbeatAt === undefined || this.#heartbeatAt > now) return;
     this.#heartbeatAt = plusMs(now, this.#shared.options.heartbeatMs);

@@ -18,9 +18,11 @@ export const protocolVersion = 1;
  * snapshot     p -> snapshot-begin, snapshot-chunk ... snapshot-end -> r     (answers: snapshot-ack, then positions)
  * failover     any node -> fence -> replica -> fenced -> that node
  * reappending  replica with diverged entries -> offer -> p -> offered        (once a quorum has them again)
+ * reading      p -> check-epoch -> r -> epoch-checked -> p     (for linearizable reads, from cluster format 2 on)
  * ```
  */
 export type WireMessage =
+  | EpochCheckMessage
   | HelloMessage
   | GoodbyeMessage
   | { readonly kind: 'epoch-histories'; readonly items: readonly EpochHistoryItem[] }
@@ -63,6 +65,14 @@ export type WireMessage =
       readonly outcome: 'ok' | 'corrupt' | 'unexpected';
     }
   | { readonly kind: 'heartbeat'; readonly items: readonly HeartbeatItem[] };
+
+/** Asks whether a replica still accepts an epoch, or answers that it does. */
+export interface EpochCheckMessage {
+  readonly kind: 'check-epoch' | 'epoch-checked';
+  readonly partition: number;
+  readonly epoch: number;
+  readonly id: number;
+}
 
 /** The first message of both ends: the identity of the node and its cluster. */
 export interface HelloMessage {
