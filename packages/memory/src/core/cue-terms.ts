@@ -1,4 +1,5 @@
 import { readText } from './analysis.js';
+import { withLastResult } from './last-result.js';
 
 /** A distinct term of a cue. */
 export interface CueTerm {
@@ -10,7 +11,9 @@ export interface CueTerm {
 }
 
 /** The terms of a cue, in the order of their first occurrence. */
-export function cueTerms(text: string): CueTerm[] {
+export const cueTerms: (text: string) => readonly CueTerm[] = withLastResult(readTerms);
+
+function readTerms(text: string): CueTerm[] {
   const terms = new Map<string, CueTerm>();
   /** The words so far; undefined for a stop word. */
   const read: (CueTerm | undefined)[] = [];

@@ -134,3 +134,10 @@ function earlySlips(word: string): string[] {
   const swapped = (at: number): string => word.slice(0, at) + word[at + 1]! + word[at]! + word.slice(at + 2);
   return [swapped(1), swapped(2), word.slice(0, 2) + word.slice(3)];
 }
+
+/** Whether `LookAlikes.of` finds the other term in a space that has it. */
+export function looksLike(word: string, other: string, likeness: Likeness): boolean {
+  const isHash = hasDigit(word);
+  const closeness = isHash ? hashCloseness(word, other) : closenessOf(word, other, likeness);
+  return closeness > 0 && isComparable(word) && isComparable(other) && isHash === hasDigit(other);
+}

@@ -1,5 +1,6 @@
 import { isQuestion } from './analysis.js';
 import { stopWords } from './english.js';
+import { withLastResult } from './last-result.js';
 import { traits, type MemoryTable } from './memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
 import { ordinalIn } from './postings.js';
@@ -33,14 +34,16 @@ export function priorOf(table: MemoryTable, tuning: ResolvedRecallTuning, text: 
 }
 
 const writtenWord = /[\p{L}\p{N}\p{M}_-]+/gu;
+const writtenWords = withLastResult((text) => [
+  ...new Set(text.match(writtenWord)?.flatMap((word) => [word, word.toLowerCase()])),
+]);
 
 /**
  * Whether a memory has a tag that the text names, as written or in lower case; undefined if the text names no tag.
  * Stop words do not name tags: "Will it rain?" names neither "will" nor "it".
  */
 function namedTagsOf(table: MemoryTable, text: string): ((ordinal: number) => boolean) | undefined {
-  const words = new Set(text.match(writtenWord)?.flatMap((word) => [word, word.toLowerCase()]));
-  const tags = [...words]
+  const tags = writtenWords(text)
     .filter((word) => table.vocabulary.find('tag', word) !== undefined && !stopWords.includes(word))
     .map((word) => table.vocabulary.find('tag', word)!);
   if (tags.length === 0) return undefined;

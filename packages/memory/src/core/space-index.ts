@@ -4,6 +4,7 @@ import type { Memory } from './memory.js';
 import { MemoryTable } from './memory-table.js';
 import { resolveRecallTuning, type RecallTuning, type ResolvedRecallTuning } from './options.js';
 import { recall } from './recall.js';
+import { addVector, hasVector, idsWithoutVector, removeVectors } from './table-vectors.js';
 import { UnreadTexts } from './unread-texts.js';
 
 /**
@@ -86,20 +87,12 @@ export class SpaceIndex {
 
   /** Up to `limit` of them, the latest first. */
   idsWithoutVector(limit: number): MemoryId[] {
-    const { timeline, vectors } = this.#table;
-    const wanted = Math.min(limit, this.withoutVector);
-    const ids: MemoryId[] = [];
-    for (const ordinal of timeline.backwardFrom(timeline.firstWhere(() => false))) {
-      if (ids.length >= wanted) break;
-      if (!vectors.has(ordinal)) ids.push(this.#table.id(ordinal));
-    }
-    return ids;
+    return idsWithoutVector(this.#table, limit);
   }
 
   /** Whether the index has a memory with this id, and a vector for it. */
   hasVector(id: MemoryId): boolean {
-    const ordinal = this.#table.ordinalOf(id);
-    return ordinal !== undefined && this.#table.vectors.has(ordinal);
+    return hasVector(this.#table, id);
   }
 
   /**
@@ -107,15 +100,12 @@ export class SpaceIndex {
    * memory, or has a vector for it. Throws EngramError `embedding_dimension_mismatch`.
    */
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    const ordinal = this.#table.ordinalOf(id);
-    if (ordinal === undefined || this.#table.vectors.has(ordinal)) return false;
-    this.#table.vectors.add(ordinal, vector);
-    return true;
+    return addVector(this.#table, id, vector);
   }
 
   /** Leaves all memories without a vector, so that the next one may have any dimension. */
   removeVectors(): void {
-    for (let ordinal = 0; ordinal < this.#table.ordinalsEnd; ordinal++) this.#table.vectors.remove(ordinal);
+    removeVectors(this.#table);
   }
 
   /** Must be called before an index is dropped that shares `unread`. Otherwise it stays in RAM until its texts are read. */

@@ -13,7 +13,7 @@ export class StopWordSets {
   #rows = new Uint32Array(0);
 
   /** @param bits One for each stop word. */
-  set(ordinal: number, bits: Int32Array): void {
+  set(ordinal: number, bits: ArrayLike<number>): void {
     const first = ordinal * stopWordSetWords;
     if (first + stopWordSetWords > this.#rows.length) this.#rows = grown(this.#rows, first + stopWordSetWords);
     for (let i = 0; i < stopWordSetWords; i++) this.#rows[first + i] = bits[i]!;

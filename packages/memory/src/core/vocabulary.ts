@@ -58,6 +58,13 @@ export class Vocabulary {
     return number;
   }
 
+  /** The number of the term with this `key`, which may be new. */
+  numberOfKey(key: string): number {
+    const kind = kindOf(key);
+    const text = key.slice(prefixes[kind].length);
+    return this.find(kind, text) ?? this.number(kind, ownCopy(text))!;
+  }
+
   /** The number of a word's term. Words remember it, because consecutive look-ups usually use the same vocabulary. */
   numberOfWord(word: Word): number | undefined {
     const known = word.numberIn(this.#edition);
@@ -83,6 +90,6 @@ export class Vocabulary {
   }
 }
 
-function kindOf(key: string): TermKind {
+export function kindOf(key: string): TermKind {
   return key.startsWith(prefixes.tag) ? 'tag' : key.startsWith(prefixes.field) ? 'field' : 'word';
 }

@@ -1,0 +1,49 @@
+import { cueTerms } from './cue-terms.js';
+import { cueWordsMax } from './cue-words.js';
+import { namedRanges } from './dates.js';
+import { withLastResult } from './last-result.js';
+import { looksLike } from './look-alikes.js';
+import { eachRelated, isEnglish } from './related-terms.js';
+import { kindOf } from './vocabulary.js';
+
+/** Each day of the calendar occurs in this time. */
+const fourYearsMs = 4 * 366 * 86_400_000;
+const judgedMax = 65_536;
+
+/**
+ * The terms that the text of a cue can reach in any space: at least those that `cueWords` looks up. A recall gives the
+ * same result in an index that lacks all other words, as `lazy-index.laws.ts` checks.
+ */
+export class CueReach {
+  /** Whether a space without any of these words has no hit. Stop words and dates find memories in other ways. */
+  readonly needsWord: boolean;
+  readonly #named = new Set<string>();
+  readonly #leading: readonly { readonly text: string; readonly likeness: 'beginning' | 'typo' }[];
+  /** Spaces share most of their words, so each is compared with the cue once. */
+  readonly #judged = new Map<string, boolean>();
+
+  constructor(text: string) {
+    const terms = cueTerms(text);
+    for (const term of terms) for (const each of [term.text, ...term.wholes]) this.#named.add(each);
+    this.#leading = terms
+      .filter(({ isExtra }) => !isExtra)
+      .slice(0, cueWordsMax)
+      .map((term) => ({ text: term.text, likeness: isEnglish(term.text) ? 'beginning' : 'typo' }));
+    for (const term of this.#leading) eachRelated(term.text, (other) => this.#named.add(other));
+    this.needsWord = terms.length > 0 && namedRanges(text, 0, fourYearsMs).length === 0;
+  }
+
+  /** True for all tags and fields, because other parts of the cue read them. */
+  readonly includes = (key: string): boolean => {
+    let isReached = this.#judged.get(key);
+    if (isReached !== undefined) return isReached;
+    isReached =
+      kindOf(key) !== 'word' ||
+      this.#named.has(key) ||
+      this.#leading.some(({ text, likeness }) => looksLike(text, key, likeness));
+    if (this.#judged.size < judgedMax) this.#judged.set(key, isReached);
+    return isReached;
+  };
+}
+
+export const reachOfCue = withLastResult((text) => new CueReach(text));

@@ -1,0 +1,134 @@
+import type { MemoryId } from '@engram/kernel';
+import { analysed, type AnalysedMemory } from './analysed-memory.js';
+import type { Cue, RecallOptions, RecallResult } from './cue.js';
+import { reachOfCue } from './cue-reach.js';
+import type { Memory } from './memory.js';
+import { MemoryTable } from './memory-table.js';
+import { defaultRecallTuning } from './options.js';
+import { PackedMemories } from './packed-memories.js';
+import { recall } from './recall.js';
+import { addVector, hasVector, idsWithoutVector, removeVectors } from './table-vectors.js';
+import type { UnreadTexts } from './unread-texts.js';
+import { kindOf } from './vocabulary.js';
+
+/** Up to these limits, reading all terms of a space takes about as long as the rest of a recall. */
+export const smallSpace = { memoriesMax: 32, charactersMax: 8_192 } as const;
+
+/**
+ * The index of a space in a store, with the results of a `SpaceIndex`. A table takes over 20 KiB for ten short memories, so
+ * a small space without vectors has none. Its memories are packed, and a recall puts them into a shared table, with only
+ * the words that the cue can reach. A space that has outgrown this keeps its own table until it is empty.
+ */
+export class LazyIndex {
+  readonly #unread: UnreadTexts;
+  #held: PackedMemories | MemoryTable = new PackedMemories();
+
+  constructor(unread: UnreadTexts) {
+    this.#unread = unread;
+  }
+
+  get #table(): MemoryTable | undefined {
+    return this.#held instanceof MemoryTable ? this.#held : undefined;
+  }
+
+  get size(): number {
+    return this.#held.size;
+  }
+
+  /** Whether the space has no table of its own. */
+  get isPacked(): boolean {
+    return this.#table === undefined;
+  }
+
+  /** 0 while it is packed. */
+  get terms(): number {
+    return this.#table?.vocabulary.size ?? 0;
+  }
+
+  get dimension(): number | undefined {
+    return this.#table?.vectors.dimension;
+  }
+
+  get withoutVector(): number {
+    return this.size - (this.#table?.vectors.size ?? 0);
+  }
+
+  has(id: MemoryId): boolean {
+    return this.#held.has(id);
+  }
+
+  hasVector(id: MemoryId): boolean {
+    return this.#held instanceof MemoryTable && hasVector(this.#held, id);
+  }
+
+  isSuperseded(id: MemoryId): boolean {
+    return this.#held instanceof MemoryTable ? this.#held.superseded.hasId(id) : this.#held.isSuperseded(id);
+  }
+
+  idsWithoutVector(limit: number): MemoryId[] {
+    const held = this.#held;
+    if (held instanceof MemoryTable) return idsWithoutVector(held, limit);
+    return inSharedTable(held.unpacked(held.terms(() => false)), (table) => idsWithoutVector(table, limit));
+  }
+
+  /** The caller has checked the cue and the options. */
+  recall(cue: Cue, options: RecallOptions): RecallResult {
+    const held = this.#held;
+    if (held instanceof MemoryTable) return recall(held, defaultRecallTuning, cue, options);
+    const reach = reachOfCue(cue.text ?? '');
+    const terms = held.terms(reach.includes);
+    if (reach.needsWord && !terms.some((own) => own.some(([key]) => kindOf(key) === 'word')))
+      return { hits: [], confidence: 0 };
+    return inSharedTable(held.unpacked(terms), (table) => recall(table, defaultRecallTuning, cue, options));
+  }
+
+  add(memory: Memory): void {
+    const held = this.#held;
+    const mayFit = memory.embedding === undefined && memory.content.length < smallSpace.charactersMax;
+    if (held instanceof MemoryTable || !mayFit) return this.#ownTable().add(memory);
+    held.add(analysed(memory));
+    if (held.size > smallSpace.memoriesMax || held.characters > smallSpace.charactersMax) this.#ownTable();
+  }
+
+  addVector(id: MemoryId, vector: Float32Array): boolean {
+    return this.has(id) && addVector(this.#ownTable(), id, vector);
+  }
+
+  removeVectors(): void {
+    if (this.#held instanceof MemoryTable) removeVectors(this.#held);
+  }
+
+  remove(id: MemoryId, memory?: Memory): boolean {
+    const held = this.#held;
+    if (held instanceof PackedMemories) return held.remove(id);
+    const isRemoved = held.remove(id, memory);
+    if (held.size === 0) this.#held = new PackedMemories();
+    return isRemoved;
+  }
+
+  /** Must be called before it is dropped. */
+  release(): void {
+    this.#table?.release();
+  }
+
+  #ownTable(): MemoryTable {
+    if (this.#held instanceof MemoryTable) return this.#held;
+    const table = new MemoryTable(this.#unread);
+    for (const memory of this.#held.unpacked()) table.addAnalysed(memory);
+    return (this.#held = table);
+  }
+}
+
+/** Empty between two uses. Creating a table takes longer than the recall in it. */
+let shared: MemoryTable | undefined;
+
+function inSharedTable<Result>(memories: readonly AnalysedMemory[], read: (table: MemoryTable) => Result): Result {
+  const table = shared ?? new MemoryTable();
+  // A table that an error has left with memories is not used again.
+  shared = undefined;
+  for (const memory of memories) table.addAnalysed(memory);
+  const result = read(table);
+  for (const memory of memories) table.removeAnalysed(memory);
+  shared = table;
+  return result;
+}
