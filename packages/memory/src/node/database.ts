@@ -23,9 +23,11 @@ import {
   spaceRecord,
   tombstoneRecord,
   type AppliedRecord,
+  type DeletionRecord,
   type IdempotencyRecord,
   type SpaceRecord,
 } from './record-codec.js';
+import { allDeletions, removeMostRecords, writeDeletions, type DeletionTables } from './stored-deletions.js';
 
 /** Not readonly, because the key type of lmdb is not. */
 type Key = [SpaceId, MemoryId];
@@ -64,6 +66,7 @@ export class Database {
   #idempotency!: Table<Uint8Array, number>;
   #state!: Table<Uint8Array, string>;
   #partitions!: Table<Uint8Array, number>;
+  #deletionTables!: DeletionTables;
   #hasRemains = false;
   /** The new file while it is being written. It gets every commit too. */
   #copy: Database | undefined;
@@ -90,6 +93,7 @@ export class Database {
     this.#idempotency = root.openDB<Uint8Array, number>('idempotency', { encoding: 'binary' });
     this.#state = root.openDB<Uint8Array, string>('state', { encoding: 'binary' });
     this.#partitions = root.openDB<Uint8Array, number>('partitions', { encoding: 'binary' });
+    this.#deletionTables = { root, state: this.#state, records: [this.#memories, this.#conflicts, this.#tombstones] };
   }
 
   /** Throws EngramError `store_damaged`, `disk_full` or `invalid_config`; the message names the directory. */
@@ -177,6 +181,10 @@ export class Database {
       yield { space: key as SpaceId, record: spaceRecord.decode(value, key) };
   }
 
+  allDeletions(): Iterable<readonly [SpaceId, DeletionRecord]> {
+    return allDeletions(this.#deletionTables);
+  }
+
   /** @param leavesOutDamaged Whether a damaged record is left out. Otherwise it throws. */
   *allIdempotency(leavesOutDamaged = false): Iterable<readonly [number, IdempotencyRecord]> {
     for (const { key, value } of this.#idempotency.getRange({})) {
@@ -197,13 +205,18 @@ export class Database {
 
   /**
    * Writes the overlay and its log position in one transaction; resolves once that is durable. Rejects with
-   * EngramError `disk_full` (the same commit can succeed later) or `internal`; in both cases nothing was written.
+   * EngramError `disk_full` (the same commit can succeed later) or `internal`; in both cases nothing was written,
+   * except that records of deleted spaces may be gone.
    */
   async commit(overlay: Overlay): Promise<void> {
     await this.#inOrder(async () => {
       try {
         if (this.#isRenameUnsynced) await this.#syncRename();
-        await this.#root.batch(() => this.#write(overlay));
+        const stale = overlay.cleared.size === 0 ? [] : await removeMostRecords(this.#deletionTables, overlay);
+        await this.#root.batch(() => {
+          writeDeletions(this.#deletionTables, overlay, stale);
+          this.#write(overlay);
+        });
       } catch (error) {
         throw await this.#commitFailure(error, overlay.bytes);
       }
@@ -368,8 +381,8 @@ export class Database {
 }
 
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<Database, Exclude<keyof Database, 'hasRemains' | 'rewrite'>> &
-  Partial<Pick<Database, 'hasRemains' | 'rewrite'>>;
+export type StoreDatabase = Pick<Database, Exclude<keyof Database, 'hasRemains' | 'rewrite' | 'allDeletions'>> &
+  Partial<Pick<Database, 'hasRemains' | 'rewrite' | 'allDeletions'>>;
 
 function openRoot(directory: string): RootDatabase {
   // Event-turn batching would add writes whose failures no caller can await.

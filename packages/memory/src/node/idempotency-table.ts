@@ -102,6 +102,12 @@ export class IdempotencyTable {
     this.#sweep(0, changed);
   }
 
+  /** Removes the keys of the requests that changed a space. */
+  removeSpace(space: SpaceId, changed: (order: number, record: undefined) => void): void {
+    for (const entry of this.#entries.values())
+      if (entry.record.results[0]?.space === space) this.#drop(entry.record.key, entry, changed);
+  }
+
   /** Finds the marks of the operations in a space. */
   marksOf(space: SpaceId): FindMark {
     const index = new MarkIndex();

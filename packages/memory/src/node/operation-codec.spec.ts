@@ -57,9 +57,9 @@ describe('operation codec', () => {
   });
 
   test('an operation of an unknown format version is refused with the version', () => {
-    const failure = failureOf(() => decodeOperation(pack([2, 0, 'travel'])));
+    const failure = failureOf(() => decodeOperation(pack([3, 0, 'travel'])));
     expect(failure.code).toBe('invalid_argument');
-    expect(failure.message).toContain('version 2');
+    expect(failure.message).toContain('version 3');
     expect(failure.hint).toContain('release');
   });
 

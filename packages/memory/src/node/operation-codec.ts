@@ -31,42 +31,55 @@ import type { ConflictDecision, ConflictOperation, IdempotencyMark, Operation, S
  * decision          [number, strategy, others, preferred?, [made], atMs]
  * mark              [key, fingerprint, expiresAtMs]         (an absent field is nil)
  * ```
+ *
+ * Only what concerns a space that was deleted is in format 2. Its head is `2, kind, generation`, and the other fields are the same.
+ *
+ * ```text
+ * delete-space      [2, 5, generation, space, atMs]
+ * ```
  */
-const formatVersion = 1;
-const kinds = { store: 0, forget: 1, 'set-space-policy': 2, conflict: 3, decided: 4 } as const;
+const newestVersion = 2;
+const kinds = { store: 0, forget: 1, 'set-space-policy': 2, conflict: 3, decided: 4, 'delete-space': 5 } as const;
 const what = 'a logged operation';
 
 /** Encodes an operation for the log. The operation must have passed `checkMemory`; this function checks nothing. */
 export function encodeOperation(operation: Operation): Uint8Array {
+  const fields = fieldsOf(operation);
+  if (operation.generation) fields.splice(0, 2, 2, fields[1], operation.generation);
+  return pack(fields);
+}
+
+/** The format that a reader of these bytes of `encodeOperation` must know, without decoding them. */
+export function formatOfEncoded(bytes: Uint8Array): number {
+  const longArray = 0xdc;
+  return bytes[bytes[0] === longArray ? 3 : 1] ?? 1;
+}
+
+function fieldsOf(operation: Operation): unknown[] {
   switch (operation.kind) {
     case 'store': {
       const { memory, idempotency } = operation;
-      return pack([
-        formatVersion,
-        kinds.store,
-        memory.space,
-        memory.id,
-        ...toMemoryFields(memory),
-        fromMark(idempotency),
-      ]);
+      return [1, kinds.store, memory.space, memory.id, ...toMemoryFields(memory), fromMark(idempotency)];
     }
     case 'forget': {
       const { space, id, atMs, idempotency } = operation;
-      return pack([formatVersion, kinds.forget, space, id, atMs, fromMark(idempotency)]);
+      return [1, kinds.forget, space, id, atMs, fromMark(idempotency)];
     }
     case 'set-space-policy':
-      return pack([formatVersion, kinds['set-space-policy'], operation.space, ...fromPolicy(operation.policy)]);
+      return [1, kinds['set-space-policy'], operation.space, ...fromPolicy(operation.policy)];
     case 'conflict': {
       const { memory, others, decision } = operation;
-      return pack([
-        formatVersion,
+      return [
+        1,
         ...(decision ? [kinds.decided, fromDecision(decision)] : [kinds.conflict]),
         memory.space,
         memory.id,
         ...toMemoryFields(memory),
         ...others.map(toMemoryFields),
-      ]);
+      ];
     }
+    case 'delete-space':
+      return [2, kinds['delete-space'], operation.space, operation.atMs];
     default:
       return unreachable(operation);
   }
@@ -78,7 +91,16 @@ export function encodeOperation(operation: Operation): Uint8Array {
  */
 export function decodeOperation(bytes: Uint8Array): Operation {
   const [version, kind, ...fields] = unpackArray(bytes, what);
-  if (version !== formatVersion) throw unknownVersion(version);
+  if (version === 1) return toOperation(version, kind, fields);
+  if (version !== 2) throw unknownVersion(version);
+  const generation = integer(fields.shift(), what);
+  if (generation < 1) throw damaged(what, `is of generation ${generation}`);
+  if (kind !== kinds['delete-space']) return { ...toOperation(version, kind, fields), generation };
+  expectLength(fields, 2);
+  return { kind: 'delete-space', space: spaceId(fields[0]), generation, atMs: integer(fields[1], what) };
+}
+
+function toOperation(version: number, kind: unknown, fields: readonly unknown[]): Operation {
   switch (kind) {
     case kinds.store: {
       expectLength(fields, 2 + memoryFieldsLength + 1);
@@ -102,7 +124,7 @@ export function decodeOperation(bytes: Uint8Array): Operation {
     case kinds.conflict:
       return toConflict(fields);
     default:
-      throw damaged(what, `is of kind ${describeValue(kind)}, which version ${formatVersion} does not have`);
+      throw damaged(what, `is of kind ${describeValue(kind)}, which version ${version} does not have`);
   }
 }
 
@@ -203,7 +225,7 @@ function expectLength(fields: readonly unknown[], length: number): void {
 function unknownVersion(version: unknown): EngramError {
   return new EngramError(
     'invalid_argument',
-    `${what} is in format version ${describeValue(version)}; this release reads version ${formatVersion}`,
+    `${what} is in format version ${describeValue(version)}; this release reads versions 1 to ${newestVersion}`,
     {
       hint: 'It was written by another release of Engram, or is no operation at all. Start the release that wrote it.',
       details: { version: describeValue(version) },

@@ -6,17 +6,37 @@ import { checkMemory, type Memory } from '../core/index.js';
  * An operation in the write-ahead log, which the store applies in log order. Operations are checked before they are
  * logged, so applying one cannot fail. Applying it twice changes nothing.
  */
-export type Operation = StoreOperation | ForgetOperation | SetSpacePolicyOperation | ConflictOperation;
+export type Operation =
+  StoreOperation | ForgetOperation | SetSpacePolicyOperation | ConflictOperation | DeleteSpaceOperation;
+
+/**
+ * Which life of its space an operation belongs to. One of an earlier generation than the store has is dropped, and one of a later
+ * generation deletes the space first. So the order in which a deletion and other operations arrive does not matter.
+ */
+export interface InGeneration {
+  /** How often the space had been deleted when the operation was made. Above 0 it needs format 2. @default 0 */
+  readonly generation?: number;
+}
+
+/** Removes a space with its memories, tombstones, conflicts and policy. Its name and ids can be used again. */
+export interface DeleteSpaceOperation {
+  readonly kind: 'delete-space';
+  readonly space: SpaceId;
+  /** The generation that begins, at least 1. */
+  readonly generation: number;
+  /** Milliseconds since 1970 UTC. */
+  readonly atMs: number;
+}
 
 /** Adds a memory. Before logging it, the caller must make sure that the log has no other content under its id. */
-export interface StoreOperation {
+export interface StoreOperation extends InGeneration {
   readonly kind: 'store';
   readonly memory: Memory;
   readonly idempotency?: IdempotencyMark;
 }
 
 /** Deletes a memory permanently; its id cannot be used again. */
-export interface ForgetOperation {
+export interface ForgetOperation extends InGeneration {
   readonly kind: 'forget';
   readonly space: SpaceId;
   readonly id: MemoryId;
@@ -26,7 +46,7 @@ export interface ForgetOperation {
 }
 
 /** Replaces the policy of a space as a whole. */
-export interface SetSpacePolicyOperation {
+export interface SetSpacePolicyOperation extends InGeneration {
   readonly kind: 'set-space-policy';
   readonly space: SpaceId;
   readonly policy: SpacePolicy;
@@ -37,7 +57,7 @@ export interface SetSpacePolicyOperation {
  * other. `memory` keeps the id. The others are stored with it so that they can be listed and resolved, and reads
  * never return them in its place.
  */
-export interface ConflictOperation {
+export interface ConflictOperation extends InGeneration {
   readonly kind: 'conflict';
   readonly memory: Memory;
   /** Memories of the same space and id. At least one. */
@@ -68,6 +88,11 @@ export interface ConflictDecision {
 /** The space that an operation changes. */
 export function spaceOfOperation(operation: Operation): SpaceId {
   return operation.kind === 'store' || operation.kind === 'conflict' ? operation.memory.space : operation.space;
+}
+
+/** The same operation in a generation of its space. */
+export function inGeneration<Given extends Operation>(operation: Given, generation: number): Given {
+  return generation === (operation.generation ?? 0) ? operation : { ...operation, generation };
 }
 
 /** Identifies the request that made an operation, so that a retry of the request is recognised. */
@@ -104,7 +129,13 @@ export interface LoggedOperation {
 
 /** Throws EngramError `invalid_argument` for an operation that could be applied but not decoded again. */
 export function checkOperation(operation: Operation): void {
-  const { kind } = (operation ?? {}) as Partial<Operation>;
+  const { kind, generation = 0 } = (operation ?? {}) as Partial<Operation>;
+  const least = kind === 'delete-space' ? 1 : 0;
+  if (!Number.isSafeInteger(generation) || generation < least)
+    throw new EngramError(
+      'invalid_argument',
+      `generation is ${describeValue(generation)}; it must be a whole number from ${least} on`,
+    );
   switch (kind) {
     case 'store':
       return checkMemory((operation as StoreOperation).memory);
@@ -115,12 +146,16 @@ export function checkOperation(operation: Operation): void {
     case 'set-space-policy':
       parseSpaceId((operation as SetSpacePolicyOperation).space);
       return;
+    case 'delete-space':
+      parseSpaceId((operation as DeleteSpaceOperation).space);
+      if (Number.isSafeInteger((operation as DeleteSpaceOperation).atMs)) return;
+      throw new EngramError('invalid_argument', 'atMs of a deletion must be a whole number of milliseconds');
     case 'conflict':
       return [(operation as ConflictOperation).memory, ...(operation as ConflictOperation).others].forEach(checkMemory);
     default:
       throw new EngramError(
         'invalid_argument',
-        `an operation is an object of kind store, forget, set-space-policy or conflict, not ${describeValue(operation)}`,
+        `an operation is an object of kind store, forget, set-space-policy, conflict or delete-space, not ${describeValue(operation)}`,
         {
           hint: "To store a memory, write { kind: 'store', memory }.",
         },

@@ -1,5 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { idempotencyRecord, type IdempotencyRecord, type SpaceRecord } from './record-codec.js';
+import type { SpaceDeletion } from './space-deletions.js';
 
 /** The record of an id that is not committed to lmdb yet. */
 export type PendingRecord =
@@ -24,6 +25,10 @@ export class Overlay {
   readonly conflicts = new Map<SpaceId, Map<MemoryId, Uint8Array | undefined>>();
   /** Undefined marks a removed space. */
   readonly spaces = new Map<SpaceId, SpaceRecord | undefined>();
+  /** Undefined marks a space that has left this store. */
+  readonly deletions = new Map<SpaceId, SpaceDeletion | undefined>();
+  /** Spaces that lose all their earlier records, before those of this overlay are written. */
+  readonly cleared = new Set<SpaceId>();
   readonly partitions = new Map<number, Position>();
   /** By the lsn that added the key; undefined marks a key to delete. Filled by `freeze`. */
   readonly idempotency = new Map<number, Uint8Array | undefined>();
@@ -56,6 +61,16 @@ export class Overlay {
     const records = this.conflicts.get(space) ?? new Map<MemoryId, Uint8Array | undefined>();
     this.bytes += (bytes?.byteLength ?? 0) - (records.get(id)?.byteLength ?? 0);
     this.conflicts.set(space, records.set(id, bytes));
+  }
+
+  clear(space: SpaceId): void {
+    for (const record of this.memories.get(space)?.values() ?? []) this.bytes -= bytesOf(record);
+    for (const bytes of this.conflicts.get(space)?.values() ?? []) this.bytes -= bytes?.byteLength ?? 0;
+    this.memories.delete(space);
+    this.conflicts.delete(space);
+    this.spaces.set(space, undefined);
+    this.cleared.add(space);
+    this.leavesRemains = true;
   }
 
   noteIdempotency(order: number, record: IdempotencyRecord | undefined): void {

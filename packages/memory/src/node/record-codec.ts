@@ -15,6 +15,7 @@ import {
 } from './memory-fields.js';
 import type { ConflictOperation, SpacePolicy } from './operation.js';
 import { plainMemory } from './plain-record.js';
+import type { SpaceDeletion } from './space-deletions.js';
 
 /**
  * Values of the embedded store: `crc32 (4 bytes, little endian) | msgpack array, version first`. lmdb has no
@@ -94,6 +95,22 @@ export const spaceRecord = {
     const what = `the record of space ${space}`;
     const [, dimension, ...policy] = open(bytes, 5, what);
     return { policy: toPolicy(policy, what), dimension: dimension === null ? undefined : integer(dimension, what) };
+  },
+};
+
+/** The stored data of a space that was deleted. */
+export interface DeletionRecord extends SpaceDeletion {
+  /** False while the file still has records of earlier generations. */
+  readonly isFinished: boolean;
+}
+
+export const deletionRecord = {
+  encode: ({ generation, atMs, isFinished }: DeletionRecord): Uint8Array =>
+    seal([recordVersion, generation, atMs, isFinished]),
+  decode(bytes: Uint8Array, key: string): DeletionRecord {
+    const what = `the record ${key}`;
+    const [, generation, atMs, isFinished] = open(bytes, 4, what);
+    return { generation: integer(generation, what), atMs: integer(atMs, what), isFinished: isFinished === true };
   },
 };
 

@@ -99,6 +99,11 @@ export function policyFingerprint(space: SpaceId, policy: SpacePolicy): number {
   return named.every((value) => value === null) ? 0 : mixed(crc32(`${space} policy`), crc32(JSON.stringify(named)));
 }
 
+/** The fingerprint of the deletions of a space. Replicas may disagree on when they happened. */
+export function deletionFingerprint(space: SpaceId, generation: number): number {
+  return mixed(crc32(`${space} deleted`), generation);
+}
+
 /** Continues a CRC-32 with ASCII text. For a key, calling zlib takes longer than this. */
 function continued(crc: number, text: string): number {
   for (let at = 0; at < text.length; at++) crc = crcOfByte[(crc ^ text.charCodeAt(at)) & 0xff]! ^ (crc >>> 8);

@@ -1,8 +1,9 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import type { Operation } from './operation.js';
+import { inGeneration, type Operation } from './operation.js';
 import type { PendingRecord } from './overlay.js';
-import { memoryFingerprint, policyFingerprint, tombstoneFingerprint } from './record-digests.js';
+import { deletionFingerprint, memoryFingerprint, policyFingerprint, tombstoneFingerprint } from './record-digests.js';
 import type { SnapshotSource } from './snapshot.js';
+import { deletionOperation } from './space-deletions.js';
 import type { LookupResult } from './store-contract.js';
 
 /** A record as other replicas compare it. Equal records have equal fingerprints. */
@@ -14,51 +15,62 @@ export interface RecordFingerprint {
   readonly isForgotten: boolean;
 }
 
-/** Stands for the policy of a space. Sorts before every id, and is none. */
+/** Stand for the deletions and the policy of a space. They sort before every id, and are none. */
+const deletionId = '!deleted' as MemoryId;
 const policyId = '!policy' as MemoryId;
 
 /** See `MemoryStore.fingerprints`. */
 export function recordFingerprints(
-  source: Pick<SnapshotSource, 'database' | 'pendingOf' | 'policyOf'>,
+  source: Pick<SnapshotSource, 'database' | 'pendingOf' | 'policyOf' | 'deletionOf'>,
   spaces: readonly SpaceId[],
   after: string,
   limit: number,
 ): readonly RecordFingerprint[] {
-  const [lastSpace = '', lastId] = after.split(' ');
+  const [lastSpace = '', lastId = ''] = after.split(' ');
   const page: RecordFingerprint[] = [];
   for (const space of [...spaces].sort()) {
     if (space < lastSpace) continue;
-    const fingerprint = space === lastSpace ? 0 : policyFingerprint(space, source.policyOf(space) ?? {});
-    if (fingerprint !== 0) {
-      if (page.length === limit) return page;
-      page.push({ space, id: policyId, fingerprint, isForgotten: false });
-    }
-    for (const record of recordsOf(
-      source,
-      space,
-      space === lastSpace && lastId !== policyId ? (lastId as MemoryId) : undefined,
-    )) {
-      if (page.length === limit) return page;
-      page.push(record);
-    }
+    const last = space === lastSpace ? lastId : '';
+    const settings = settingsOf(source, space).filter(({ id }) => id > last);
+    for (const records of [settings, recordsOf(source, space, last > policyId ? (last as MemoryId) : undefined)])
+      for (const record of records) {
+        if (page.length === limit) return page;
+        page.push(record);
+      }
   }
   return page;
+}
+
+function settingsOf(source: Pick<SnapshotSource, 'policyOf' | 'deletionOf'>, space: SpaceId): RecordFingerprint[] {
+  const generation = source.deletionOf(space)?.generation;
+  return [
+    { space, id: deletionId, fingerprint: generation ? deletionFingerprint(space, generation) : 0, isForgotten: true },
+    { space, id: policyId, fingerprint: policyFingerprint(space, source.policyOf(space) ?? {}), isForgotten: false },
+  ].filter(({ fingerprint }) => fingerprint !== 0);
 }
 
 /** See `MemoryStore.read`. */
 export function readRecords(
   records: readonly Pick<RecordFingerprint, 'space' | 'id'>[],
-  policyOf: SnapshotSource['policyOf'],
+  { policyOf, deletionOf }: Pick<SnapshotSource, 'policyOf' | 'deletionOf'>,
   lookup: (space: SpaceId, id: MemoryId) => LookupResult,
 ): readonly Operation[] {
-  return records.flatMap(({ space, id }): Operation[] => {
-    if (id === policyId) return [{ kind: 'set-space-policy', space, policy: policyOf(space) ?? {} }];
-    const found = lookup(space, id);
-    if (found.kind === 'absent' || found.kind === 'damaged') return [];
-    return found.kind === 'memory'
-      ? [{ kind: 'store', memory: found.memory }]
-      : [{ kind: 'forget', space, id, atMs: found.atMs }];
+  return records.flatMap(({ space, id }) => {
+    const operation = read(space, id);
+    return operation ? [inGeneration(operation, deletionOf(space)?.generation ?? 0)] : [];
   });
+
+  function read(space: SpaceId, id: MemoryId): Operation | undefined {
+    const [deletion, policy] = [deletionOf(space), policyOf(space)];
+    if (id === deletionId) return deletion && deletionOperation(space, deletion);
+    // Even an empty policy would create a space that was deleted since the comparison.
+    if (id === policyId) return policy && { kind: 'set-space-policy', space, policy };
+    const found = lookup(space, id);
+    if (found.kind === 'absent' || found.kind === 'damaged') return undefined;
+    return found.kind === 'memory'
+      ? { kind: 'store', memory: found.memory }
+      : { kind: 'forget', space, id, atMs: found.atMs };
+  }
 }
 
 /** Merges three sources that are sorted by id. A pending record replaces the stored one. */

@@ -3,9 +3,16 @@ import type { Memory } from '../core/index.js';
 import type { StoreDatabase } from './database.js';
 import { MarkIndex, type FindMark } from './mark-index.js';
 import { mergeById } from './merge-by-id.js';
-import type { ConflictOperation, IdempotencyMark, Operation, SpacePolicy } from './operation.js';
+import {
+  inGeneration,
+  type ConflictOperation,
+  type IdempotencyMark,
+  type Operation,
+  type SpacePolicy,
+} from './operation.js';
 import type { PendingRecord } from './overlay.js';
 import { memoryRecord } from './record-codec.js';
+import { deletionOperation, type SpaceDeletion } from './space-deletions.js';
 import type { SnapshotPart } from './store-contract.js';
 
 /** What a snapshot reads from the store. */
@@ -15,6 +22,8 @@ export interface SnapshotSource {
   pendingOf(space: SpaceId, after: MemoryId | undefined): readonly (readonly [MemoryId, PendingRecord])[];
   /** Undefined for an unknown space. */
   policyOf(space: SpaceId): SpacePolicy | undefined;
+  /** Undefined for a space that was never deleted. */
+  deletionOf(space: SpaceId): SpaceDeletion | undefined;
   /** Finds the idempotency marks of the requests that changed the space. */
   marksOf(space: SpaceId): FindMark;
   /** The conflicts of the space by id, after the given one. */
@@ -34,9 +43,10 @@ export function readSnapshot(
   let next = '';
   for (const space of [...spaces].sort()) {
     if (last && space < last.space) continue;
+    const generation = source.deletionOf(space)?.generation ?? 0;
     for (const { part, id, size, operation } of itemsOf(source, space, last?.space === space ? last : undefined)) {
       if (operations.length > 0 && bytes + size > bytesMax) return { operations, next };
-      operations.push(operation());
+      operations.push(inGeneration(operation(), generation));
       bytes += size;
       next = `${space} ${part} ${id}`;
     }
@@ -74,12 +84,14 @@ export function* snapshotParts(
 }
 
 interface SnapshotItem {
-  /** 0 policy, 1 tombstones, 2 memories, 3 conflicts. */
+  /** 0 deletion and policy, 1 tombstones, 2 memories, 3 conflicts. */
   readonly part: number;
   readonly id: MemoryId;
   readonly size: number;
   readonly operation: () => Operation;
 }
+
+const deletionId = 'deleted' as MemoryId;
 
 /** The last item of the previous part. */
 interface SnapshotCursor {
@@ -89,14 +101,17 @@ interface SnapshotCursor {
 }
 
 /**
- * The snapshot of a space: its policy, then tombstones, memories and conflicts. Tombstones precede memories, so that the
+ * The snapshot of a space: its deletion and policy, then tombstones, memories and conflicts. Tombstones precede memories, so that the
  * receiving replica never shows a forgotten memory, not even briefly.
  */
 function* itemsOf(source: SnapshotSource, space: SpaceId, last: SnapshotCursor | undefined): Iterable<SnapshotItem> {
+  const { part: lastPart, id: lastId } = last ?? { part: -1, id: undefined };
+  const deletion = source.deletionOf(space);
+  if (deletion !== undefined && lastPart < 0)
+    yield { part: 0, id: deletionId, size: 64, operation: () => deletionOperation(space, deletion) };
   const policy = source.policyOf(space);
   if (policy === undefined) return;
-  const { part: lastPart, id: lastId } = last ?? { part: -1, id: undefined };
-  if (lastPart < 0)
+  if (lastPart < 0 || (lastPart === 0 && lastId === deletionId))
     yield { part: 0, id: '-' as MemoryId, size: 64, operation: () => ({ kind: 'set-space-policy', space, policy }) };
   const findMark = source.marksOf(space);
   /** The mark of the request that made the change, so that the receiving replica recognises a retry too. */

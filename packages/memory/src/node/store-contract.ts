@@ -8,6 +8,7 @@ import type { RecordDigests } from './record-digests.js';
 import type { RecordFingerprint } from './record-fingerprints.js';
 import type { LateVectors } from './late-vectors.js';
 import type { StorePurge } from './store-purge.js';
+import type { DeletedSpaces } from './space-deletions.js';
 import type { SpaceSummary } from './space-state.js';
 import type { SpaceDirectory } from './space-table.js';
 import type { StoreStatus } from './store-options.js';
@@ -233,6 +234,10 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   spaces(): SpaceSummary[];
   /** The names of the spaces by page and by partition, and their totals. Every store of this package has it. */
   readonly spaceDirectory?: SpaceDirectory;
+  /** How often a space was deleted. New operations must carry it. Every store of this package has it. */
+  generationOf?(space: SpaceId): number;
+  /** Snapshots and fingerprints must name these spaces too. Every store of this package has it. */
+  readonly deletedSpaces?: DeletedSpaces;
   /** The spaces whose policy has a time to live, in milliseconds. Whoever writes to the log forgets what has expired. */
   readonly lifetimes: ReadonlyMap<SpaceId, number>;
   /** By space, the memories whose own time of expiry has come. They stay until whoever writes to the log forgets them. */

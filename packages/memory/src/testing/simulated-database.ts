@@ -5,6 +5,7 @@ import type { Overlay, PendingRecord, Position } from '../node/overlay.js';
 import {
   idempotencyRecord,
   type AppliedRecord,
+  type DeletionRecord,
   type IdempotencyRecord,
   type SpaceRecord,
 } from '../node/record-codec.js';
@@ -17,6 +18,8 @@ export class SimulatedTables {
   readonly conflicts = new Map<SpaceId, Map<MemoryId, Uint8Array>>();
   /** @internal */
   readonly spaces = new Map<SpaceId, SpaceRecord>();
+  /** @internal */
+  readonly deletions = new Map<SpaceId, DeletionRecord>();
   /** @internal */
   readonly idempotency = new Map<number, Uint8Array>();
   /** @internal */
@@ -111,6 +114,10 @@ class SimulatedDatabase implements StoreDatabase {
     for (const [space, record] of this.#tables.spaces) yield { space, record };
   }
 
+  allDeletions(): Iterable<readonly [SpaceId, DeletionRecord]> {
+    return this.#tables.deletions;
+  }
+
   *allIdempotency(): Iterable<readonly [number, IdempotencyRecord]> {
     for (const [order, bytes] of [...this.#tables.idempotency].sort(([a], [b]) => a - b))
       yield [order, idempotencyRecord.decode(bytes)];
@@ -125,7 +132,12 @@ class SimulatedDatabase implements StoreDatabase {
     await sleep(clock, commitMs());
     if (isFull()) throw new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`);
     if (overlay.leavesRemains) this.#tables.removals++;
-    const { records, conflicts, spaces, idempotency, partitions } = this.#tables;
+    const { records, conflicts, spaces, deletions, idempotency, partitions } = this.#tables;
+    for (const space of overlay.cleared) for (const table of [records, conflicts]) table.delete(space);
+    for (const [space, deletion] of overlay.deletions) {
+      if (deletion === undefined) deletions.delete(space);
+      else deletions.set(space, { ...deletion, isFinished: true });
+    }
     for (const [space, changed] of overlay.memories) {
       const known = records.get(space) ?? new Map<MemoryId, PendingRecord>();
       records.set(space, known);

@@ -80,6 +80,7 @@ export function lockOf(operation: Operation): string {
     case 'forget':
       return idLock(operation.id);
     case 'set-space-policy':
+    case 'delete-space':
       return policyLock(operation.space);
   }
 }

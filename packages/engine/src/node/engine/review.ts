@@ -1,7 +1,16 @@
 /** Merges diverged operations with the writes that were acknowledged since, when they are appended again. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '@engram/kernel';
-import { sameMemory, type LookupResult, type Memory, type MemoryStore, type Operation } from '@engram/memory';
+import {
+  deletionOperation,
+  inGeneration,
+  sameMemory,
+  spaceOfOperation,
+  type LookupResult,
+  type Memory,
+  type MemoryStore,
+  type Operation,
+} from '@engram/memory';
 import { lockOf, type KeyLocks } from './key-locks.js';
 
 /** What replaces an operation of a diverged log. */
@@ -43,9 +52,24 @@ export async function lockAndReview(
 
 /**
  * An id keeps the memory that the store has under it. A different memory from the diverged log becomes an open
- * conflict. A space keeps its policy. A memory that was forgotten in either log stays forgotten.
+ * conflict. A space keeps its policy. A memory that was forgotten in either log stays forgotten. What was written to a space
+ * before its deletion is replaced by that deletion, so that its text enters no log again.
  */
-export function reviewed(operation: Operation, store: Pick<MemoryStore, 'lookup' | 'space'>): ReviewedOperation {
+export function reviewed(
+  operation: Operation,
+  store: Pick<MemoryStore, 'lookup' | 'space' | 'deletedSpaces'>,
+): ReviewedOperation {
+  const space = spaceOfOperation(operation);
+  const deletion = store.deletedSpaces?.get(space);
+  const { generation = 0 } = operation;
+  if (deletion !== undefined && generation < deletion.generation)
+    return { operation: deletionOperation(space, deletion) };
+  if (generation > (deletion?.generation ?? 0)) return { operation };
+  const { operation: kept, also } = inPresentGeneration(operation, store);
+  return { operation: inGeneration(kept, generation), ...(also && { also: inGeneration(also, generation) }) };
+}
+
+function inPresentGeneration(operation: Operation, store: Pick<MemoryStore, 'lookup' | 'space'>): ReviewedOperation {
   switch (operation.kind) {
     case 'store':
     case 'conflict': {
@@ -61,6 +85,7 @@ export function reviewed(operation: Operation, store: Pick<MemoryStore, 'lookup'
       return { operation: kept, also: kept };
     }
     case 'forget':
+    case 'delete-space':
       return { operation };
   }
 }
