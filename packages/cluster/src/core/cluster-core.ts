@@ -32,7 +32,7 @@ import {
   type Lsn,
   type SessionToken,
 } from '@engram/replication/core';
-import type { ClusterEffect, ClusterEvent, NodeInfo } from './cluster-messages.js';
+import type { ClusterEffect, ClusterEvent, LackOfRoom, NodeInfo } from './cluster-messages.js';
 import { controlProblem, decodeControl, type ControlMessage } from './control-codec.js';
 import { NodeDirectory } from './node-directory.js';
 import { BuiltInCoordinator } from './built-in-coordinator.js';
@@ -60,6 +60,8 @@ import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
+import { MoveTargets, type StalledTarget } from './move-targets.js';
+import { RoomDirectory } from './room-directory.js';
 import { Turns } from './turns/turns.js';
 
 /** Replicas on a node that has sent nothing for this long do not count as live. */
@@ -96,6 +98,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #clusterId: ClusterId | undefined;
   #founds = false;
   readonly #neighbours: NodeDirectory;
+  readonly #room: RoomDirectory;
+  readonly #targets: MoveTargets;
   #state: RegisterState<MapContent> | undefined;
   #map: ClusterMap | undefined;
   readonly #ticks: Ticks;
@@ -155,6 +159,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       );
     this.#ticks = new Ticks(this.#options.tickMs, start.now);
     this.#neighbours = new NodeDirectory(start.card, () => this.#steppingDown.isLeaving, start.now);
+    this.#room = new RoomDirectory(this.#id, (node) => this.#neighbours.isAlive(node));
+    this.#targets = new MoveTargets(this.#neighbours, this.#room);
     const holder = new LeaseHolder(this.#id, lease, random.fork('lease').below(2 ** 31));
     if (start.minorityMode === true) void holder.handle({ kind: 'declined' }, start.now);
     this.#lease = new NodeLease(holder, {
@@ -183,19 +189,25 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     });
     this.#failovers = new Failovers({
       inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
-      fence: (copy, partition, epoch, now) =>
-        this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes: [copy] }, now),
+      fence: (copy, partition, epoch, now) => {
+        // A follower that cannot write either is no successor for this node: it would hand the partition back.
+        if (this.#room.cannotWrite(copy) && this.#map?.table[partition]?.primary === this.#id) return;
+        this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes: [copy] }, now);
+      },
       change: (expectedVersion, content, then, now) =>
         this.#writer.changeForFailover(expectedVersion, content, then, now),
       isSettled: (deposed, now) => this.#lease.haveExpired(deposed, now),
       notice: (level, what, details) => this.#outbox.report(level, what, details),
     });
     this.#reconciler = new ReplicaReconciler(this.#id, {
-      leads: (partition) => this.#isCurrentPrimary(partition, this.#now),
-      isAlive: (node) => this.#neighbours.isAlive(node),
+      leads: (partition) => !this.#room.cannotWrite(this.#id) && this.#isCurrentPrimary(partition, this.#now),
+      isAlive: (node) => this.#room.canWrite(node),
+      lackOfRoom: (node) => this.#room.lackOf(node),
+      progressOf: (node, partition) => this.#replication?.progressOf(partition, node) ?? 0,
       follows: (node, partition) =>
         this.#replication?.hasFollower(partition, node) === true &&
         !this.#signs.declines(node) &&
+        !this.#room.cannotWrite(node) &&
         !this.#replication.unheardFor(unheardMs, this.#now).has(node),
       hasOtherDisk: (node) => this.#neighbours.hasOtherDisk(node, this.#now),
       storageOf: (node) => this.#neighbours.storages.get(node),
@@ -235,12 +247,15 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       coordinator: this.#coordinator,
       neighbours: this.#neighbours,
       holdsLease: (now) => this.#lease.isHeld(now),
+      cannotWrite: (node) => this.#room.cannotWrite(node),
       hasLost: (node) => this.#replication?.hasLost(node) === true,
     });
     this.#duties = new ControllerDuties(this.#options, {
       id: this.#id,
       neighbours: this.#neighbours,
       signs: this.#signs,
+      room: this.#room,
+      targets: this.#targets,
       failovers: this.#failovers,
       writer: this.#writer,
       handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
@@ -315,6 +330,19 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Whether replication hears from a node, or has no reason to. Membership may reach a node on another port. */
   hears(node: NodeId, now: Instant): boolean {
     return this.#replication?.isSilent(node, silentPeerMs, now) !== true;
+  }
+  /** Why a live node has no room, as it says. Undefined while it has. */
+  lackOfRoomOf(node: NodeId): LackOfRoom | undefined {
+    return this.#room.lackOf(node);
+  }
+  /** Whether this node is primary of a partition, cannot write, and is about to have a successor. */
+  mustHandOver(partition: number): boolean {
+    const placement = this.#map?.table[partition];
+    return placement !== undefined && this.#room.mustHandOver(this.#map as ClusterMap, placement);
+  }
+  /** The nodes to which moves were given up, and none has succeeded since. */
+  stalledTargets(now: Instant): ReadonlyMap<NodeId, StalledTarget> {
+    return this.#targets.stalled(now);
   }
   /** Whether this node was decommissioned. It has no duties left and can be stopped. */
   get isRemoved(): boolean {
@@ -428,7 +456,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         return this.#wake(now);
       case 'cluster-joined':
         return this.#join(event.clusterId, event.bootstraps, now);
+      case 'room-changed':
+        this.#room.update(this.#id, event.lack, now);
+        return this.#ticks.dueAt(now);
       case 'members-changed':
+        this.#room.updateMembers(event.nodes, now);
         // A change of membership is handled at once, not at the next tick.
         if (this.#neighbours.updateMembers(event.nodes, now)) this.#ticks.dueAt(now);
         return;
@@ -534,13 +566,18 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (silentAt !== undefined && silentAt < this.#ticks.next) this.#ticks.dueAt(silentAt);
     this.#neighbours.watch(now);
     this.#commands.expire(now);
+    const unwritable = this.#room.toHandOver(this.#map);
+    if (unwritable.size > 0) this.#failovers.abdicate(this.#id, unwritable, this.#map, now);
     if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
     if (!this.#writer.isReady(now)) return;
     const asked = this.#commands.next(this.#map);
     if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
+    if (!this.#room.mayChange(this.#map)) return;
+    // A new epoch would end the failover of the partitions that this node cannot write.
+    const mayTend = !this.#steppingDown.isInMinorityMode && unwritable.size === 0;
     const mine =
       withNodeRegistered(this.#map, this.#card) ??
-      (this.#steppingDown.isInMinorityMode ? undefined : this.#changeAsPrimary(this.#map, now)) ??
+      (mayTend ? this.#changeAsPrimary(this.#map, now) : undefined) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#writer.change(mine, undefined, now);
     if (this.#lease.awaitsVoters) return this.#duties.addFirstVoters(this.#map, now);
@@ -630,7 +667,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       );
     }
     this.#coordinator.learned(state, now);
-    this.#outbox.push({ kind: 'map-changed', map, changes: before ? mapChanges(before, map) : [] });
+    const changes = before ? mapChanges(before, map) : [];
+    this.#outbox.push({ kind: 'map-changed', map, changes });
+    for (const node of this.#targets.learned(map, changes, now))
+      this.#outbox.report('warn', 'moves to a node made no progress and were given up', { node });
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#assignments.mapChanged(this.#map, before, now);

@@ -40,6 +40,8 @@ export type ClusterEvent =
   | { readonly kind: 'members-changed'; readonly nodes: readonly SeenNode[] }
   /** The published addresses of this node have changed. */
   | { readonly kind: 'addresses-changed'; readonly addresses: NodeInfo['addresses'] }
+  /** This node has run out of room, or has room again. */
+  | { readonly kind: 'room-changed'; readonly lack: LackOfRoom | undefined }
   /** Comes from a node of this cluster, undamaged: the transport has checked the cluster id and a checksum. */
   | { readonly kind: 'control-received'; readonly from: NodeId; readonly bytes: Uint8Array }
   | { readonly kind: 'vote-persisted' }

@@ -2,11 +2,13 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { contentOf, type ClusterMap, type Voter } from '@engram/placement/core';
 import { withoutDecommissioned } from './admin-commands.js';
 import type { ClusterCoreOptions } from './cluster-options.js';
-import { controllerOf, failedPrimaries, nextMoves, nextVoters } from './controller.js';
+import { controllerOf, failedPrimaries, nextMoves, nextVoters, type TargetStanding } from './controller.js';
 import type { Failovers } from './failovers.js';
 import type { FailureSigns } from './failure-signs.js';
 import type { MapWriter } from './map-writer.js';
+import type { MoveTargets } from './move-targets.js';
 import type { NodeDirectory } from './node-directory.js';
+import type { RoomDirectory } from './room-directory.js';
 
 /** How often the controller compares the table with the planned one. */
 const planEveryMs = 1_000;
@@ -19,6 +21,8 @@ interface DutyPorts {
   readonly id: NodeId;
   readonly neighbours: NodeDirectory;
   readonly signs: FailureSigns;
+  readonly room: Pick<RoomDirectory, 'cannotWrite'>;
+  readonly targets: Pick<MoveTargets, 'standingOf'>;
   readonly failovers: Pick<Failovers, 'startFor'>;
   readonly writer: Pick<MapWriter, 'change'>;
   handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId, now: Instant): void;
@@ -73,9 +77,10 @@ export class ControllerDuties {
   }
 
   #planMoves(map: ClusterMap, isLost: (node: NodeId) => boolean, now: Instant): void {
-    const { neighbours, writer } = this.#ports;
+    const { neighbours, targets, writer } = this.#ports;
     const { stabilizationMs, founding } = this.#options;
-    const isThere = (id: NodeId): boolean => this.#isThere(id);
+    const isThere = (id: NodeId): boolean => this.#canStore(id);
+    const standingOf = (id: NodeId): TargetStanding | undefined => targets.standingOf(id, now);
     // While a node is being decommissioned, moves do not wait for stable membership.
     const mayBalance =
       map.roster.some(({ state }) => state === 'decommissioning') || neighbours.isStable(stabilizationMs, now);
@@ -85,11 +90,12 @@ export class ControllerDuties {
     )
       return;
     this.#plannedAt = now;
-    const seen = [mayBalance, ...map.roster.map(({ id }) => [id, isThere(id), isLost(id)])].join();
+    const seen = [mayBalance, ...map.roster.map(({ id }) => [id, isThere(id), isLost(id), standingOf(id)])].join();
     if (this.#inPlace?.map === map && this.#inPlace.seen === seen) return;
     const { content, handOvers } = nextMoves(map, isThere, map.policies.strategy ?? founding.strategy, {
       missingOnly: !mayBalance,
       isLost,
+      standingOf,
     });
     this.#inPlace = content || handOvers.length > 0 ? undefined : { map, seen };
     // Handovers of one node share one map change. Those of several nodes would refuse each other's changes, while
@@ -103,7 +109,12 @@ export class ControllerDuties {
   /** A node that waits for the first three voters asks for no lease, and so seems cut off. It must be chosen all the same. */
   #nextVoters(map: ClusterMap, isLost?: (node: NodeId) => boolean): readonly Voter[] | undefined {
     const isFirstStep = map.voters.length === 1;
-    return nextVoters(map, (id) => (isFirstStep ? this.#ports.neighbours.isAlive(id) : this.#isThere(id)), isLost);
+    return nextVoters(map, (id) => (isFirstStep ? this.#ports.neighbours.isAlive(id) : this.#canStore(id)), isLost);
+  }
+
+  /** A node that cannot write may be the controller, which needs no disk. It gets neither partitions nor a vote. */
+  #canStore(id: NodeId): boolean {
+    return this.#isThere(id) && !this.#ports.room.cannotWrite(id);
   }
 
   /**

@@ -124,10 +124,18 @@ export interface PlannedHandover {
   readonly to: NodeId;
 }
 
+/**
+ * Why a node does not take every replica. `full`: it has no room. `paused`: moves to it were just given up.
+ * `repairs-only`: it takes missing replicas that no other node can take, and no primaries. `doubtful`: it is the last
+ * choice for missing replicas, until a move to it has succeeded.
+ */
+export type TargetStanding = 'full' | 'paused' | 'repairs-only' | 'doubtful';
+
 /** Limits of simultaneous moves in the whole cluster. */
 export interface MoveLimits {
   /**
    * Maximum number of replicas in transfer. The sender limits the bandwidth; this limit keeps the plan adaptable.
+   * Missing replicas have as many places of their own, which no other move can take.
    * @default 256
    */
   readonly copies?: number;
@@ -137,12 +145,15 @@ export interface MoveLimits {
   readonly missingOnly?: boolean;
   /** Nodes that have been unreachable for long. Their replicas are created on other nodes. @default none */
   readonly isLost?: (node: NodeId) => boolean;
+  /** Undefined for a node that takes any replica. @default undefined for all */
+  readonly standingOf?: (node: NodeId) => TargetStanding | undefined;
 }
 
 /**
  * The next moves towards a balanced table: new replicas, as `moving` marks in the map, and handovers of primaries. A
  * primary whose own replica must move first hands over to a replica that stays. Nothing moves to a node that is not
- * alive, and nothing at all while moves are paused.
+ * alive, and nothing at all while moves are paused. A missing replica does not wait for a move to a node in bad
+ * standing, but replaces that move.
  *
  * @param limits A number is deprecated. It limits both `copies` and `handOvers`.
  */
@@ -159,9 +170,26 @@ export function nextMoves(
   }
   const { copies = 256, handOvers: handOversMax = 16, missingOnly = false, isLost = () => false } = limits;
   if (map.movesPaused) return { content: undefined, handOvers: [] };
-  const plan = planPlacement(withoutLost(map, isLost), undefined, { strategy });
+  const standings = new Map(map.roster.map(({ id }) => [id, limits.standingOf?.(id)]));
+  const isSound = (node: NodeId): boolean => standings.get(node) === undefined && isAlive(node);
+  const isResting = (node: NodeId): boolean => ['paused', 'repairs-only'].includes(standings.get(node) ?? '');
+  const mayLead = (node: NodeId): boolean => isAlive(node) && !isResting(node);
+  const isRepair = (from: NodeId | undefined): boolean => from === undefined || !isAlive(from);
+  const nodes = [...standings.keys()];
+  const plan = planPlacement(withoutLost(map, isLost), undefined, {
+    strategy,
+    full: nodes.filter((id) => standings.get(id) === 'full'),
+    avoided: nodes.filter((id) => !isSound(id)),
+  });
   const preview = previewMoves(map.table, plan.table);
-  let free = copies - map.table.filter(({ moving }) => moving).length;
+  const underWay = map.table.flatMap(({ moving, primary }) => (moving ? [{ ...moving, primary }] : []));
+  const repairs = underWay.filter(({ from, primary }) => isRepair(from) && isAlive(primary));
+  // A move needs a free place in its own class, and takes one in all. So no move keeps a more urgent one waiting.
+  const free = {
+    balance: copies - underWay.length,
+    repair: copies - repairs.length,
+    soundRepair: copies - repairs.filter(({ to }) => isSound(to)).length,
+  };
   const table = [...map.table];
   const handOvers: PlannedHandover[] = [];
   const isActive = (node: NodeId): boolean => map.roster.some(({ id, state }) => id === node && state === 'active');
@@ -169,10 +197,13 @@ export function nextMoves(
     !moving && replicas.length <= map.policies.followersWanted;
   for (const { partition, from, to } of preview.replicas) {
     const placement = table[partition] as PartitionPlacement;
-    if (free <= 0) break;
-    if (missingOnly && from !== undefined) continue;
+    const { moving, ...still } = placement;
+    const kind = !isRepair(from) ? 'balance' : isSound(to) ? 'soundRepair' : 'repair';
+    if (free[kind] <= 0 || (missingOnly && from !== undefined)) continue;
+    if (kind === 'balance' ? isResting(to) : standings.get(to) === 'paused') continue;
+    const replaces = kind === 'soundRepair' && moving !== undefined && !isSound(moving.to);
     if (
-      !isCalm(placement) ||
+      !isCalm(replaces ? still : placement) ||
       !isAlive(to) ||
       !isAlive(placement.primary) ||
       (from === undefined && placement.followers.length >= map.policies.followersWanted)
@@ -180,7 +211,7 @@ export function nextMoves(
       continue;
     if (from === placement.primary) {
       const target = plan.table[partition] as TargetPlacement;
-      const heir = [target.primary, ...target.followers].find((id) => placement.followers.includes(id) && isAlive(id));
+      const heir = [target.primary, ...target.followers].find((id) => placement.followers.includes(id) && mayLead(id));
       if (heir !== undefined) {
         if (handOvers.length < handOversMax) handOvers.push({ partition, from, to: heir });
         continue;
@@ -189,7 +220,9 @@ export function nextMoves(
       if (placement.followers.length > 0 || isActive(from)) continue;
       table[partition] = { ...placement, epoch: placement.epoch + 1, moving: { from: undefined, to } };
     } else table[partition] = { ...placement, epoch: placement.epoch + 1, moving: { from, to } };
-    free--;
+    free.balance--;
+    if (kind !== 'balance') free.repair--;
+    if (kind === 'soundRepair') free.soundRepair--;
   }
   for (const { partition, from, to } of missingOnly ? [] : preview.primaries) {
     const placement = table[partition] as PartitionPlacement;
@@ -199,7 +232,7 @@ export function nextMoves(
       placement.primary === from &&
       placement.followers.includes(to) &&
       isAlive(from) &&
-      isAlive(to)
+      mayLead(to)
     )
       handOvers.push({ partition, from, to });
   }

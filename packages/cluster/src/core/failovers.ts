@@ -95,7 +95,15 @@ export class Failovers {
   relieve(node: NodeId, partitions: ReadonlySet<number>, map: ClusterMap, now: Instant): void {
     // The node may renew its lease for any length of time, so a failover that waits for the lease is replaced.
     if (this.#underWay.get(node)?.promotion.phase === 'lease') this.#underWay.delete(node);
-    this.#begin(node, map, now, partitions);
+    this.#begin(node, map, now, partitions, 'taking over from a node that its copies hear nothing from');
+  }
+
+  /**
+   * Starts a failover of these partitions of this very node, because it cannot write. A handover would need a promise on
+   * its disk, and a failover needs none.
+   */
+  abdicate(self: NodeId, partitions: ReadonlySet<number>, map: ClusterMap, now: Instant): void {
+    this.#begin(self, map, now, partitions, 'this node cannot write, so its followers take over');
   }
 
   /** Cancels failovers of nodes that are no longer primary of any partition. */
@@ -147,7 +155,13 @@ export class Failovers {
     }
   }
 
-  #begin(node: NodeId, map: ClusterMap, now: Instant, partitions?: ReadonlySet<number>): void {
+  #begin(
+    node: NodeId,
+    map: ClusterMap,
+    now: Instant,
+    partitions?: ReadonlySet<number>,
+    notice = 'taking over from a node that is gone',
+  ): void {
     if (this.#underWay.has(node) || now < (this.#notBefore.get(node) ?? 0)) return;
     for (const [other, at] of this.#notBefore) if (at <= now) this.#notBefore.delete(other);
     // A promise costs a write for each partition. Partitions that miss the timeout wait for another round.
@@ -159,13 +173,7 @@ export class Failovers {
     this.#underWay.set(node, { promotion, seals: new Map(), askAgainAt: undefined, sealedAt: now });
     if (!this.#lastReported.has(node)) {
       this.#lastReported.set(node, undefined);
-      this.#ports.notice(
-        'info',
-        partitions
-          ? 'taking over from a node that its copies hear nothing from'
-          : 'taking over from a node that is gone',
-        { node },
-      );
+      this.#ports.notice('info', notice, { node });
     }
     this.#perform(node, promotion.handle({ kind: 'started' }, now), now);
   }

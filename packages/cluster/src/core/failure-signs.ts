@@ -17,6 +17,8 @@ export interface FailureSignsPorts {
   holdsLease(now: Instant): boolean;
   /** Whether replication has lost its connection to the node. */
   hasLost(node: NodeId): boolean;
+  /** Whether the node says that its disk refuses writes. */
+  cannotWrite(node: NodeId): boolean;
 }
 
 /** Signs of failures that this node sees as a voter, because nodes request no leases from it any more. */
@@ -100,7 +102,7 @@ export class FailureSigns {
   }
 
   /**
-   * Nodes that are suspect or have lost their connection, and whose last lease from this voter has expired.
+   * Nodes that are suspect, have lost their connection or cannot write, and whose last lease from this voter has expired.
    * Membership would confirm their failure only seconds later. The first of the remaining voters acts at once.
    */
   #nodesSilent(
@@ -108,8 +110,11 @@ export class FailureSigns {
     now: Instant,
   ): { readonly silent: ReadonlySet<NodeId>; readonly next?: Instant | undefined } {
     const { id: self, neighbours, coordinator } = this.#ports;
+    // A node with a full disk keeps its lease. One whose log has failed gives it up.
+    const hasGivenUp = (id: NodeId): boolean =>
+      this.#ports.cannotWrite(id) && coordinator.withoutLeaseForMs(id, now) > 0;
     const quiet = map.roster.flatMap(({ id }) =>
-      id !== self && (neighbours.isSuspect(id) || this.#ports.hasLost(id)) ? [id] : [],
+      id !== self && (neighbours.isSuspect(id) || this.#ports.hasLost(id) || hasGivenUp(id)) ? [id] : [],
     );
     if (quiet.length === 0) return { silent: nobody };
     const place = caretakersOf(map)

@@ -39,7 +39,9 @@ export {
   withoutLost,
   type PlannedHandover,
   type MoveLimits,
+  type TargetStanding,
 } from './controller.js';
+export type { StalledTarget } from './move-targets.js';
 export type {
   MapCommand,
   AdminCommand,

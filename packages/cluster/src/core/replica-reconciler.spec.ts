@@ -19,6 +19,8 @@ class Bench {
     follows: (id) => !this.beingFilled.has(id),
     isAlive: (id) => !this.dead.has(id) && !this.otherDisks.has(id),
     hasOtherDisk: (id) => this.otherDisks.has(id),
+    lackOfRoom: () => undefined,
+    progressOf: () => 0,
     storageOf: (id) => `${id}-disk`,
     isActive: (id) => !this.drained.has(id),
     isDecommissioning: (id) => this.leaving.has(id),

@@ -8,12 +8,17 @@ import {
   type PartitionPlacement,
 } from '@engram/placement/core';
 import { comparePositions, type AckLevel, type Position } from '@engram/replication/core';
+import type { LackOfRoom } from './cluster-messages.js';
+import { MoveWatch } from './move-watch.js';
 
 /** What the reconciler needs from the cluster node. */
 export interface ReconcilerPorts {
   leads(partition: number): boolean;
-  /** Whether a node is alive, with the disk that the roster names. */
+  /** Whether a node is alive, with the disk that the roster names, and can write to it. */
   isAlive(node: NodeId): boolean;
+  lackOfRoom(node: NodeId): LackOfRoom | undefined;
+  /** A number that grows while a node receives its replica of a partition. */
+  progressOf(node: NodeId, partition: number): number;
   /** Whether the replica itself was heard from recently, and has all entries of the partition but those in flight. */
   follows(node: NodeId, partition: number): boolean;
   /** Whether a node has returned with another disk than the roster names, and not only for a moment. */
@@ -49,8 +54,6 @@ const askAgainMs = 150;
  * How long a replica that will be removed may still offer its diverged entries. They are offered at every heartbeat.
  */
 const partingMs = 2_000;
-/** How long a move continues while its target node is not alive. */
-const patienceMs = 10_000;
 const confirmRetryMs = 1_500;
 /** Pause before the next automatic handover of the same partition. A partition accepts no writes during a handover. */
 const handoverPauseMs = 2_000;
@@ -89,8 +92,7 @@ export class ReplicaReconciler {
   readonly #decided = new Set<number>();
   /** When the last handover of each partition was started. */
   readonly #handedOverAt = new Map<number, Instant>();
-  /** Since when the target of a move has not been alive. */
-  readonly #absent = new Map<number, { readonly epoch: number; readonly since: Instant }>();
+  readonly #moves = new MoveWatch();
   #nextRequest = -1;
   /** The last map of which this node has asked whether its table leaves anything to do, and the answer. */
   #looked: { readonly map: ClusterMap; readonly isDone: boolean } | undefined;
@@ -107,7 +109,7 @@ export class ReplicaReconciler {
       this.#confirmed.size,
       this.#handovers.size,
       this.#handedOverAt.size,
-      this.#absent.size,
+      this.#moves.held,
     );
   }
 
@@ -259,7 +261,9 @@ export class ReplicaReconciler {
     // If a majority has failed permanently, no quorum can confirm entries. The primary has all that it acknowledged.
     const abandoned = this.#isQuorumThere(placement)
       ? undefined
-      : replicas.find((id) => this.#ports.isDecommissioning(id) && !this.#ports.isAlive(id));
+      : replicas.find(
+          (id) => this.#ports.isDecommissioning(id) && !this.#ports.isAlive(id) && !this.#ports.lackOfRoom(id),
+        );
     if (abandoned !== undefined) return this.#removeReplica(abandoned, 'local', 0, partition, placement, now);
     const isTooMany = replicas.length > map.policies.followersWanted;
     // A primary that must leave hands over instead.
@@ -283,6 +287,15 @@ export class ReplicaReconciler {
       );
     if (!moving) return placement.provisional ? this.#clearProvisional(partition, placement, now) : undefined;
     const { from, to } = moving;
+    if (this.#ports.lackOfRoom(to)) return still;
+    this.#moves.observe(
+      partition,
+      placement.epoch,
+      to,
+      this.#ports.isAlive(to),
+      this.#ports.progressOf(to, partition),
+      now,
+    );
     const ready = this.#ready.get(partition);
     if (ready?.epoch === placement.epoch && ready.node === to && ready.storage === this.#ports.storageOf(to)) {
       // If half of the replicas have failed, no majority can confirm anything until the new replica counts. Every
@@ -309,7 +322,7 @@ export class ReplicaReconciler {
         ],
       };
     }
-    return this.#isGivenUp(partition, placement, to, now) ? still : undefined;
+    return this.#moves.isHopeless(partition, now) ? still : undefined;
   }
 
   /** The placement without one of the replicas, once all entries were confirmed at `level` at least `agoMs` ago. */
@@ -362,17 +375,6 @@ export class ReplicaReconciler {
     gone: NodeId,
   ): { readonly moving?: NonNullable<PartitionPlacement['moving']> } {
     return moving?.from === gone ? { moving: { from: undefined, to: moving.to } } : {};
-  }
-
-  #isGivenUp(partition: number, { epoch }: PartitionPlacement, to: NodeId, now: Instant): boolean {
-    if (this.#ports.isAlive(to)) {
-      this.#absent.delete(partition);
-      return false;
-    }
-    const absent = this.#absent.get(partition);
-    if (absent?.epoch === epoch) return msBetween(absent.since, now) > patienceMs;
-    this.#absent.set(partition, { epoch, since: now });
-    return false;
   }
 
   /** Whether all entries were confirmed at `level` in this epoch at least `agoMs` ago. If not, requests it. */
@@ -440,7 +442,7 @@ export class ReplicaReconciler {
     for (const [partition, { epoch }] of this.#ready) if (isPast(partition, epoch)) this.#ready.delete(partition);
     for (const [partition, { epoch }] of this.#confirmed)
       if (isPast(partition, epoch)) this.#confirmed.delete(partition);
-    for (const [partition, { epoch }] of this.#absent) if (isPast(partition, epoch)) this.#absent.delete(partition);
+    this.#moves.dropStale(isPast);
     for (const [partition, { epoch, until }] of this.#handovers) {
       if (!isPast(partition, epoch - 1) && now < until) continue;
       this.#handovers.delete(partition);

@@ -26,6 +26,7 @@ import {
   type ReadableFormats,
   type SplitFacts,
   type SplitStatus,
+  type StalledTarget,
 } from '../core/index.js';
 import {
   Driver,
@@ -63,6 +64,7 @@ import { unsplit, type PeerRefusals, type PlacementView } from './placement-view
 import type { Primaries } from './replica-contents.js';
 import { checkCopies, measured } from './replica-count.js';
 import { NodeAddresses } from './node-addresses.js';
+import { FullDiskWrites } from './full-disk-writes.js';
 import { RoomWatch } from './room-watch.js';
 import { SleepWatch } from './sleep-watch.js';
 import { ReplicatedLog, type Durability, type NewWrite } from './replicated-log.js';
@@ -102,6 +104,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly #clock: Clock;
   readonly #sleep: SleepWatch;
   readonly #room: RoomWatch;
+  readonly #fullDisks: FullDiskWrites;
   /** Undefined if the state cannot be compared. */
   readonly #comparer: ReplicaComparer | undefined;
   readonly #comparisons: RequestStreams;
@@ -163,7 +166,16 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       clock: this.#clock,
       logs: () => [parts.log.status().state, state.logState?.()],
       storeProblem: () => parts.state.storage.problem?.(),
-      onChanged: () => options.onRoomChanged?.(),
+      onChanged: (lack) => {
+        this.#dispatch({ kind: 'room-changed', lack });
+        options.onRoomChanged?.();
+      },
+    });
+    this.#fullDisks = new FullDiskWrites({
+      self: id,
+      clock: this.#clock,
+      core: () => (this.#isWorking ? this.core : undefined),
+      mapChanged: (limitMs) => this.mapChanged(limitMs),
     });
     const linkRandom = random.fork('links');
     this.links = new PeerLinks({
@@ -446,6 +458,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     };
     // The members come first: the bootstrap node places replicas on the nodes that it sees.
     this.#dispatch({ kind: 'members-changed', nodes: this.#seen });
+    if (this.lackOfRoom) this.#dispatch({ kind: 'room-changed', lack: this.lackOfRoom });
     // In an engine the first map wins, so every node that has agreed on the cluster may create it.
     const bootstraps = founded || (isExternal && how === 'bootstrapped');
     this.#dispatch({ kind: 'cluster-joined', clusterId, bootstraps });
@@ -492,6 +505,10 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    */
   async leave(limitMs: number): Promise<void> {
     await this.#handOver({ kind: 'leave' }, limitMs);
+  }
+
+  stalledTargets(): ReadonlyMap<NodeId, StalledTarget> {
+    return this.core?.stalledTargets(this.#clock.now()) ?? new Map();
   }
 
   get lackOfRoom(): LackOfRoom | undefined {
@@ -630,6 +647,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   checkWritable(partition: number): void {
     if (this.#isInMinorityMode && this.map()?.table[partition]?.primary === this.#card.id)
       throw refusedInMinorityMode(this.#card.id);
+    if (this.lackOfRoom && !this.leads(partition)) this.#fullDisks.checkOwnDisk(partition);
     this.#replicatedLog().checkWritable(partition);
   }
 
@@ -639,7 +657,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * @throws EngramError Nothing was stored, unless `details.indeterminate` is true.
    */
   async write(writes: readonly NewWrite[], level: AckLevel): Promise<Durability> {
-    return measured(await this.#replicatedLog().write(writes, level), this.map());
+    const write = (): Promise<Durability> => this.#replicatedLog().write(writes, level);
+    return measured(await this.#fullDisks.run(writes[0]!.partition, level, write), this.map());
   }
 
   /** Resolves when all earlier writes of the partition have reached `level`. For a write that is repeated. */
@@ -695,6 +714,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   #replicate(event: ReplicationInput): void {
     this.#dispatch({ kind: 'replication', event });
+    if (event.kind === 'log-append-failed') this.#room.check();
   }
 
   #dispatch(event: ClusterEvent): void {

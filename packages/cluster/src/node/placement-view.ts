@@ -2,7 +2,7 @@
 import type { NodeId, SpaceId } from '@engram/kernel';
 import type { ClusterMap, PartitionPlacement } from '@engram/placement';
 import type { ReplicationStatus } from '@engram/replication/core';
-import type { FormatStatus, LackOfRoom, SplitFacts, SplitStatus } from '../core/index.js';
+import type { FormatStatus, LackOfRoom, SplitFacts, SplitStatus, StalledTarget } from '../core/index.js';
 import type { CoordinatorStatus } from './external-engine.js';
 import type { ComparisonReport } from './replica-comparer.js';
 import { partitionsShortOf } from './replica-count.js';
@@ -40,6 +40,8 @@ export interface PlacementView {
   readonly isInMinorityMode: boolean;
   /** Why this node has no room for more data. Undefined while it has, and on a node that runs alone. */
   readonly lackOfRoom?: LackOfRoom | undefined;
+  /** The nodes to which moves were given up, and none has succeeded since. @default none */
+  stalledTargets?(): ReadonlyMap<NodeId, StalledTarget>;
   /** Whether the network is split, as this node sees it. It asks no other node. */
   split(known: Pick<SplitFacts, 'hasLeft' | 'mayBeProvisional'>): SplitStatus;
   /** Why replication has stopped on this node. Undefined while it works, and on a node that runs alone. */

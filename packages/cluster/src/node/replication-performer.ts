@@ -303,6 +303,8 @@ export class ReplicationPerformer {
   }
 
   async #merge({ partition, bytes }: EffectOf<'merge-snapshot'>): Promise<void> {
+    // What cannot be flushed would pile up in memory. This throws until the storage works again.
+    if (this.#parts.state.storage.problem?.() !== undefined) await this.#parts.state.storage.flush();
     this.#parts.state.merge(partition, bytes);
     this.#mergedBytes += bytes.length;
     // A snapshot can arrive faster than the disk can write. Flushing limits how much of it is held in memory.

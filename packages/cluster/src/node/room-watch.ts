@@ -9,6 +9,8 @@ const checkEveryMs = 2 * beatMs;
 const rewordAfterMs = 30_000;
 const reasonLengthMax = 120;
 
+export const diskIsFull = 'its disk is full';
+
 interface RoomWatchPorts {
   readonly clock: Clock;
   /** The states of the write-ahead log and of the log with the votes and promises. */
@@ -60,7 +62,7 @@ export class RoomWatch {
   #read(): LackOfRoom | undefined {
     const logs = this.#ports.logs();
     if (logs.includes('failed')) return { reason: 'its log has failed', cannotWrite: true };
-    const disk = logs.includes('full') ? 'its disk is full' : this.#ports.storeProblem();
+    const disk = logs.includes('full') ? diskIsFull : this.#ports.storeProblem();
     if (disk !== undefined) return { reason: printable(disk), cannotWrite: true };
     const reason = this.#reasons.map((ask) => ask()).find((text) => text !== undefined);
     return reason === undefined ? undefined : { reason: printable(reason), cannotWrite: false };

@@ -24,6 +24,10 @@ export interface BalanceOptions {
    * @default 0.1
    */
   readonly tolerance?: number;
+  /** Nodes that get no new replica. They keep their primaries, and give replicas away as any other node. @default none */
+  readonly full?: readonly NodeId[];
+  /** Nodes that get a missing replica only if no other node can take it. @default none */
+  readonly avoided?: readonly NodeId[];
 }
 
 /**
@@ -58,6 +62,8 @@ interface Resolved {
   readonly strategy: PlacementStrategy;
   readonly spread: 'preferred' | 'hard';
   readonly tolerance: number;
+  readonly full: readonly NodeId[];
+  readonly avoided: readonly NodeId[];
 }
 
 /** Plans a table for the nodes of a roster and moves as few replicas as possible. */
@@ -194,7 +200,13 @@ function checkTable(table: readonly unknown[]): void {
 }
 
 function resolve(options: BalanceOptions): Resolved {
-  const defaults = { strategy: 'zone_aware' as const, spread: 'preferred' as const, tolerance: 0.1 };
+  const defaults = {
+    strategy: 'zone_aware' as const,
+    spread: 'preferred' as const,
+    tolerance: 0.1,
+    full: [],
+    avoided: [],
+  };
   checkOptions('a plan', options, defaults);
   const resolved = { ...defaults, ...options };
   if (!(resolved.tolerance >= 0 && resolved.tolerance <= 1))
@@ -214,6 +226,8 @@ class Planner {
   /** Failure domain of each node. */
   readonly #domain: readonly number[];
   readonly #takes: readonly boolean[];
+  readonly #isFull: readonly boolean[];
+  readonly #isAvoided: readonly boolean[];
   /** Weight of each partition. */
   readonly #weight: readonly number[];
   readonly #isUniform: boolean;
@@ -238,6 +252,8 @@ class Planner {
     this.#options = options;
     this.#domain = domainsOf(roster, options.strategy);
     this.#takes = roster.map(({ state }) => state === 'active');
+    this.#isFull = roster.map(({ id }) => options.full.includes(id));
+    this.#isAvoided = roster.map(({ id }) => options.avoided.includes(id));
     this.#weight = weightsOf(table.length, loads);
     this.#isUniform = this.#weight.every((weight) => weight === this.#weight[0]);
     const index = new Map(roster.map(({ id }, at) => [id, at]));
@@ -261,7 +277,7 @@ class Planner {
     const imbalanceBefore = this.#imbalance(this.#load, this.#fair);
     this.#trim();
     const isRepair = this.#fill();
-    this.#respread();
+    this.#respread(isRepair);
     this.#level(isRepair);
     this.#choosePrimaries();
     this.#levelPrimaries();
@@ -319,11 +335,12 @@ class Planner {
   #leastLoaded(partition: number, copies: readonly number[]): number | undefined {
     const candidates: number[] = [];
     for (let node = 0; node < this.#nodes.length; node++) {
-      if (!this.#takes[node] || copies.includes(node)) continue;
+      if (!this.#takes[node] || this.#isFull[node] || copies.includes(node)) continue;
       if (this.#options.spread === 'hard' && this.#inDomain(copies, this.#domain[node] as number) > 0) continue;
       candidates.push(node);
     }
     return best(candidates, (node) => [
+      Number(this.#isAvoided[node]),
       this.#inDomain(copies, this.#domain[node] as number),
       (this.#load[node]! + this.#weight[partition]!) / this.#fair[node]!,
       scatter(partition, node),
@@ -331,13 +348,13 @@ class Planner {
   }
 
   /** Moves replicas that share a failure domain to a domain without a replica, if there is one. */
-  #respread(): void {
+  #respread(isRepair: boolean): void {
     for (const [partition, copies] of this.#copies.entries()) {
       for (const node of [...copies]) {
         if (this.#inDomain(copies, this.#domain[node] as number) < 2) continue;
         const free = this.#nodes
           .map((_, at) => at)
-          .filter((at) => this.#takes[at] && this.#inDomain(copies, this.#domain[at] as number) === 0);
+          .filter((at) => this.#receives(at, isRepair) && this.#inDomain(copies, this.#domain[at] as number) === 0);
         const to = best(free, (at) => [this.#relative(at), scatter(partition, at)]);
         if (to !== undefined) this.#move(partition, node, to);
       }
@@ -371,7 +388,7 @@ class Planner {
    */
   #levelOnce(from: number, to: number, isRepair: boolean): boolean {
     const gap = this.#relative(from);
-    if (from === to || this.#relative(to) >= gap) return false;
+    if (from === to || !this.#receives(to, isRepair) || this.#relative(to) >= gap) return false;
     let chosen = -1;
     let least = gap - 1e-9;
     for (let partition = 0; partition < this.#copies.length; partition++) {
@@ -484,6 +501,11 @@ class Planner {
     this.#primary[partition] = to;
     this.#primaryLoad[from]! -= this.#weight[partition]!;
     this.#primaryLoad[to]! += this.#weight[partition]!;
+  }
+
+  /** Whether a replica may be moved to a node. In a repair, it may be one that is missing. */
+  #receives(at: number, isRepair: boolean): boolean {
+    return this.#takes[at] === true && !this.#isFull[at] && !(isRepair && this.#isAvoided[at]);
   }
 
   #takers(): number[] {

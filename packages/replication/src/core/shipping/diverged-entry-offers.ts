@@ -142,7 +142,11 @@ export class DivergedEntryOffers {
    * readable replica.
    */
   #remove(copy: PartitionReplica, now: Instant): void {
-    if (copy.lineage.seq === 0 || copy.diverged.ranges.length > 0 || this.#offerTarget(copy) !== 'peer')
+    if (
+      (copy.lineage.seq === 0 && !copy.hasChunks) ||
+      copy.diverged.ranges.length > 0 ||
+      this.#offerTarget(copy) !== 'peer'
+    )
       return void (copy.spareSince = undefined);
     copy.spareSince ??= now;
     if (now < plusMs(copy.spareSince, this.#shared.options.removeCopyMs)) return;

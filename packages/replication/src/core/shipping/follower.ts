@@ -222,6 +222,7 @@ export class Follower {
       finishing: false,
       checksum: this.#shared.checksum.ofBytes(message.bytes, install.checksum),
     };
+    copy.hasChunks = true;
     this.#shared.effects.push({ kind: 'merge-snapshot', id, partition: copy.partition, bytes: message.bytes });
   }
 

@@ -73,6 +73,8 @@ export class PartitionReplica {
   install: SnapshotInstall | undefined;
   /** Since when this replica is not needed any more. */
   spareSince: Instant | undefined;
+  /** Whether chunks of a snapshot were merged. The store then has data to remove, even if the snapshot never ended. */
+  hasChunks = false;
   /** The last `seq` that was read from the log during the start. */
   #replayed = 0;
   /** Steps that wait, run in order. */
@@ -200,6 +202,7 @@ export class PartitionReplica {
     this.logIndex.clear();
     this.durable = this.committed = this.confirmed = this.primarySeq = 0;
     this.following = this.install = this.spareSince = undefined;
+    this.hasChunks = false;
   }
 
   /** The store has a snapshot of the primary's log up to `install.at`. The log continues after it. */

@@ -357,6 +357,13 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return this.#shared.replicas.get(partition)?.reign?.cursors.get(node)?.mode === 'live';
   }
 
+  /** A number that grows while a follower or learner of this primary stores entries or chunks of a snapshot. */
+  progressOf(partition: number, node: NodeId): number {
+    const snapshot = this.#peers.get(node)?.snapshot;
+    const acked = this.#shared.replicas.get(partition)?.reign?.cursors.get(node)?.acked ?? 0;
+    return acked + (snapshot?.partition === partition ? snapshot.chunks : 0);
+  }
+
   /** True if the last stream to the node has ended and no new one is open. */
   hasLost(node: NodeId): boolean {
     return this.#peers.get(node)?.lost === true;
@@ -659,7 +666,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       if (reign !== undefined || entry === undefined) continue;
       // A primary that could not start tries again, and a replica that is not needed any more is removed after a while.
       if (entry.primary === nodeId) return false;
-      if (!copy.isEmpty && !holdersOf(entry).some(({ node }) => node === nodeId)) return false;
+      if ((!copy.isEmpty || copy.hasChunks) && !holdersOf(entry).some(({ node }) => node === nodeId)) return false;
     }
     return true;
   }
