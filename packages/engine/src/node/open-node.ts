@@ -21,6 +21,7 @@ import { CloseStack, within } from '@engram/kernel/node';
 import type { StoreDatabase } from '@engram/memory';
 import { openEngine, type Engine, type EngineOptions } from './engine/index.js';
 import { PatternExchange } from './patterns/pattern-exchange.js';
+import { HeardListings } from './provisional/heard-listings.js';
 import { PeerRequests } from './requests/index.js';
 import { clusterViewOf, RoutedEngine, type RoutedEngineOptions } from './routing/index.js';
 import { stopServing, type Serving } from './stop-serving.js';
@@ -130,6 +131,9 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
         }),
       ),
     );
+
+    const heard = await HeardListings.open(engine.dataDirectory, host.files, reports);
+    engine.withoutPrimary?.join(driver, heard);
 
     const { service, ...routing } = options.routing;
     const routed = new RoutedEngine(options.around?.followRecalls(engine) ?? engine, {

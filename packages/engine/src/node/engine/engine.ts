@@ -43,6 +43,7 @@ import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
+import type { SpaceTerms } from '../provisional/space-terms.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, CommitLogFactory, LogWrite } from './commit-log.js';
 import { operationsOf, type Resolution } from './conflict-resolution.js';
@@ -223,7 +224,7 @@ export class Engine {
         partitionOf: (space) => this.#partitions.of(space),
         primaries,
         defaultLevel: () => this.#commitLog.defaultLevel,
-        plan: (draft, idempotencyKey) => this.#plan(draft, idempotencyKey, true),
+        plan: (draft, idempotencyKey, terms = {}) => this.#plan(draft, idempotencyKey, terms),
         checkOpen: () => this.#checkOpen(),
         wallClockMs: this.#wallClockMs,
         clock: this.#time,
@@ -590,9 +591,9 @@ export class Engine {
     }
   }
 
-  #plan(draft: MemoryDraft, idempotencyKey: string | undefined, isProvisional = false): StorePlan {
+  #plan(draft: MemoryDraft, idempotencyKey: string | undefined, provisional?: SpaceTerms): StorePlan {
     this.#checkOpen();
-    return this.#planner.plan(draft, idempotencyKey, isProvisional);
+    return this.#planner.plan(draft, idempotencyKey, provisional);
   }
 
   /** The level that the request names, else that of the space, else that of the commit log. */
@@ -664,6 +665,7 @@ export class Engine {
         applied: this.#store.applied.lsn,
       });
       this.#store.apply(entries);
+      this.withoutPrimary?.applied(entries);
     } catch (error) {
       // An entry that is durable but not applied would be missing from every answer. The node stops writing, and a
       // restart applies the entry from the log.

@@ -44,6 +44,11 @@ export class ProvisionalWrites {
     return this.#encoded.size;
   }
 
+  /** Whether further writes are refused. @internal */
+  get isFull(): boolean {
+    return this.#bytes >= bytesMax;
+  }
+
   /** Whether writes to a space are in here. */
   has(space: SpaceId): boolean {
     return this.#spaces.has(space);
@@ -57,7 +62,7 @@ export class ProvisionalWrites {
 
   /** Replaces an earlier write to the same memory. Resolves once it is durable. @throws EngramError `capacity_exhausted` */
   async add(operation: ProvisionalOperation): Promise<void> {
-    if (this.#bytes >= bytesMax)
+    if (this.isFull)
       throw new EngramError(
         'capacity_exhausted',
         `${this.count} provisional writes wait for their primary, with ${bytesMax} bytes.`,

@@ -43,6 +43,17 @@ export function needsPrimary(space: SpaceId, what: string): EngramError {
   });
 }
 
+/** Checks a vector that is stored without its primary. Two sides of a network partition could give a space different first ones. */
+export function checkDimension(space: SpaceId, actual: number, expected: number | undefined): void {
+  if (expected === undefined) throw needsPrimary(space, 'the first vector of a space');
+  if (actual === expected) return;
+  throw new EngramError(
+    'embedding_dimension_mismatch',
+    `embedding has ${actual} dimensions; space ${space} holds embeddings of ${expected}`,
+    { details: { space, expected, actual } },
+  );
+}
+
 export function idempotencyConflict(): EngramError {
   return new EngramError(
     'idempotency_conflict',

@@ -14,9 +14,10 @@ import {
   type Operation,
   type StoreOperation,
 } from '@engram/memory';
+import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { CommitLog } from './commit-log.js';
 import { dimensionLock, idempotencyLock, idLock, type KeyLocks } from './key-locks.js';
-import { idempotencyConflict, needsPrimary } from './refusals.js';
+import { checkDimension, idempotencyConflict } from './refusals.js';
 import { idOfRequest } from './request-id.js';
 
 /** A write that passed every check. */
@@ -61,16 +62,16 @@ export class StorePlanner {
   /**
    * Changes nothing.
    *
-   * @param isProvisional Whether the memory is stored without the log.
+   * @param provisional Set if the memory is stored without the log: what is known about its space.
    * @throws EngramError for a draft that cannot be stored.
    */
-  plan(draft: MemoryDraft, idempotencyKey: string | undefined, isProvisional = false): StorePlan {
+  plan(draft: MemoryDraft, idempotencyKey: string | undefined, provisional?: SpaceTerms): StorePlan {
     const nowMs = this.#parts.wallClockMs();
     const keyed = idempotencyKey === undefined ? undefined : { key: idempotencyKey, fingerprint: fingerprintOf(draft) };
     const id = draft.id ?? this.#derivedId(draft.space, keyed);
     // Validates the draft before the store is read, so that the code below sees only valid drafts.
     const memory = completeDraft(draft, id ?? this.nextId(nowMs), nowMs);
-    if (!isProvisional) this.#parts.commitLog().checkWritable(this.#parts.partitionOf(draft.space));
+    if (!provisional) this.#parts.commitLog().checkWritable(this.#parts.partitionOf(draft.space));
     const locks: string[] = [];
     let idempotency: StoreOperation['idempotency'];
     if (keyed) {
@@ -96,9 +97,8 @@ export class StorePlanner {
       }
     }
     locks.push(idLock(memory.id));
-    if (memory.embedding && this.#parts.store.space(memory.space)?.dimension === undefined) {
-      // Two sides of a network partition could fix different ones.
-      if (isProvisional) throw needsPrimary(memory.space, 'the first vector of a space');
+    if (memory.embedding && provisional) checkDimension(memory.space, memory.embedding.length, provisional.dimension);
+    else if (memory.embedding && this.#parts.store.space(memory.space)?.dimension === undefined) {
       // The first vector fixes the dimension of the space, so a second one waits until that dimension is known.
       const pending = this.#parts.locks.whenReleased(dimensionLock(memory.space));
       if (pending) return { kind: 'wait', until: pending };

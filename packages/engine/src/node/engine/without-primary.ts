@@ -1,6 +1,9 @@
-import type { Primaries } from '@engram/cluster/node';
+import type { ClusterDriver, Primaries } from '@engram/cluster/node';
 import { after, assert, EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
-import { spaceOfOperation, type MemoryDraft, type MemoryStore } from '@engram/memory';
+import { spaceOfOperation, type LoggedOperation, type MemoryDraft, type MemoryStore } from '@engram/memory';
+import type { HeardListings } from '../provisional/heard-listings.js';
+import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
+import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { AckLevel, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
 import { idLock, type KeyLocks } from './key-locks.js';
 import { nameOf, type ProvisionalOperation, type ProvisionalWrites } from './provisional-writes.js';
@@ -18,7 +21,7 @@ export interface WithoutPrimaryParts {
   /** The level that a write would have had. */
   readonly defaultLevel: () => AckLevel;
   /** Decides about a store as the primary would, from what this node has. @throws EngramError as `Engine.store` */
-  readonly plan: (draft: MemoryDraft, idempotencyKey: string | undefined) => StorePlan;
+  readonly plan: (draft: MemoryDraft, idempotencyKey: string | undefined, terms?: SpaceTerms) => StorePlan;
   /** @throws EngramError while this node takes no writes at all */
   readonly checkOpen: () => void;
   readonly wallClockMs: () => number;
@@ -35,7 +38,7 @@ const bytesAtOnce = 2 ** 20;
 /**
  * Takes writes while no primary can be reached, for spaces with the policy `available`. They are visible on this node at
  * once. As soon as their primary can be reached, it appends them to its log. A write that it receives twice changes nothing,
- * so a lost answer does no harm.
+ * so a lost answer does no harm. A node without a replica of the space keeps a write in its store only until then.
  */
 export class WithoutPrimary {
   readonly #parts: WithoutPrimaryParts;
@@ -44,12 +47,38 @@ export class WithoutPrimary {
   #round: Promise<void> | undefined;
   /** The memories that are being handed over, and when that is over. */
   #step: { readonly ids: ReadonlySet<string>; readonly over: Promise<unknown> } | undefined;
+  /** Undefined for an engine that was opened without a node around it. It takes writes only for its own spaces. */
+  #cluster: ProvisionalCluster | undefined;
   #isClosed = false;
 
   /** @internal */
   constructor(parts: WithoutPrimaryParts) {
     this.#parts = parts;
     this.#planRound();
+  }
+
+  /** Begins to exchange the terms of spaces with the other nodes. @internal */
+  join(driver: ClusterDriver, heard: HeardListings): void {
+    const { store, clock } = this.#parts;
+    const own = {
+      spacesOf: (partition: number) => store.spaceDirectory?.spacesOf(partition) ?? [],
+      termsOf: (space: SpaceId) => this.#ownTermsOf(space),
+    };
+    this.#cluster = new ProvisionalCluster({ driver, own, heard, clock, waiting: () => this.waiting });
+  }
+
+  /** What this node knows of the others. @internal */
+  get cluster(): ProvisionalCluster | undefined {
+    return this.#cluster;
+  }
+
+  /** Must be called with the entries that the store has applied. @internal */
+  applied(entries: readonly LoggedOperation[]): void {
+    for (const { partition, operation } of entries) {
+      if (operation === undefined || operation.kind === 'forget') continue;
+      if (operation.kind !== 'store' || operation.memory.embedding !== undefined)
+        this.#cluster?.changed(partition, spaceOfOperation(operation));
+    }
   }
 
   /** Number of writes that wait for their primary. */
@@ -64,10 +93,29 @@ export class WithoutPrimary {
 
   /** Whether this node may take writes of a space. */
   accepts(space: SpaceId): boolean {
-    const { store, primaries } = this.#parts;
+    return this.#parts.primaries.refusal === undefined && this.isAvailable(space);
+  }
+
+  /** Whether a space is known to have the policy `available`. @internal */
+  isAvailable(space: SpaceId): boolean {
+    const terms = this.#termsOf(space);
+    const ofCluster = this.#cluster?.policy ?? this.#parts.primaries.partitionPolicy;
+    return terms !== undefined && (terms.policy ?? ofCluster) === 'available';
+  }
+
+  /** Whether this node is the primary of a space, and a write would only wait for replicas that are gone. @internal */
+  leadsInVain(space: SpaceId): boolean {
+    const { store, partitionOf, defaultLevel } = this.#parts;
+    return this.#cluster?.leadsInVain(partitionOf(space), store.space(space)?.policy.ack ?? defaultLevel()) === true;
+  }
+
+  /** Why this node takes no provisional write at all. Undefined if it takes those of the spaces that allow it. @internal */
+  get obstacle(): string | undefined {
+    const { primaries, writes, store } = this.#parts;
+    const status = store.status();
+    if (status.state !== 'ok') return `the node cannot store anything now: ${status.reason}`;
     return (
-      primaries.refusal === undefined &&
-      (store.space(space)?.policy.partitionPolicy ?? primaries.partitionPolicy) === 'available'
+      primaries.refusal?.message ?? (writes.isFull ? 'the node has no room for more provisional writes' : undefined)
     );
   }
 
@@ -75,7 +123,7 @@ export class WithoutPrimary {
   async store(draft: MemoryDraft, { idempotencyKey }: WriteOptions = {}): Promise<StoreResult> {
     this.#check(draft.space);
     for (;;) {
-      const planned = this.#parts.plan(draft, idempotencyKey);
+      const planned = this.#parts.plan(draft, idempotencyKey, this.#termsOf(draft.space) ?? {});
       if (planned.kind === 'wait') {
         await planned.until;
         continue;
@@ -103,6 +151,7 @@ export class WithoutPrimary {
       store.withdraw(space, id);
       await store.flush();
       await writes.replicated([waiting]);
+      await this.#dropSpaces([space]);
       return { durability: this.#durability() };
     }
     // Another replica may have a memory that this one lacks, so only a known id can be forgotten here.
@@ -115,8 +164,18 @@ export class WithoutPrimary {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelRound?.();
+    await this.#cluster?.close();
     await this.#round;
     await this.#parts.writes.close();
+  }
+
+  #termsOf(space: SpaceId): SpaceTerms | undefined {
+    return this.#cluster ? this.#cluster.termsOf(this.#parts.partitionOf(space), space) : this.#ownTermsOf(space);
+  }
+
+  #ownTermsOf(space: SpaceId): SpaceTerms {
+    const summary = this.#parts.store.space(space);
+    return { policy: summary?.policy.partitionPolicy, dimension: summary?.dimension };
   }
 
   #check(space: SpaceId): void {
@@ -167,14 +226,16 @@ export class WithoutPrimary {
     const refused = new Set<number>();
     let adopted = 0;
     while (!this.#isClosed) {
-      const next = this.#nextOf((partition) => !refused.has(partition) && primaries.canReach(partition));
+      const next = this.#nextOf((partition) => !refused.has(partition) && this.#mayHandOver(partition));
       if (next.length === 0) break;
       const partition = partitionOf(spaceOfOperation(next[0]!));
       try {
         const over = primaries.append(partition, encodeChunk(next));
         this.#step = { ids: new Set(next.map(nameOf)), over };
         await over;
+        await this.#dropMemories(partition, next);
         await writes.replicated(next);
+        await this.#dropSpaces(next.map(spaceOfOperation));
         adopted += next.length;
       } catch (error) {
         // Tried again in the next round. Other partitions may have a primary that answers.
@@ -183,6 +244,27 @@ export class WithoutPrimary {
       }
     }
     if (adopted > 0) log?.info({ adopted, left: writes.count }, 'provisional writes are replicated now');
+  }
+
+  #mayHandOver(partition: number): boolean {
+    const { primaries, defaultLevel } = this.#parts;
+    return primaries.canReach(partition) && this.#cluster?.leadsInVain(partition, defaultLevel()) !== true;
+  }
+
+  /** A node without a replica would never hear that these memories are forgotten, so it must not keep them. */
+  async #dropMemories(partition: number, operations: readonly ProvisionalOperation[]): Promise<void> {
+    const { store } = this.#parts;
+    if (this.#cluster?.keeps(partition) !== false) return;
+    for (const operation of operations)
+      if (operation.kind === 'store') store.withdraw(operation.memory.space, operation.memory.id);
+    await store.flush();
+  }
+
+  /** Removes the spaces that were in the store only for writes that wait no more. */
+  async #dropSpaces(spaces: readonly SpaceId[]): Promise<void> {
+    const { store, writes, partitionOf } = this.#parts;
+    for (const space of new Set(spaces))
+      if (!writes.has(space) && this.#cluster?.keeps(partitionOf(space)) === false) await store.removeSpace(space);
   }
 
   /** The oldest operations of one partition. */

@@ -5,6 +5,7 @@ import type { EarlierPatterns } from '../patterns/consolidator.js';
 import { clientHeader, ownRequest, provisionalHeader, readForwarded } from '../requests/forwarded.js';
 import type { ForwardedCall, PeerRequests } from '../requests/peer-requests.js';
 import type { RecallSearch } from './recall-search.js';
+import { isWithoutPrimary } from './retry.js';
 import { ClientSession } from './session-token.js';
 import type { Caller } from './operations.js';
 import { consistencies, type Consistency } from './route.js';
@@ -54,6 +55,8 @@ export type Terms = Pick<RoutedRequest<unknown>, 'operation' | 'kind' | 'space'>
   Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags' | 'bytes'>>;
 export type LocalAndRemote<Result> = Pick<RoutedRequest<Result>, 'local' | 'remote'>;
 
+/** Why a node without a replica answers a read. */
+export const noReplica = 'no node that has a copy of it answers';
 const notHandedOver = 'writes that this node has accepted are on their way to the primary';
 
 /** What the headers of one request say, and what its reads and writes add to them: the session, and why it may be stale. */
@@ -121,7 +124,11 @@ export class RequestContext {
       remote: (node, deadlineMs, staleReason) =>
         answered(staleReason, () => given.remote(node, deadlineMs, staleReason)),
     };
-    if (!this.#session.covers(partition)) return this.run(terms, ways);
+    if (!this.#session.covers(partition))
+      return this.run(terms, ways).catch((error: unknown) => {
+        if (!this.#answersWithoutReplica(terms, error)) throw error;
+        return answered(noReplica, async () => given.local(noReplica));
+      });
     const waitUntilMs = this.#waitUntilMs(terms.budgetMs);
     // A request that was forwarded to this node must be answered here, so this node can only wait.
     const lags = this.mayForward ? () => this.#session.isBehind(partition) : undefined;
@@ -140,6 +147,18 @@ export class RequestContext {
           );
         },
       },
+    );
+  }
+
+  /** A node without a replica has at most its own provisional writes. For a space that is `available`, those are better than nothing. */
+  #answersWithoutReplica({ operation, space }: Terms, error: unknown): boolean {
+    const { router, engine } = this.parts;
+    return (
+      this.mayForward &&
+      isWithoutPrimary(error) &&
+      !router.hasReplica(router.partitionOf(space)) &&
+      engine.withoutPrimary?.isAvailable(space) === true &&
+      (operation === 'recall' || (operation === 'get' && engine.withoutPrimary.isWaiting(space)))
     );
   }
 

@@ -1,5 +1,5 @@
 /** Routes a recall to the nodes that have its spaces, and says what the answer may lack. */
-import type { NodeId, SpaceId } from '@engram/kernel';
+import { EngramError, type NodeId, type SpaceId } from '@engram/kernel';
 import { checkCue, checkRecallOptions, defaultSpace, type SpaceSummary } from '@engram/memory';
 import type { MissingPart, RecallAnswer, RecallRequest } from '../engine/index.js';
 import { recallAnswerOf } from '../messages/from-message.js';
@@ -7,7 +7,7 @@ import { recallRequestMessage } from '../messages/to-message.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
 import type { Consistency } from './route.js';
-import { readMaybeStale, type RequestContext, type LocalEngine } from './request-context.js';
+import { noReplica, readMaybeStale, type RequestContext, type LocalEngine } from './request-context.js';
 
 const notHeld = 'the node that was asked has no copy of it';
 const notHeard = 'a copy was searched that has no recent report from its primary, and may lack the latest memories';
@@ -46,9 +46,26 @@ export async function recall(context: RequestContext, request: RecallRequest & R
   };
   return context.read(terms, {
     local: async (staleReason) =>
-      markStale(context, first as SpaceId, staleReason, await recallFromEngine(context, request, 1)),
+      markStale(context, first as SpaceId, staleReason, await recallOne(context, request, terms.space, staleReason)),
     remote,
   });
+}
+
+/** A space that is `available` may exist on nodes that cannot be reached. Then nothing was found here, and the answer is partial. */
+async function recallOne(
+  context: RequestContext,
+  request: RecallRequest,
+  space: SpaceId,
+  staleReason: string | undefined,
+): Promise<RecallAnswer> {
+  try {
+    return await recallFromEngine(context, request, 1);
+  } catch (error) {
+    const isAbsent = error instanceof EngramError && error.code === 'space_not_found';
+    if (isAbsent && staleReason !== undefined && context.parts.engine.withoutPrimary?.isAvailable(space) === true)
+      return nothingRecalled;
+    throw error;
+  }
 }
 
 /** Asks the nodes that have the spaces. A request that another node has sent is answered from the local replicas. */
@@ -243,6 +260,9 @@ function markStale(
   if (staleReason === undefined) return answer;
   const { engine, router } = context.parts;
   const partition = router.partitionOf(space);
+  const node = router.cluster.map()?.table[partition]?.primary;
+  if (staleReason === noReplica)
+    return withReducedConfidence(answer, 1, [{ partition, space, node, reason: noReplica }]);
   // A replica on another node has at least the memories in its answer.
   const share = router.hasReplica(partition)
     ? missingShare(
@@ -254,7 +274,7 @@ function markStale(
     {
       partition,
       space,
-      node: router.cluster.map()?.table[partition]?.primary,
+      node,
       reason: `${staleReason}; a copy answered, which may lack the latest memories`,
     },
   ]);

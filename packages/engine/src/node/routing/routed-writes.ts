@@ -1,5 +1,5 @@
-/** Routes writes: to the primary, or to a replica that accepts them provisionally while there is none. */
-import { EngramError, type MemoryId, type NodeId } from '@engram/kernel';
+/** Routes writes: to the primary, or to a node that accepts them provisionally while there is none. */
+import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import { completeDraft, type MemoryDraft } from '@engram/memory';
 import { itemKey } from '../engine/idempotency-key.js';
 import type { BatchResult, StoreResult, WriteOptions } from '../engine/index.js';
@@ -15,8 +15,8 @@ import { forEachConcurrent } from './for-each-concurrent.js';
 import { isWithoutPrimary, mayTryAgain } from './retry.js';
 import type { RequestContext, LocalAndRemote, LocalEngine, Terms } from './request-context.js';
 
-/** How long a write without a majority looks for its primary, if a replica may take it. */
-const withoutMajorityMs = 300;
+/** How long a write that may be provisional looks for a primary that is not expected to take over soon. */
+const briefWaitMs = 300;
 
 /** How a write happens on this node, on another one, and on this one without its primary. */
 interface WriteWays<Result> {
@@ -101,7 +101,7 @@ export async function storeBatch(
   const theirs = new Map<NodeId | undefined, number[]>();
   for (const [index, { space }] of drafts.entries()) {
     const route = router.chooseRoute(router.partitionOf(space), 'write', 'primary');
-    if (route.kind === 'local') ours.push(index);
+    if (route.kind === 'local' && !goesWithoutPrimary(engine, space, options)) ours.push(index);
     else {
       const node = route.kind === 'remote' ? route.node : undefined;
       const indexes = theirs.get(node);
@@ -156,19 +156,17 @@ export async function storeBatch(
 }
 
 /**
- * Writes through the primary. If it cannot be reached, a replica accepts the write provisionally, unless the client names
- * a level or the policy of the space forbids it. The write must be idempotent.
+ * Writes through the primary. If it cannot be reached, the write is accepted provisionally, unless the client names a level or the
+ * policy of the space forbids it. The write must be idempotent.
  */
 export async function write<Result>(
   context: RequestContext,
   terms: Terms,
-  { ack }: WriteOptions,
+  options: WriteOptions,
   ways: WriteWays<Result>,
 ): Promise<Result> {
-  const {
-    engine: { withoutPrimary },
-    router,
-  } = context.parts;
+  const { engine, router } = context.parts;
+  const { withoutPrimary } = engine;
   const { space, budgetMs = context.budgetMs() } = terms;
   const partition = router.partitionOf(space);
   const ordinary: LocalAndRemote<Result> = {
@@ -176,36 +174,69 @@ export async function write<Result>(
     remote: (node, deadlineMs) => ways.remote(node, deadlineMs, false),
   };
   if (withoutPrimary === undefined) return context.run(terms, ordinary);
-  if (!context.mayForward && context.caller.header(provisionalHeader) === '1' && !router.cluster.leads(partition))
+  const isHandedIn = !context.mayForward && context.caller.header(provisionalHeader) === '1';
+  if ((isHandedIn && !router.cluster.leads(partition)) || goesWithoutPrimary(engine, space, options))
     return ways.provisional(withoutPrimary);
+  const accepts = withoutPrimary.accepts(space);
   const hasReplica = router.hasReplica(partition);
-  if (!context.mayForward || (hasReplica && !withoutPrimary.accepts(space))) return context.run(terms, ordinary);
-  if (ack !== undefined)
+  if (!context.mayForward || (hasReplica && !accepts)) return context.run(terms, ordinary);
+  if (options.ack !== undefined)
     return context.run(terms, ordinary).catch((error: unknown) => {
-      throw hasReplica && isWithoutPrimary(error) && !isIndeterminate(error) ? wouldBeAccepted(error) : error;
+      throw accepts && isWithoutPrimary(error) && !isIndeterminate(error) ? wouldBeAccepted(error) : error;
     });
   const endsAtMs = router.nowMs() + budgetMs;
   // Where a majority can be reached, another primary takes over within seconds.
   const hasQuorum = router.cluster.hasQuorum?.() !== false;
-  const waitMs = hasQuorum ? budgetMs / 2 : Math.min(withoutMajorityMs, budgetMs / 2);
+  const patienceMs = hasQuorum ? budgetMs / 2 - router.held.outageMs(partition) : 0;
+  const waitMs = Math.min(budgetMs / 2, Math.max(briefWaitMs, patienceMs));
   try {
-    // Without a replica, nobody knows yet whether one may take the write.
-    const isPatient = !hasReplica && hasQuorum;
-    return await context.run(terms, ordinary, isPatient ? budgetMs : waitMs);
+    return await context.run(terms, ordinary, hasQuorum && !accepts ? budgetMs : waitMs);
   } catch (error) {
     if (!isWithoutPrimary(error)) throw error;
-    // The primary may have the write all the same, and then a refusal here would say the wrong thing.
-    if (hasReplica)
-      return ways.provisional(withoutPrimary).catch((refusal: unknown) => {
-        throw isIndeterminate(error) ? error : refusal;
-      });
-    // Only a replica knows the policy of the space.
-    const replica = router.aliveReplica(partition);
-    if (replica === undefined) throw error;
-    return ways.remote(replica, Math.max(0, endsAtMs - router.nowMs()), true).catch((refusal: unknown) => {
-      throw isIndeterminate(refusal) ? refusal : error;
-    });
+    return provisionally(context, space, ways, withoutPrimary, error, endsAtMs);
   }
+}
+
+/**
+ * Prefers a replica, because it knows the ids of the space and answers its reads. It is also asked where this node takes the policy
+ * for `majority`, which may be outdated.
+ *
+ * @param failure Why the primary did not take the write.
+ */
+async function provisionally<Result>(
+  { parts: { router } }: RequestContext,
+  space: SpaceId,
+  ways: WriteWays<Result>,
+  withoutPrimary: WithoutPrimary,
+  failure: EngramError,
+  endsAtMs: number,
+): Promise<Result> {
+  const partition = router.partitionOf(space);
+  const accepts = withoutPrimary.accepts(space);
+  // A write that waits here can only be repeated or forgotten here.
+  const staysHere = router.hasReplica(partition) || (accepts && withoutPrimary.isWaiting(space));
+  const replica = staysHere ? undefined : router.aliveReplica(partition);
+  const leftMs = endsAtMs - router.nowMs();
+  let error = failure;
+  if (replica !== undefined && leftMs > 0) {
+    try {
+      return await ways.remote(replica, accepts ? leftMs / 2 : leftMs, true);
+    } catch (refusal) {
+      if (refusal instanceof EngramError && isIndeterminate(refusal)) error = refusal;
+      else if (accepts && !isWithoutPrimary(refusal) && !mayTryAgain(refusal, true, true))
+        throw isIndeterminate(error) ? error : refusal;
+    }
+  }
+  if (!accepts) throw error;
+  // Another node may have the write all the same, and then a refusal here would say the wrong thing.
+  return ways.provisional(withoutPrimary).catch((refusal: unknown) => {
+    throw isIndeterminate(error) ? error : refusal;
+  });
+}
+
+/** Whether this node, as the primary, takes a write provisionally instead of waiting for replicas that are gone. */
+function goesWithoutPrimary({ withoutPrimary }: LocalEngine, space: SpaceId, { ack }: WriteOptions): boolean {
+  return ack === undefined && withoutPrimary?.accepts(space) === true && withoutPrimary.leadsInVain(space);
 }
 
 function isMoved(result: BatchResult, { space }: MemoryDraft, engine: LocalEngine): boolean {
