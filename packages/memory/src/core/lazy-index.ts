@@ -75,10 +75,10 @@ export class LazyIndex {
   recall(cue: Cue, options: RecallOptions): RecallResult {
     const held = this.#held;
     if (held instanceof MemoryTable) return recall(held, defaultRecallTuning, cue, options);
+    if (cue.tags?.some((tag) => !held.mayContain(tag))) return noHits;
     const reach = reachOfCue(cue.text ?? '');
     const terms = held.terms(reach.includes);
-    if (reach.needsWord && !terms.some((own) => own.some(([key]) => kindOf(key) === 'word')))
-      return { hits: [], confidence: 0 };
+    if (reach.needsWord && !terms.some((own) => own.some(([key]) => kindOf(key) === 'word'))) return noHits;
     return inSharedTable(held.unpacked(terms), (table) => recall(table, defaultRecallTuning, cue, options));
   }
 
@@ -118,6 +118,8 @@ export class LazyIndex {
     return (this.#held = table);
   }
 }
+
+const noHits: RecallResult = { hits: [], confidence: 0 };
 
 /** Empty between two uses. Creating a table takes longer than the recall in it. */
 let shared: MemoryTable | undefined;

@@ -31,6 +31,11 @@ export class PackedMemories {
     return this.#heads.includes(`],"${id}"]`);
   }
 
+  /** False only if no memory has a term with this text. */
+  mayContain(text: string): boolean {
+    return this.#terms.includes(text);
+  }
+
   add({ id, whenMs, confidence, words, traits, stopWords, older, terms }: AnalysedMemory): void {
     const head = [id, whenMs, confidence, words, traits, stopWords, ...(older === undefined ? [] : [older])];
     this.#heads = [this.#heads, JSON.stringify(head)].join('\n');

@@ -6,8 +6,8 @@ import {
   type Cue,
   type RecallHit,
   type RecallOptions,
-  type SpaceIndex,
 } from '../core/index.js';
+import type { LazyIndex } from '../core/lazy-index.js';
 
 export type SpaceHit = RecallHit & { readonly space: SpaceId };
 
@@ -18,63 +18,56 @@ export interface SpacesRecall {
   readonly missed: readonly SpaceId[];
 }
 
-/** Searches one space after the other until the time is up, and returns the best hits of all. */
-export function recallSpaces(
-  asked: readonly { readonly space: SpaceId; readonly index: SpaceIndex }[],
+/**
+ * Searches one space after the other until the time is up, and returns the best hits of all. It pauses after each space.
+ *
+ * A vector can only be compared with vectors of the same dimension. If at least one of the spaces has the dimension
+ * of the cue, the others are searched with the text of the cue, or not at all without text. If no space has it, the
+ * caller used the wrong model.
+ *
+ * @param asked Each space once.
+ * @param indexOf Undefined for a space that does not exist.
+ */
+export function* recallSpaces(
+  asked: Iterable<SpaceId>,
+  indexOf: (space: SpaceId) => LazyIndex | undefined,
   given: Cue,
   options: RecallOptions,
   inTime: () => boolean,
-): SpacesRecall {
+): Generator<void, SpacesRecall> {
   // Checked here as well, so that an invalid cue is refused even if none of the spaces exists.
   checkCue(given);
   checkRecallOptions(options);
   const cue = withoutEmptyText(given);
-  const cues = cuesByDimension(
-    asked.map(({ index }) => index),
-    cue,
-  );
+  const { embedding, ...words } = cue;
+  const dimensions = new Set<number>();
   const missed: SpaceId[] = [];
   let hits: SpaceHit[] = [];
-  for (const { space, index } of asked) {
-    if (!inTime()) {
-      missed.push(space);
-      continue;
-    }
-    const own = cues(index);
-    if (own === undefined) continue;
-    for (const hit of index.recall(own, options).hits) hits.push({ ...hit, space });
+  for (const space of asked) {
+    const index = indexOf(space);
+    if (index === undefined) continue;
+    const { dimension } = index;
+    if (dimension !== undefined) dimensions.add(dimension);
+    const fits = embedding === undefined || dimension === undefined || dimension === embedding.length;
+    if (!inTime()) missed.push(space);
+    else if (fits || words.text !== undefined)
+      for (const hit of index.recall(fits ? cue : words, options).hits) hits.push({ ...hit, space });
     // With very many spaces, drop all but the best hits so far.
     if (hits.length > 8 * options.limit) hits = best(hits, options.limit);
+    yield;
   }
+  const [expected] = dimensions;
+  if (embedding !== undefined && expected !== undefined && !dimensions.has(embedding.length))
+    throw new EngramError(
+      'embedding_dimension_mismatch',
+      `embedding has ${embedding.length} dimensions; the space asked holds embeddings of ${expected}`,
+      { details: { expected, actual: embedding.length } },
+    );
   return { hits: best(hits, options.limit), missed };
 }
 
 function best(hits: SpaceHit[], limit: number): SpaceHit[] {
   return hits.sort(byRank).slice(0, limit);
-}
-
-/**
- * A vector can only be compared with vectors of the same dimension. If at least one of the spaces has the dimension
- * of the cue, the others are searched with the text of the cue, or not at all without text. If no space has it, the
- * caller used the wrong model.
- */
-function cuesByDimension(indexes: readonly SpaceIndex[], cue: Cue): (index: SpaceIndex) => Cue | undefined {
-  const { embedding, ...rest } = cue;
-  const fits = (index: SpaceIndex) =>
-    embedding === undefined || index.dimension === undefined || index.dimension === embedding.length;
-  const misfit = indexes.find((index) => !fits(index));
-  if (misfit === undefined) return () => cue;
-  if (!indexes.some((index) => index.dimension === embedding?.length)) {
-    throw new EngramError(
-      'embedding_dimension_mismatch',
-      `embedding has ${embedding?.length} dimensions; the space asked holds embeddings of ${misfit.dimension}`,
-      {
-        details: { expected: misfit.dimension, actual: embedding?.length },
-      },
-    );
-  }
-  const wordless = rest.text === undefined;
-  return (index) => (fits(index) ? cue : wordless ? undefined : rest);
 }
 
 /** The order of the hits of a recall. Equal ones are sorted by space, then by id. */

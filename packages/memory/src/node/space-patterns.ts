@@ -76,8 +76,13 @@ export class StorePatterns {
 
   /** Computes the patterns of the known spaces again, if they have changed. */
   async refresh(): Promise<void> {
-    for (const patterns of [...this.#spaces.values()])
-      if (!patterns.isCurrent && !patterns.isFull) await patterns.patterns().catch(() => undefined);
+    const work = workOn(this.#clock);
+    for (const patterns of [...this.#spaces.values()]) {
+      if (patterns.isCurrent || patterns.isFull) continue;
+      await patterns.patterns().catch(() => undefined);
+      // A small space is done before its own work is due to yield.
+      await work.step();
+    }
   }
 
   /** @throws EngramError `capacity_exhausted` when the memories of the space share too many words */

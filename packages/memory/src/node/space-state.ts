@@ -1,5 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { SpaceIndex, type Memory, type UnreadTexts } from '../core/index.js';
+import type { Memory, UnreadTexts } from '../core/index.js';
+import { LazyIndex } from '../core/lazy-index.js';
 import type { SpacePolicy } from './operation.js';
 import type { SpaceRecord } from './record-codec.js';
 
@@ -35,9 +36,9 @@ const sparsePeakMin = 64;
 export class SpaceState {
   readonly space: SpaceId;
   readonly partition: number;
-  #index: SpaceIndex;
+  #index: LazyIndex;
   /** The index that is being built to replace it. */
-  #next: SpaceIndex | undefined;
+  #next: LazyIndex | undefined;
   /** The most memories that the index has had. Its tables do not shrink. */
   #peak = 0;
   readonly #host: SpaceHost;
@@ -51,12 +52,12 @@ export class SpaceState {
     this.#host = host;
     this.partition = partition;
     this.space = space;
-    this.#index = new SpaceIndex({}, host.unread);
+    this.#index = new LazyIndex(host.unread);
     this.#policy = record?.policy ?? {};
     this.#dimension = record?.dimension;
   }
 
-  get index(): SpaceIndex {
+  get index(): LazyIndex {
     return this.#index;
   }
 
@@ -126,7 +127,7 @@ export class SpaceState {
    * @yields about how many characters were indexed
    */
   *rebuildIndex(pages: Iterable<readonly Memory[]>): Generator<number, void> {
-    const next = (this.#next = new SpaceIndex({}, this.#host.unread));
+    const next = (this.#next = new LazyIndex(this.#host.unread));
     try {
       for (const page of pages) {
         for (const memory of page) if (!next.has(memory.id)) next.add(this.#searchable(memory));

@@ -17,6 +17,8 @@ export interface SpaceDirectory {
   readonly totals: SpaceTotals;
   /** The same for one partition. */
   totalsOf(partition: number): SpaceTotals;
+  /** The partition of a space, without hashing its name if the store has it. */
+  partitionOf(space: SpaceId): number;
   /** The names of the spaces of a partition, in order. */
   spacesOf(partition: number): SpaceId[];
   /**
@@ -63,6 +65,10 @@ export class SpaceTable implements SpaceDirectory {
   totalsOf(partition: number): SpaceTotals {
     const { spaces = 0, memories = 0, bytes = 0 } = this.#partitions.get(partition) ?? {};
     return { spaces, memories, bytes };
+  }
+
+  partitionOf(space: SpaceId): number {
+    return this.#states.get(space)?.partition ?? this.#partitionOf(space);
   }
 
   spacesOf(partition: number): SpaceId[] {

@@ -213,6 +213,18 @@ export interface MemoryStore extends DeprecatedStoreMethods {
     inTime?: () => boolean,
   ): StoreRecall<Iterable<StoreHit>>;
   /**
+   * Like `recallEach`, but searches one space with each step, so that a caller can yield between spaces too. Every store of
+   * this package has it.
+   *
+   * @param spaces Each space once.
+   */
+  recallInSteps?(
+    spaces: Iterable<SpaceId>,
+    cue: Cue,
+    options: RecallOptions,
+    inTime: () => boolean,
+  ): Iterator<void, StoreRecall<Iterable<StoreHit>>>;
+  /**
    * Computes the topics of a space, the largest first. The first call reads the whole space; later ones use what it found.
    * Other work runs in between.
    *

@@ -35,7 +35,7 @@ export function idForgotten(space: SpaceId, id: MemoryId): EngramError {
 export function exhausted(what: 'memories' | 'spaces' | 'different words in a space', limit: number): EngramError {
   return new EngramError('capacity_exhausted', `the store holds ${limit} ${what}, which is its limit`, {
     ...(what === 'spaces' && {
-      hint: 'Raise the limit, or use fewer spaces. A space stays when its memories are forgotten.',
+      hint: 'Raise memory.max_spaces (maxSpaces in a program), or delete spaces. A space stays when its memories are forgotten.',
     }),
     ...(what === 'different words in a space' && { hint: 'Store it in another space.' }),
     details: { limit },
