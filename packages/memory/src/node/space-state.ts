@@ -29,6 +29,13 @@ export interface SpaceHost {
   counted(partition: number, memories: number, bytes: number): void;
 }
 
+/** An id whose index entry stays as it is while operations change its record. */
+export interface HeldId {
+  /** What the index has. */
+  shown: Memory | undefined;
+  stored: Memory | undefined;
+}
+
 /** The tables of an index that never had this many memories are too small to matter. */
 const sparsePeakMin = 64;
 
@@ -42,6 +49,9 @@ export class SpaceState {
   /** The most memories that the index has had. Its tables do not shrink. */
   #peak = 0;
   readonly #host: SpaceHost;
+  #held: Map<MemoryId, HeldId> | undefined;
+  /** How many more memories are stored than the index has. */
+  #unshown = 0;
   #embedded: MemoryId | undefined;
   #forgotten = 0;
   #bytes = 0;
@@ -62,7 +72,7 @@ export class SpaceState {
   }
 
   get memories(): number {
-    return this.#index.size;
+    return this.#index.size + this.#unshown;
   }
 
   get bytes(): number {
@@ -83,7 +93,34 @@ export class SpaceState {
   }
 
   has(id: MemoryId): boolean {
-    return this.#index.has(id);
+    const held = this.#held?.get(id);
+    return held ? held.stored !== undefined : this.#index.has(id);
+  }
+
+  /** Undefined if no id is held. */
+  get held(): ReadonlyMap<MemoryId, Readonly<HeldId>> | undefined {
+    return this.#held;
+  }
+
+  /** @param stored What the id has now. */
+  hold(id: MemoryId, stored: Memory | undefined): void {
+    (this.#held ??= new Map()).set(id, { shown: stored, stored });
+  }
+
+  /** Changes what the index has under an id that is held. */
+  show(id: MemoryId, memory: Memory | undefined): void {
+    const held = this.#held?.get(id);
+    if (held === undefined || held.shown === memory) return;
+    if (held.shown && this.#leaveIndex(id, held.shown)) this.#unshown++;
+    held.shown = memory;
+    if (memory === undefined) return;
+    this.#enterIndex(memory);
+    this.#unshown--;
+  }
+
+  endHold(id: MemoryId): void {
+    this.show(id, this.#held?.get(id)?.stored);
+    if (this.#held?.delete(id) === true && this.#held.size === 0) this.#held = undefined;
   }
 
   /** Returns true if the record of the space changed: its first embedding fixes the dimension. */
@@ -95,11 +132,11 @@ export class SpaceState {
       this.#index.removeVectors();
       this.#host.onGone(this.space);
     }
-    const searchable = this.#searchable(memory);
-    this.#index.add(searchable);
-    this.#next?.add(searchable);
-    this.#peak = Math.max(this.#peak, this.#index.size);
-    if (searchable.embedding !== undefined) this.#embedded ??= memory.id;
+    const held = this.#held?.get(memory.id);
+    if (held) {
+      held.stored = memory;
+      this.#unshown++;
+    } else this.#enterIndex(memory);
     this.#bytes += bytes;
     this.#host.counted(this.partition, 1, bytes);
     return first;
@@ -107,12 +144,30 @@ export class SpaceState {
 
   /** @param memory Undefined if it cannot be read any more. */
   remove(id: MemoryId, memory: Memory | undefined, bytes: number): void {
-    if (!this.#index.remove(id, memory)) return;
-    this.#next?.remove(id, memory);
+    const held = this.#held?.get(id);
+    if (held ? held.stored === undefined : !this.#leaveIndex(id, memory)) return;
+    if (held) {
+      held.stored = undefined;
+      this.#unshown--;
+    }
     this.#bytes -= bytes;
     this.#host.counted(this.partition, -1, -bytes);
+  }
+
+  #enterIndex(memory: Memory): void {
+    const searchable = this.#searchable(memory);
+    this.#index.add(searchable);
+    this.#next?.add(searchable);
+    this.#peak = Math.max(this.#peak, this.#index.size);
+    if (searchable.embedding !== undefined) this.#embedded ??= memory.id;
+  }
+
+  #leaveIndex(id: MemoryId, memory: Memory | undefined): boolean {
+    if (!this.#index.remove(id, memory)) return false;
+    this.#next?.remove(id, memory);
     if (id === this.#embedded) this.#embedded = undefined;
     this.#host.onGone(this.space, id);
+    return true;
   }
 
   /** Whether a new index would be much smaller. */
@@ -169,7 +224,7 @@ export class SpaceState {
   summary(): SpaceSummary {
     return {
       space: this.space,
-      memories: this.#index.size,
+      memories: this.memories,
       forgotten: this.#forgotten,
       bytes: this.#bytes,
       policy: this.#policy,

@@ -6,6 +6,7 @@ import type { Position } from './overlay.js';
 import type { IdempotencyRecord } from './record-codec.js';
 import type { RecordDigests } from './record-digests.js';
 import type { RecordFingerprint } from './record-fingerprints.js';
+import type { HeldMemories } from './held-memories.js';
 import type { LateVectors } from './late-vectors.js';
 import type { StorePurge } from './store-purge.js';
 import type { DeletedSpaces } from './space-deletions.js';
@@ -240,6 +241,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly patternBasis?: PatternBasis;
   /** Takes forgotten memories off the disk. Every store of this package has it. */
   readonly purge?: StorePurge;
+  /** Keeps applied operations from readers. Every store of this package has it. */
+  readonly held?: HeldMemories;
   /** Vectors for memories that were stored without one. */
   readonly lateVectors: LateVectors;
   /** All spaces ordered by id, always with `default`. */

@@ -1,0 +1,51 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import { expect, onTestFinished, test } from 'vitest';
+import { completeDraft, openMemoryStore, type Operation } from '../index.js';
+
+const space = 'notes' as SpaceId;
+const [old, fresh] = ['old', 'fresh'] as [MemoryId, MemoryId];
+const storing = (id: MemoryId, content: string, metadata = {}): Operation => ({
+  kind: 'store',
+  memory: completeDraft({ space, content, tags: [], metadata }, id, 1),
+});
+
+async function opened() {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-held-'));
+  const store = await openMemoryStore({ directory });
+  onTestFinished(async () => {
+    await store.close();
+    rmSync(directory, { recursive: true });
+  });
+  store.merge([storing(old, 'Ada likes tea')]);
+  const seen = () => ({
+    listed: store.list(space).memories.map(({ id }) => id),
+    recalled: store.recall([space], { text: 'Ada likes' }).hits.map(({ id }) => id),
+    stored: store.space(space)!.memories,
+  });
+  return { store, held: store.held!, seen };
+}
+
+test('a correction that is held is not found, and supersedes nothing until it is released', async () => {
+  const { store, held, seen } = await opened();
+  held.hold(space, fresh);
+  store.merge([storing(fresh, 'Ada likes coffee', { 'engram.supersedes': old })]);
+  await store.flush();
+  expect(seen()).toEqual({ listed: [old], recalled: [old], stored: 2 });
+  expect([held.lookup(space, fresh).kind, store.lookup(space, fresh).kind]).toEqual(['absent', 'memory']);
+  held.release(space, fresh);
+  expect(seen()).toEqual({ listed: [fresh, old], recalled: [fresh], stored: 2 });
+});
+
+test('a memory that is forgotten while it is held is found until it is released', async () => {
+  const { store, held, seen } = await opened();
+  held.hold(space, old);
+  store.merge([{ kind: 'forget', space, id: old, atMs: 2 }]);
+  await store.flush();
+  expect(seen()).toEqual({ listed: [old], recalled: [old], stored: 0 });
+  held.release(space, old);
+  expect(seen()).toEqual({ listed: [], recalled: [], stored: 0 });
+  expect(held.hold(space, old)).toBe(false);
+});

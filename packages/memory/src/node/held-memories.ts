@@ -1,0 +1,88 @@
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import type { Memory } from '../core/index.js';
+import type { PendingRecord } from './overlay.js';
+import { memoryRecord } from './record-codec.js';
+import type { SpaceState } from './space-state.js';
+import type { SpaceTable } from './space-table.js';
+import type { LookupResult } from './store-contract.js';
+
+/**
+ * Keeps operations from readers after they were applied. While an id is held, `list` and `recall` show what it had before, and
+ * `lookup`, snapshots and digests what is stored. Holds are only in RAM.
+ */
+export interface HeldMemories {
+  /** Holds an id as readers see it now. Returns false if it is forgotten or damaged, and so cannot be held. */
+  hold(space: SpaceId, id: MemoryId): boolean;
+  /** Holds an id whose earlier state is unknown. Readers do not find it. */
+  hide(space: SpaceId, id: MemoryId): void;
+  /** Changes what readers see of an id that is held. */
+  show(memory: Memory): void;
+  /** Lets readers see what is stored. */
+  release(space: SpaceId, id: MemoryId): void;
+  /** Whether an operation on the id may be kept from readers. */
+  differs(space: SpaceId, id: MemoryId): boolean;
+  /** What readers see of an id. */
+  lookup(space: SpaceId, id: MemoryId): LookupResult;
+}
+
+export function heldMemoriesOf(
+  spaces: Pick<SpaceTable, 'get' | 'open'>,
+  lookup: (space: SpaceId, id: MemoryId) => LookupResult,
+): HeldMemories {
+  const stored = (state: SpaceState, id: MemoryId): LookupResult => {
+    // Most ids are new, and most spaces have no tombstones.
+    if (!state.has(id) && state.forgotten === 0) return { kind: 'absent' };
+    try {
+      return lookup(state.space, id);
+    } catch {
+      return { kind: 'damaged' };
+    }
+  };
+  const hold = (state: SpaceState, id: MemoryId, unlessForgotten: boolean): boolean => {
+    if (state.held?.has(id) === true) return true;
+    const found = stored(state, id);
+    if (found.kind === 'damaged' || (found.kind === 'forgotten' && unlessForgotten)) return false;
+    state.hold(id, found.kind === 'memory' ? found.memory : undefined);
+    return true;
+  };
+  return {
+    hold: (space, id) => hold(spaces.open(space), id, true),
+    hide(space, id) {
+      const state = spaces.get(space);
+      if (state && hold(state, id, false)) state.show(id, undefined);
+    },
+    show: (memory) => spaces.get(memory.space)?.show(memory.id, memory),
+    release: (space, id) => spaces.get(space)?.endHold(id),
+    differs(space, id) {
+      const held = spaces.get(space)?.held?.get(id);
+      return held !== undefined && (held.shown === undefined || held.shown !== held.stored);
+    },
+    lookup(space, id) {
+      const held = spaces.get(space)?.held?.get(id);
+      if (held === undefined) return lookup(space, id);
+      return held.shown ? { kind: 'memory', memory: held.shown } : { kind: 'absent' };
+    },
+  };
+}
+
+/** The record that readers see of an id that is held. Undefined for any other. */
+export function shownRecord(
+  state: SpaceState | undefined,
+  id: MemoryId,
+): Exclude<PendingRecord, { kind: 'removed' }> | undefined {
+  const held = state?.held?.get(id);
+  if (held === undefined) return undefined;
+  return held.shown ? { kind: 'memory', bytes: memoryRecord.encode(held.shown) } : { kind: 'forgotten', atMs: 0 };
+}
+
+/** Replaces the pending records of a space, which are sorted by id, with what readers see of the ids that are held. */
+export function withShownRecords(
+  state: SpaceState | undefined,
+  after: MemoryId | undefined,
+  pending: readonly (readonly [MemoryId, PendingRecord])[],
+): readonly (readonly [MemoryId, PendingRecord])[] {
+  if (state?.held === undefined) return pending;
+  const records = new Map(pending);
+  for (const id of state.held.keys()) if (after === undefined || id > after) records.set(id, shownRecord(state, id)!);
+  return [...records].sort(([a], [b]) => (a < b ? -1 : 1));
+}
