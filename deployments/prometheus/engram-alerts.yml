@@ -118,7 +118,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has no disk space left for its log and refuses writes"
+          summary: "{{ $labels.instance }} has no disk space left for its log and stores nothing"
           runbook: docs/operations/disk-full.md
 
       - alert: EngramLogFailed
@@ -186,6 +186,14 @@ groups:
         annotations:
           summary: "a copy of what {{ $labels.instance }} leads is more than a second behind; /api/v1/cluster/replication/lag names it"
           runbook: docs/operations/replica-behind.md
+
+      - alert: EngramMovesStall
+        expr: max(engram_cluster_stalled_move_targets) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "moves to a node make no progress; /api/v1/cluster/rebalance/status names it"
+          runbook: docs/operations/change-a-cluster.md
 
       - alert: EngramUnderReplicated
         expr: max(engram_cluster_under_replicated_partitions) > 0

@@ -206,6 +206,19 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: moves to a node stall
+    interval: 1m
+    input_series:
+      - { series: 'engram_cluster_stalled_move_targets{instance="a"}', values: "0x4 1x24 0x30" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="EngramMovesStall"}', value: 1 }
+      - expr: *firing
+        eval_time: 40m
+        exp_samples: []
+
   - name: a disk fails
     interval: 1m
     input_series:

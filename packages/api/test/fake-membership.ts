@@ -34,6 +34,12 @@ export class FakeMembership implements Membership {
     );
   }
 
+  /** Lets a node say that its disk is full. */
+  fills(id: string): void {
+    const lackOfRoom = { reason: 'its disk is full', cannotWrite: true };
+    this.#nodes = this.#nodes.map((node) => (node.id === id ? { ...node, lackOfRoom } : node));
+  }
+
   happen(type: ClusterEventType, id: string, state: MemberState): void {
     this.events.append({ type, node: nodeIn(id, state), atMs: Date.parse('2024-05-01T10:00:00Z') });
   }

@@ -1,5 +1,5 @@
 /** Admin commands for the cluster, and how far the cluster has carried them out. */
-import { withoutLost } from '@engram/cluster';
+import { withoutLost, type LackOfRoom } from '@engram/cluster';
 import { EngramError, type NodeId } from '@engram/kernel';
 import {
   replicasOf,
@@ -13,6 +13,7 @@ import {
 } from '@engram/placement';
 import { MoveProgress, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
 import { isAliveIn, isLostIn, type Membership } from '@engram/cluster/internal/membership';
+import { nodesWithoutRoom, roomBlockers } from './room.js';
 
 /** The admin interface of a node that runs alone: there is no cluster to change. */
 export const noClusterAdmin: ClusterAdmin = {
@@ -42,6 +43,8 @@ export interface MovesLeft {
    * its planned place.
    */
   readonly left: number;
+  /** The plan ignores them, so that it shows which moves they keep from happening. */
+  readonly withoutRoom: ReadonlyMap<NodeId, LackOfRoom>;
 }
 
 /**
@@ -56,7 +59,8 @@ export function movesLeft(map: ClusterMap, strategy: PlacementStrategy, membersh
   const underWay = map.table.filter(({ moving }) => moving).length;
   const copied = new Set(preview.replicas.map(({ partition }) => partition));
   const marked = map.table.filter(({ moving }, partition) => moving && !copied.has(partition)).length;
-  return { plan, preview, underWay, left: preview.replicas.length + preview.primaries.length + marked };
+  const left = preview.replicas.length + preview.primaries.length + marked;
+  return { plan, preview, underWay, left, withoutRoom: nodesWithoutRoom(membership) };
 }
 
 /** Why the map cannot be changed now. An external coordinator is named, because that is what an operator has to repair. */
@@ -71,7 +75,7 @@ export function mapBlockers(placement: PlacementView): string[] {
 /** Reasons why moves make no progress, as sentences. Empty if nothing blocks them. */
 export function moveBlockers(
   map: ClusterMap,
-  { preview }: MovesLeft,
+  { preview, withoutRoom }: MovesLeft,
   placement: PlacementView,
   isAlive: (node: NodeId) => boolean,
 ): string[] {
@@ -82,6 +86,7 @@ export function moveBlockers(
     .filter((id) => !isAlive(id))
     .sort();
   for (const id of away) blocked.push(`node ${id} is not alive, and a copy would come from or go to it`);
+  blocked.push(...roomBlockers(map, preview, withoutRoom, placement));
   const led = map.table.filter(({ primary }) => !isAlive(primary)).length;
   if (led > 0)
     blocked.push(

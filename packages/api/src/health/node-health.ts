@@ -16,6 +16,7 @@ import {
   type Membership,
 } from '@engram/cluster/internal/membership';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
+import { nodesWithoutRoom } from './room.js';
 
 export interface NodeHealth {
   /** `no_quorum`: the node cannot reach a majority of its cluster, so it takes no writes. It still answers reads. */
@@ -117,6 +118,7 @@ export function clusterSummaryOf(membership: Membership, placement: PlacementVie
     isForming || underReplicated > 0 || isWithoutPrimary ? 'degraded' : 'healthy',
     reasonsUncoordinated(placement).length > 0 ? 'degraded' : 'healthy',
     reasonsIncompatible(membership).length > 0 ? 'degraded' : 'healthy',
+    nodesWithoutRoom(membership).size > 0 ? 'degraded' : 'healthy',
   ];
   const status = (['critical', 'degraded'] as const).find((worst) => statuses.includes(worst)) ?? 'healthy';
   return { ...health, status, quorum: !isForming && !lacks, underReplicated };

@@ -257,6 +257,14 @@ export const metricDefinitions = {
     type: 'gauge',
     help: 'Partitions with fewer replicas than configured.',
   },
+  engram_cluster_lacks_room: {
+    type: 'gauge',
+    help: '1 while this node gets no replicas because its disk or RAM is full.',
+  },
+  engram_cluster_stalled_move_targets: {
+    type: 'gauge',
+    help: 'Nodes to which moves were given up, with no success since.',
+  },
   engram_cluster_refusals_total: {
     type: 'counter',
     help: 'Rejected peer input: unauthenticated or foreign calls, and impossible claims. The log names the sender.',

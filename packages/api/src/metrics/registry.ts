@@ -322,6 +322,8 @@ export class ServerMetrics {
     const isPartitioned = placement?.split({ hasLeft, mayBeProvisional: () => false }).isPartitioned === true;
     gauges.engram_cluster_partitioned.set(isPartitioned && !placement.isRemoved ? 1 : 0);
     gauges.engram_cluster_minority_mode.set(placement?.isInMinorityMode === true ? 1 : 0);
+    gauges.engram_cluster_lacks_room.set(placement?.lackOfRoom ? 1 : 0);
+    gauges.engram_cluster_stalled_move_targets.set(placement?.stalledTargets?.().size ?? 0);
     if (placement && map) {
       const { imbalance, underReplicated } = balanceOf(map, (node) => placement.isAlive(node));
       gauges.engram_cluster_imbalance_ratio.set(imbalance);

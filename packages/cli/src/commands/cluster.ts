@@ -88,6 +88,7 @@ function renderHealth(
     quorum,
     coordinator,
     under_replicated,
+    without_room = [],
     format,
     total_nodes,
     alive_nodes,
@@ -131,6 +132,7 @@ function renderHealth(
         : coordinator.problem === undefined
           ? [`coordinator: ${coordinator.name}, which answers`]
           : [`coordinator: ${coordinator.problem}`, 'without it this node takes no writes']),
+    ...without_room.map(({ node, reason }) => `${node} has no room: ${reason}`),
     ...(under_replicated > 0
       ? [`${under_replicated} partitions have fewer copies than there should be; \`engram status\` says what helps`]
       : []),

@@ -7,6 +7,7 @@ import type { SpaceSummary } from '@engram/memory';
 import type { Static } from 'typebox';
 import { nodeRolesOf, rosterStateOf, type RosterState } from '../../health/cluster-admin.js';
 import { clusterSummaryOf } from '../../health/node-health.js';
+import { nodesWithoutRoom } from '../../health/room.js';
 import { formatTimestamp } from '../rfc3339.js';
 import type { ClusterSummary } from './schemas.js';
 import type * as schemas from './schemas.js';
@@ -79,6 +80,7 @@ export function clusterSummaryFields(membership: Membership, placement: Placemen
     membership,
     placement,
   );
+  const withoutRoom = [...nodesWithoutRoom(membership)].map(([node, { reason }]) => ({ node, reason }));
   return {
     ...nameOf(membership),
     ...belongingOf(membership),
@@ -86,6 +88,7 @@ export function clusterSummaryFields(membership: Membership, placement: Placemen
     quorum,
     ...coordinatorFields(placement),
     under_replicated: underReplicated,
+    ...(withoutRoom.length > 0 && { without_room: withoutRoom }),
     total_nodes: totalNodes,
     alive_nodes: aliveNodes,
     suspect_nodes: suspectNodes,

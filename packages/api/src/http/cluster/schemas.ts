@@ -34,6 +34,11 @@ export const clusterHealthFields = {
   }),
   coordinator: Type.Optional(Coordinator),
   under_replicated: Type.Integer({ description: 'Partitions with fewer copies than the cluster wants.' }),
+  without_room: Type.Optional(
+    Type.Array(Type.Object({ node: Type.String(), reason: Type.String() }), {
+      description: 'Nodes that get no new replicas because their disk or RAM is full. Absent while all have room.',
+    }),
+  ),
   total_nodes: Type.Integer({
     description:
       'Nodes of the roster and members, the node that answers included. One that was decommissioned counts nowhere.',

@@ -14,6 +14,7 @@ import {
   nodeRolesOf,
   type MovesLeft,
 } from '../../health/cluster-admin.js';
+import { canWriteIn, fullPrimaryBlockers } from '../../health/room.js';
 import type * as schemas from './schemas.js';
 
 /** Moves that make no progress for this long are reported as stuck. */
@@ -47,7 +48,11 @@ export function dutyFields(
         ...decommissionBlockers(map),
       ]
     : state === 'draining'
-      ? [...(primaries > 0 ? mapBlockers(placement) : []), ...drainBlockers(map, node, isAliveIn(membership))]
+      ? [
+          ...(primaries > 0 ? mapBlockers(placement) : []),
+          ...drainBlockers(map, node, canWriteIn(membership)),
+          ...fullPrimaryBlockers(map, node, membership),
+        ]
       : [];
   const status =
     state === 'removed' ? 'done' : state === 'active' ? 'active' : isLeaving || primaries > 0 ? 'draining' : 'drained';

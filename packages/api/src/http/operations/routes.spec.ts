@@ -3,7 +3,7 @@ import { EngramError, parseNodeId, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
 import { type ClusterAdmin, type ComparisonReport, MoveProgress } from '@engram/cluster/node';
 import { DEFAULT_PARTITIONS } from '@engram/placement';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { FakeMembership } from '../../../test/fake-membership.js';
 import { FakePlacement, mapOf } from '../../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
@@ -263,6 +263,26 @@ describe('rebalancing', () => {
     expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({
       state: 'stuck',
       blocked_by: [expect.stringContaining('a majority of the voters')],
+    });
+  });
+
+  test('names a newcomer without room, as does the health of the cluster', async () => {
+    membership.fills('node-4');
+    expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({
+      state: 'stuck',
+      blocked_by: ['node node-4 takes no replicas: its disk is full'],
+    });
+    const named = { status: 'degraded', without_room: [{ node: 'node-4', reason: 'its disk is full' }] };
+    expect((await ask('GET', '/api/v1/cluster/health')).body).toMatchObject(named);
+    expect((await ask('GET', '/health')).body).toMatchObject({ cluster: named });
+  });
+
+  test('names a node to which moves were given up', async () => {
+    Object.assign(placement, { stalledTargets: () => new Map([[four, { failures: 1, retryInMs: 12_000 }]]) });
+    onTestFinished(() => void Object.assign(placement, { stalledTargets: undefined }));
+    expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({
+      state: 'stuck',
+      blocked_by: [expect.stringMatching(/^moves to node node-4 made no progress.*next try is in 12 s$/)],
     });
   });
 
