@@ -1,8 +1,67 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import type { Memory } from '../core/index.js';
+import { isIntact, memoryRecord } from './record-codec.js';
+import { tombstoneFingerprint, type RecordDigests } from './record-digests.js';
 
-/** The memories that are damaged on disk and were not replaced yet. Almost always there are none. */
-export class DamagedMemories {
+/** Names a memory. */
+export type MemoryKey = Pick<Memory, 'space' | 'id'>;
+
+interface StoredRecord {
+  readonly id: MemoryId;
+  readonly bytes: Uint8Array;
+}
+
+/** Finds the memories that are damaged on the disk of a store. Storing or forgetting one ends its damage. */
+export interface StoreIntegrity {
+  /** Those that were found so far, in one space or in all. */
+  damaged(space?: SpaceId): Iterable<MemoryKey>;
+  /**
+   * Checks the checksums of the next records: at most 128 of them, or about 128 KiB.
+   *
+   * @param after What the call before has returned. Undefined begins a round.
+   * @returns Undefined at the end of the round.
+   */
+  verify(after: VerifiedUntil | undefined): VerifiedUntil | undefined;
+  /** Sets who hears of each memory that is found. It is called during a read, so it must not call the store. */
+  watch(onFound: () => void): void;
+}
+
+/** The last record that was verified. Without an id, the end of the space. */
+export interface VerifiedUntil {
+  readonly space: SpaceId;
+  readonly id?: MemoryId;
+}
+
+export interface DamagedMemoriesParts {
+  readonly digests: RecordDigests;
+  /** The current records of the memories of a space, by id. */
+  memoriesOf(space: SpaceId, after: MemoryId | undefined): Iterable<StoredRecord>;
+  /** The first space, or the one behind `after`. */
+  nextSpace(after: SpaceId | undefined): SpaceId | undefined;
+  /** The fingerprints of all records of a space. */
+  fingerprintsOf(space: SpaceId): Iterable<number>;
+  readonly onDamagedMemory: ((space: SpaceId, id: MemoryId, reason: string) => void) | undefined;
+}
+
+const verifiedRecordsMax = 128;
+const verifiedBytesMax = 128 * 1024;
+
+/**
+ * The memories that are damaged on disk and were not replaced yet. Almost always there are none.
+ *
+ * One that is found while the store is open stays in the index, the counts and the digest, so its repair changes only the
+ * record. Each also adds a mark to the digest, so that a comparison of replicas looks at its partition.
+ */
+export class DamagedMemories implements StoreIntegrity {
+  readonly #parts: DamagedMemoriesParts;
   readonly #ids = new Map<SpaceId, Set<MemoryId>>();
+  /** Spaces that have lost a damaged record. Its fingerprint came from its checksum, which may be the damaged part. */
+  readonly #miscounted = new Set<SpaceId>();
+  #onFound: (() => void) | undefined;
+
+  constructor(parts: DamagedMemoriesParts) {
+    this.#parts = parts;
+  }
 
   /** How many there are in a space, or in all spaces. */
   count(space?: SpaceId): number {
@@ -14,23 +73,114 @@ export class DamagedMemories {
     return this.#ids.size > 0 && this.#ids.get(space)?.has(id) === true;
   }
 
-  add(space: SpaceId, id: MemoryId): void {
+  *damaged(only?: SpaceId): Iterable<MemoryKey> {
+    for (const space of only === undefined ? this.#ids.keys() : [only])
+      for (const id of this.#ids.get(space) ?? []) yield { space, id };
+  }
+
+  watch(onFound: () => void): void {
+    this.#onFound = onFound;
+  }
+
+  add(space: SpaceId, id: MemoryId, reason: string): void {
+    if (this.has(space, id)) return;
     this.#ids.set(space, (this.#ids.get(space) ?? new Set()).add(id));
+    this.#parts.digests.add(space, markOf(space, id));
+    this.#parts.digests.changedBeside(space);
+    this.#parts.onDamagedMemory?.(space, id, reason);
+    this.#onFound?.();
+  }
+
+  /** The memory in a record. Undefined for a damaged one, which is noted. */
+  decode(space: SpaceId, id: MemoryId, bytes: Uint8Array): Memory | undefined {
+    if (this.has(space, id)) return undefined;
+    try {
+      return memoryRecord.decode(bytes, { space, id });
+    } catch (error) {
+      // A text of 1 MiB may find no RAM, which says nothing about the disk.
+      if (error instanceof RangeError && isIntact(bytes)) throw error;
+      this.add(space, id, (error as Error).message);
+      return undefined;
+    }
+  }
+
+  /** Notes a memory that the index has, and whose record is gone: the checksum does not cover the key. */
+  lost(space: SpaceId, id: MemoryId): void {
+    this.add(space, id, 'its record is missing');
   }
 
   /** Must be called when the id is stored or forgotten. */
   replaced(space: SpaceId, id: MemoryId): void {
     const ids = this.#ids.get(space);
-    if (ids?.delete(id) === true && ids.size === 0) this.#ids.delete(space);
+    if (ids?.delete(id) !== true) return;
+    if (ids.size === 0) this.#ids.delete(space);
+    this.#parts.digests.subtract(space, markOf(space, id));
+    this.#parts.digests.changedBeside(space);
+  }
+
+  /** Must be called when a record that cannot be read leaves the index. */
+  removedUnread(space: SpaceId): void {
+    this.#miscounted.add(space);
+  }
+
+  /** Must be called after each operation. Sums a space up again once the last of its damaged records is gone. */
+  correctDigests(): void {
+    if (this.#miscounted.size === 0) return;
+    const { digests, fingerprintsOf } = this.#parts;
+    for (const space of this.#miscounted) {
+      if (this.#ids.has(space)) continue;
+      digests.remove(space);
+      for (const fingerprint of fingerprintsOf(space)) digests.add(space, fingerprint);
+      digests.changedBeside(space);
+      // The sum leaves out further damaged records.
+      if (!this.#ids.has(space)) this.#miscounted.delete(space);
+    }
   }
 
   /** Must be called when a space is removed. */
   forget(space: SpaceId): void {
     this.#ids.delete(space);
+    this.#miscounted.delete(space);
   }
 
-  /** The stored records of a space, without the damaged ones. */
-  *without<Stored extends { readonly id: MemoryId }>(space: SpaceId, records: Iterable<Stored>): Iterable<Stored> {
-    for (const record of records) if (!this.has(space, record.id)) yield record;
+  /** Whether the record is damaged, which is noted. */
+  #isDamaged(space: SpaceId, { id, bytes }: StoredRecord): boolean {
+    if (!isIntact(bytes)) this.add(space, id, 'it does not match its checksum');
+    return this.has(space, id);
   }
+
+  /** The records on disk without the damaged ones. @param isReplaced Whether a change of the id waits for its commit. */
+  *without(
+    space: SpaceId,
+    records: Iterable<StoredRecord>,
+    isReplaced: (id: MemoryId) => boolean,
+  ): Iterable<StoredRecord> {
+    for (const record of records) if (isReplaced(record.id) || !this.#isDamaged(space, record)) yield record;
+  }
+
+  verify(after: VerifiedUntil | undefined): VerifiedUntil | undefined {
+    let [until, records, bytes] = [after, 0, 0];
+    while (records++ < verifiedRecordsMax) {
+      const space = until?.id === undefined ? this.#parts.nextSpace(until?.space) : until.space;
+      if (space === undefined) return undefined;
+      for (const record of this.#parts.memoriesOf(space, until?.id)) {
+        this.#isDamaged(space, record);
+        bytes += record.bytes.byteLength;
+        if (++records >= verifiedRecordsMax || bytes >= verifiedBytesMax) return { space, id: record.id };
+      }
+      until = { space };
+    }
+    return until;
+  }
+}
+
+/** Whether a damaged record has certainly had these bytes: either its checksum or all of the rest is unchanged. */
+export function wasOnce(damaged: Uint8Array, intact: Uint8Array): boolean {
+  const isSame = (from: number, to?: number): boolean =>
+    Buffer.compare(damaged.subarray(from, to), intact.subarray(from, to)) === 0;
+  return damaged.byteLength === intact.byteLength && (isSame(0, 4) || isSame(4));
+}
+
+function markOf(space: SpaceId, id: MemoryId): number {
+  return tombstoneFingerprint(space, `${id} damaged` as MemoryId);
 }

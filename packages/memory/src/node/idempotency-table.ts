@@ -10,6 +10,7 @@ import type { IdempotencyRecord, IdempotentResult } from './record-codec.js';
 const sweepPerMark = 2;
 /** Number of keys that are indexed in one turn. */
 const marksAtOnce = 8_192;
+const usualLifetimeMs = 24 * 3_600_000;
 
 interface Entry {
   readonly record: IdempotencyRecord & { readonly results: IdempotentResult[] };
@@ -57,10 +58,12 @@ export class IdempotencyTable {
     mark: IdempotencyMark,
     result: IdempotentResult,
     lsn: number,
-    nowMs: number,
+    stampMs: number,
     changed: (order: number, record: IdempotencyRecord | undefined) => void,
   ): void {
     const { key, fingerprint, expiresAtMs } = mark;
+    // A hybrid clock that a wrong wall clock has pushed ahead stays there. By it, every key would have expired when it is added.
+    const nowMs = stampMs < expiresAtMs ? stampMs : expiresAtMs - usualLifetimeMs;
     const known = this.#entries.get(key);
     if (known !== undefined && nowMs < known.record.expiresAtMs && known.record.fingerprint === fingerprint) {
       // A repeated request is logged again, but its result is already recorded.

@@ -85,7 +85,9 @@ export const conflictRecord = {
 
 export const tombstoneRecord = {
   encode: (atMs: number): Uint8Array => seal([recordVersion, atMs]),
-  decode: (bytes: Uint8Array): number => integer(open(bytes, 2, 'a tombstone')[1], 'a tombstone'),
+  /** A damaged one has the time 0. Its key says what matters: that the id is forgotten. */
+  decode: (bytes: Uint8Array): number =>
+    isIntact(bytes) ? integer(open(bytes, 2, 'a tombstone')[1], 'a tombstone') : 0,
 };
 
 export const spaceRecord = {
@@ -173,6 +175,11 @@ function open(bytes: Uint8Array, length: number, what: string, optional = 0): re
   if (fields.length < length || fields.length > length + optional)
     throw damaged(what, `has ${fields.length} fields; ${length} were expected`);
   return fields;
+}
+
+/** Whether a stored record matches its checksum. */
+export function isIntact(bytes: Uint8Array): boolean {
+  return bytes.byteLength > checksumBytes && matchesChecksum(bytes);
 }
 
 function matchesChecksum(bytes: Uint8Array): boolean {

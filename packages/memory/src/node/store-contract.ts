@@ -1,5 +1,6 @@
 import { parseSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Cue, MemoryFilter, Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
+import type { StoreIntegrity } from './damaged-memories.js';
 import type { DeprecatedStoreMethods } from './deprecated.js';
 import type { ConflictDecision, LoggedOperation, Operation } from './operation.js';
 import type { Position } from './overlay.js';
@@ -16,7 +17,7 @@ import type { StoreStatus } from './store-options.js';
 
 /**
  * A memory, or the reason why there is none: forgotten (at `atMs`, milliseconds since 1970 UTC), never stored, or damaged
- * on disk, which happens only with `onDamagedMemory`.
+ * on disk.
  */
 export type LookupResult =
   | { readonly kind: 'memory'; readonly memory: Memory }
@@ -32,6 +33,8 @@ export interface ListOptions extends MemoryFilter {
   readonly limit: number;
   /** Continue after this id, which need not exist. */
   readonly after?: MemoryId;
+  /** Leaves out memories that are damaged on disk. @default a page with one throws `unavailable` */
+  readonly skipsDamaged?: boolean;
 }
 
 /** One page of the memories of a space. */
@@ -190,6 +193,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly conflictCount: number;
   /** Number of memories that are damaged on this disk and were not replaced yet, in one space or in all. */
   damaged(space?: SpaceId): number;
+  /** Names the damaged memories, and looks for further ones. Every store of this package has it. */
+  readonly integrity?: StoreIntegrity;
   /** Looks up one memory by its id. */
   lookup(space: SpaceId, id: MemoryId): LookupResult;
   /** Lists memories by id, one page at a time; empty for an unknown space. @param options by default 100 of them */

@@ -14,8 +14,8 @@ export function idConflict(space: SpaceId, id: MemoryId): EngramError {
 /** The error for a memory that is damaged on the disk of a replica. */
 export function memoryDamaged(space: SpaceId, id: MemoryId): EngramError {
   return new EngramError('unavailable', `The memory ${id} in space ${space} is damaged on the disk of this node.`, {
-    hint: 'It is replaced by the one of another copy within a minute. If the error stays, no copy has it: forget the id, or restore a backup.',
-    details: { space, id },
+    hint: 'In a cluster, it is repaired as soon as a replica that has it answers. If none has, forget the id. A node that runs alone also takes it again under the same id, such as from an export.',
+    details: { space, id, damaged: true },
   });
 }
 

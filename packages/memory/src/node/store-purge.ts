@@ -67,7 +67,7 @@ async function rebuildIndexes(
       if (state.isSparse) for (const length of state.rebuildIndex(pagesOf(state.space))) await spend(length);
     } catch (error) {
       // The old index serves as well, and the next purge tries again.
-      if (!(error instanceof EngramError) || error.code !== 'store_damaged') throw error;
+      if (!(error instanceof EngramError) || error.details['damaged'] !== true) throw error;
     }
     await spend(charactersPerTurn / spacesPerTurn);
   }
