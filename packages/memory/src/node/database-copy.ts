@@ -6,7 +6,7 @@ import { link, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { removePath } from '@engram/kernel/node';
-import type { Database as Table, RootDatabase } from 'lmdb';
+import type { Database as Table, Key, RootDatabase } from 'lmdb';
 
 export const dataFile = 'data.mdb';
 
@@ -21,7 +21,8 @@ const turnsPerCommit = 16;
 /** What the copy leaves free on the disk, so that the log can go on. */
 const reserveBytes = 8 * 2 ** 20;
 
-type RawTable = Table<Buffer, Buffer>;
+type RawTable = Table<Buffer, Key>;
+type RawTables = ReadonlyMap<string, RawTable>;
 
 /** A turn of the event loop of the caller's own, in which no other promise continues. */
 export const ownTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -39,10 +40,10 @@ export function keepOldFile(directory: string): Promise<void> {
 }
 
 /** @throws EngramError `disk_full` unless the disk has room for the pages that are in use */
-export async function checkRoomForCopy(root: RootDatabase, directory: string): Promise<void> {
+export async function checkRoomForCopy(tables: RawTables, directory: string): Promise<void> {
   let bytes = 0;
-  for (const name of tablesOf(root)) {
-    const pages = rawTable(root, name).getStats() as Record<string, number>;
+  for (const table of tables.values()) {
+    const pages = table.getStats() as Record<string, number>;
     bytes +=
       pages['pageSize']! * (pages['treeBranchPageCount']! + pages['treeLeafPageCount']! + pages['overflowPages']!);
   }
@@ -56,15 +57,15 @@ export async function checkRoomForCopy(root: RootDatabase, directory: string): P
  * @param leavesOut Records that the caller writes itself.
  */
 export async function copyTables(
-  from: RootDatabase,
-  to: RootDatabase,
+  from: RawTables,
+  to: RawTables,
   directory: string,
-  leavesOut: (table: string, key: Buffer) => boolean,
+  leavesOut: (table: string, key: Key) => boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const name of tablesOf(from)) {
-    const [source, target] = [rawTable(from, name), rawTable(to, name)];
-    let last: Buffer | undefined;
+  for (const [name, source] of from) {
+    const target = to.get(name)!;
+    let last: Key | undefined;
     for (let isEnd = false; !isEnd; ) {
       await checkRoom(directory, 0);
       const commits: Promise<unknown>[] = [];
@@ -72,7 +73,7 @@ export async function copyTables(
         const records = recordsAfter(source, last);
         isEnd = records.length === 0;
         last = records.at(-1)?.key;
-        const commit = to.batch(() => {
+        const commit = target.batch(() => {
           for (const { key, value } of records) if (!leavesOut(name, key)) void target.put(key, value);
         });
         // It is awaited below, and must not count as unhandled until then.
@@ -86,25 +87,37 @@ export async function copyTables(
   }
 }
 
-function recordsAfter(table: RawTable, after: Buffer | undefined): { key: Buffer; value: Buffer }[] {
+/** Must be called when both have all commits. @throws EngramError `internal` unless each table has as many records as its copy */
+export function checkCopy(from: RawTables, to: RawTables): void {
+  const countOf = (table: RawTable): number => (table.getStats() as { entryCount: number }).entryCount;
+  for (const [name, table] of from) {
+    // Its marks differ.
+    if (name === 'state') continue;
+    const [has, copied] = [countOf(table), countOf(to.get(name)!)];
+    if (has !== copied) throw new EngramError('internal', `the copy of the store has ${copied} of ${has} ${name}`);
+  }
+}
+
+function recordsAfter(table: RawTable, after: Key | undefined): { key: Key; value: Buffer }[] {
   const records = [];
   let bytes = 0;
-  for (const { key, value } of table.getRange(after === undefined ? {} : { start: after })) {
-    if (after?.equals(key) === true) continue;
-    records.push({ key: Buffer.from(key), value });
+  for (const { key, value } of table.getRange(after === undefined ? {} : { start: after, exclusiveStart: true })) {
+    records.push({ key, value });
     bytes += value.byteLength;
     if (records.length === recordsPerTurn || bytes >= bytesPerTurn) break;
   }
   return records;
 }
 
-/** Also those that this release does not know. */
-function tablesOf(root: RootDatabase): string[] {
-  return [...root.getKeys()].map(String);
-}
-
-function rawTable(root: RootDatabase, name: string): RawTable {
-  return root.openDB<Buffer, Buffer>(name, { encoding: 'binary', keyEncoding: 'binary' });
+/**
+ * Opens tables with their values as bytes. That blocks the thread for as long as a commit is in progress. The keys must go through
+ * the ordered encoding: its comparison reads past the end of a key, and relies on the zeros that the encoder writes there.
+ *
+ * @param names @default all
+ */
+export function rawTables(root: RootDatabase, names: Iterable<string> = [...root.getKeys()].map(String)): RawTables {
+  const open = (name: string): RawTable => root.openDB(name, { encoding: 'binary' });
+  return new Map([...names].map((name) => [name, open(name)]));
 }
 
 async function checkRoom(directory: string, bytes: number): Promise<void> {

@@ -5,12 +5,14 @@ import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import { isDiskFull, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
 import {
+  checkCopy,
   checkRoomForCopy,
   copyDirectory,
   copyTables,
   dataFile,
   keepOldFile,
   ownTurn,
+  rawTables,
   removeCopy,
 } from './database-copy.js';
 import { damaged, rebuildHint } from './memory-fields.js';
@@ -251,20 +253,24 @@ export class Database {
 
   async #rewrite(signal: AbortSignal): Promise<void> {
     await removeCopy(this.directory);
-    await checkRoomForCopy(this.#root, this.directory);
+    const tables = await this.#inOrder(async () => rawTables(this.#root));
+    await checkRoomForCopy(tables, this.directory);
     const copy = await Database.open(copyDirectory(this.directory));
     try {
+      const copiedTables = rawTables(copy.#root, tables.keys());
       await this.#inOrder(async () => {
         [this.#copy, this.#copyFailure] = [copy, undefined];
         const applied = this.#state.get('applied');
         if (applied !== undefined) await copy.#state.put(cleanKey, applied);
       });
-      const isMark = (table: string, key: Buffer): boolean => table === 'state' && key.toString() === cleanKey;
-      await copyTables(this.#root, copy.#root, this.directory, isMark, signal);
+      const isMark = (table: string, key: unknown): boolean => table === 'state' && key === cleanKey;
+      await copyTables(tables, copiedTables, this.directory, isMark, signal);
       await keepOldFile(this.directory);
       await this.#inOrder(async () => {
         this.#copy = undefined;
         if (this.#copyFailure !== undefined) throw this.#copyFailure;
+        copy.#root.resetReadTxn();
+        checkCopy(tables, copiedTables);
         await copy.close();
         await retryWhileBusy(() => this.#replaceFile(join(copy.directory, dataFile)));
         this.#hasRemains = copy.#hasRemains;
@@ -296,7 +302,7 @@ export class Database {
     this.#isRenameUnsynced = false;
   }
 
-  #inOrder(work: () => Promise<void>): Promise<void> {
+  #inOrder<Result>(work: () => Promise<Result>): Promise<Result> {
     const done = this.#writing.then(work);
     this.#writing = done.catch(() => undefined);
     return done;

@@ -133,7 +133,11 @@ class SimulatedDatabase implements StoreDatabase {
     if (isFull()) throw new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`);
     if (overlay.leavesRemains) this.#tables.removals++;
     const { records, conflicts, spaces, deletions, idempotency, partitions } = this.#tables;
-    for (const space of overlay.cleared) for (const table of [records, conflicts]) table.delete(space);
+    for (const space of overlay.cleared) {
+      for (const record of records.get(space)?.values() ?? [])
+        if (record.kind === 'memory') this.#tables.freed.push(record.bytes);
+      for (const table of [records, conflicts]) table.delete(space);
+    }
     for (const [space, deletion] of overlay.deletions) {
       if (deletion === undefined) deletions.delete(space);
       else deletions.set(space, { ...deletion, isFinished: true });
