@@ -20,6 +20,7 @@ export {
   type MemoryNode,
   type MemoryNodeOptions,
   type PatternsFrom,
+  type PurgesCluster,
   type RecallFrom,
   type WithinTime,
 } from './memory-node.js';
@@ -41,4 +42,5 @@ export type {
 } from '@engram/cluster';
 export type { GivenCue, InSpace, Memory, MemoryDetails, Pattern } from '@engram/memory';
 export { EngramError } from '@engram/kernel';
+export type { PurgedNode, PurgeReport } from './node/purge/purge-report.js';
 export type { AgedPattern } from './core/patterns/consolidation-record.js';

@@ -46,6 +46,7 @@ import {
   type SpaceList,
 } from './node/index.js';
 import { openNode, type OpenedNode } from './node/open-node.js';
+import type { PurgeReport } from './node/purge/purge-report.js';
 
 /** Options of `openMemoryNode`. Only `id` and `dataDirectory` are required. */
 export interface MemoryNodeOptions extends ClusterNodeOptions {
@@ -139,13 +140,22 @@ export interface MemoryNode extends RunningNode {
   spaces(options?: WithinTime): Promise<SpaceList>;
 }
 
+/** A node that can take forgotten text off the disks of its cluster. Each node does so by itself a day after a forget. */
+export interface PurgesCluster {
+  /**
+   * Purges all nodes now, while they serve. Resolves with the state `done`, with `incomplete` if a node is missing, or with `running`
+   * after `timeoutMs`. Pass the `id` of that report to go on waiting.
+   */
+  purge(options?: WithinTime & { readonly id?: string }): Promise<PurgeReport>;
+}
+
 /**
  * Opens the memories of a cluster in this process. Without `join`, the node is a cluster of its own.
  *
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNode & ListsMembers> {
+export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNode & PurgesCluster & ListsMembers> {
   const { maxMemories, maxSpaces, ...cluster } = options ?? {};
   const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces });
   const host = machineHost();
@@ -191,7 +201,7 @@ const listLimitDefault = 100;
 const patternsLimitDefault = 20;
 const limitMax = 1_000;
 
-class ClusteredMemories extends NodeHandle implements MemoryNode {
+class ClusteredMemories extends NodeHandle implements PurgesCluster, MemoryNode {
   readonly #host: Host;
   readonly #opened: OpenedNode;
   readonly #routed: RoutedEngine;
@@ -304,6 +314,16 @@ class ClusteredMemories extends NodeHandle implements MemoryNode {
   async spaces(given: WithinTime = {}): Promise<SpaceList> {
     checkOptions<WithinTime>('spaces', given, { timeoutMs: true });
     return this.#run(given, (operations) => operations.listSpaces());
+  }
+
+  async purge(given: WithinTime & { readonly id?: string } = {}): Promise<PurgeReport> {
+    checkOptions<WithinTime & { readonly id?: string }>('purge', given, { id: true, timeoutMs: true });
+    const { id, timeoutMs = timeoutMsDefault } = given;
+    this.checkOpen();
+    checkTimeout(timeoutMs);
+    if (id !== undefined && (typeof id !== 'string' || !/^[0-9a-f]{24}$/.test(id)))
+      throw new OptionsError('id', `must be the id of an earlier report, not ${describeValue(id)}`);
+    return this.#opened.purges.run(timeoutMs, id);
   }
 
   protected async runClose(): Promise<void> {

@@ -376,6 +376,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   replicationCounters(): CountersSnapshot | undefined {
     return this.#replication?.counters();
   }
+  /** What a purge asks of the replicas of this node. @internal */
+  get replicas(): Pick<ReplicationCore, 'hasData' | 'slowestFollower'> | undefined {
+    return this.#replication;
+  }
   /** The log positions from which entries are still needed. */
   retainFrom(): { readonly needed: Lsn; readonly mustKeep: Lsn } | undefined {
     return this.#replication?.retainFrom();

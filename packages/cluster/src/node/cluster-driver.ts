@@ -675,6 +675,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       : Promise.resolve(this.#parts.log.status().firstLsn);
   }
 
+  /** Must be called after the log was rolled. @internal */
+  logRolled(): void {
+    this.#replicate({ kind: 'log-rolled' });
+  }
+
   /** Must be called after the log was truncated. */
   trimmed(): void {
     this.#running?.replicatedLog.trimmed();

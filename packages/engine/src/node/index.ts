@@ -11,6 +11,9 @@ export * from './engine/index.js';
 // What a node does for backups of its cluster.
 export * from './backup/index.js';
 
+// What a purge answers.
+export type { PurgedNode, PurgeReport } from './purge/purge-report.js';
+
 // The memory of a cluster, accessible through every node.
 export * from './routing/index.js';
 export * from './requests/index.js';

@@ -22,6 +22,8 @@ import type { StoreDatabase } from '@engram/memory';
 import { openEngine, type Engine, type EngineOptions } from './engine/index.js';
 import { PatternExchange } from './patterns/pattern-exchange.js';
 import { HeardListings } from './provisional/heard-listings.js';
+import { openPurges } from './purge/open-purges.js';
+import type { Purges } from './purge/purges.js';
 import { PeerRequests } from './requests/index.js';
 import { clusterViewOf, RoutedEngine, type RoutedEngineOptions } from './routing/index.js';
 import { stopServing, type Serving } from './stop-serving.js';
@@ -51,6 +53,7 @@ export interface OpenNodeOptions {
 export interface OpenedNode {
   readonly engine: Engine;
   readonly membership: MembershipLifecycle;
+  readonly purges: Purges;
   /** The following four are undefined for a node that runs alone. */
   readonly cluster: ReplicatingNode | undefined;
   readonly replicated: ClusterDriver | undefined;
@@ -97,6 +100,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       return {
         engine,
         membership,
+        purges: stack.use(openPurges(engine, undefined, host)),
         cluster: undefined,
         replicated: undefined,
         requests: undefined,
@@ -153,7 +157,8 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       random: host.random.fork('routing'),
       clock: host.clock,
     });
-    return { engine, membership, cluster, replicated: driver, requests, routed, close };
+    const purges = stack.use(openPurges(engine, driver, host));
+    return { engine, membership, purges, cluster, replicated: driver, requests, routed, close };
   });
 }
 

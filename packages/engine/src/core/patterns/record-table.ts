@@ -10,6 +10,8 @@ export interface RecordTableOptions {
   readonly onChanged?: (space: SpaceId) => void;
   /** A record had patterns of forgotten memories, which other nodes may still have. */
   readonly onScrubbed?: () => void;
+  /** Whether records of a space are merged at present. @default always */
+  readonly accepts?: (space: SpaceId) => boolean;
   /** @default 10000 */
   readonly spacesMax?: number;
   /** @default 32 MiB */
@@ -32,6 +34,7 @@ export class RecordTable {
     this.#options = {
       spacesMax: 10_000,
       bytesMax: 32 * 2 ** 20,
+      accepts: () => true,
       onChanged: () => undefined,
       onScrubbed: () => undefined,
       ...options,
@@ -82,7 +85,7 @@ export class RecordTable {
     if (!isSpaceId(space)) throw new EngramError('invalid_argument', 'invalid space in a record of patterns');
     const [own, theirs] = [this.get(space), readRecord(json)];
     const merged = this.#scrubbed(space, (own?.merge(theirs) ?? theirs).trimmed());
-    if (this.#hasLapsed(merged)) return;
+    if (this.#hasLapsed(merged) || !this.#options.accepts(space)) return;
     const { spacesMax, bytesMax } = this.#options;
     const fits = this.#bytes - this.bytesOf(space) + bytesOfRecord(merged) <= receivedFactor * bytesMax;
     if (own === undefined && (!fits || this.size >= receivedFactor * spacesMax))
@@ -96,6 +99,10 @@ export class RecordTable {
   scrub(space: SpaceId): void {
     const record = this.get(space);
     if (record !== undefined) this.#set(space, this.#scrubbed(space, record));
+  }
+
+  removeWhere(isUnwanted: (space: SpaceId) => boolean): void {
+    for (const space of this.#held.keys()) if (isUnwanted(space)) this.#remove(space);
   }
 
   removeLapsed(): void {

@@ -125,6 +125,12 @@ export class BackupSource {
       : Math.min(...[...this.#leases.values()].map(({ firstLsn }) => firstLsn));
   }
 
+  /** Whether an archive reads the log. */
+  get hasArchive(): boolean {
+    this.#dropExpired();
+    return [...this.#leases.values()].some(({ isArchive }) => isArchive);
+  }
+
   /**
    * Begins a backup, or continues it: the log keeps all entries from now on.
    *

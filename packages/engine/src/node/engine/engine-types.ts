@@ -86,6 +86,8 @@ export interface EngineOptions {
   readonly consolidateEveryMs?: number;
   /** How often expired memories are forgotten. @default 30000 */
   readonly expireEveryMs?: number;
+  /** How long after a memory is forgotten its text is purged from the disk, at the latest. @default 86400000 */
+  readonly purgeAfterMs?: number;
   readonly log?: EngineLog;
   /** Number of partitions among which the spaces are distributed. @default 1024 */
   readonly partitions?: number;

@@ -44,6 +44,7 @@ import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
+import { LocalPurge } from '../purge/local-purge.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, CommitLogFactory, LogWrite } from './commit-log.js';
 import { operationsOf, type Resolution } from './conflict-resolution.js';
@@ -98,6 +99,8 @@ export class Engine {
   readonly backup: BackupSource;
   /** The patterns that this node has computed, or has heard of. @internal */
   readonly consolidator: Consolidator;
+  /** Takes forgotten text off the disk of this node. @internal */
+  readonly purge: LocalPurge;
   /** What the health of the node warns of. @internal */
   readonly warnings = new Warnings();
   /** Takes writes while no primary can be reached. Undefined on a node that runs alone. */
@@ -206,6 +209,22 @@ export class Engine {
       onRun: (tookMs) => this.#upkeep.consolidated(tookMs),
       log: options.log,
     });
+    this.purge = new LocalPurge({
+      directory: directory.path,
+      files: fileSystem ?? nodeFileSystem,
+      store,
+      log,
+      commitLog: () => this.#commitLog,
+      backup: this.backup,
+      blockedReason: () => this.#admission.blockedReason,
+      afterMs: options.purgeAfterMs ?? 86_400_000,
+      clock: this.#time,
+      wallClockMs: options.wallClockMs,
+      logger: options.log,
+    });
+    this.purge.include(() => this.consolidator.purge());
+    this.purge.include(async () => this.withoutPrimary?.purge());
+    this.warnings.add('purge', () => this.purge.warning);
   }
 
   /** Must be called once, before any other method. */
@@ -231,6 +250,7 @@ export class Engine {
         log: this.#logger,
       });
     await this.consolidator.open();
+    await this.purge.open();
   }
 
   /**
@@ -574,6 +594,7 @@ export class Engine {
   async #runClose(): Promise<void> {
     this.#upkeep.stop();
     this.consolidator.stop();
+    await this.purge.close();
     await this.withoutPrimary?.close();
     await this.#locks.settled();
     await this.#commitLog.close();

@@ -1,6 +1,6 @@
 import { EngramError, type Hlc, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import { decodeOperation, encodeOperation, type ForgetOperation, type StoreOperation } from '@engram/memory';
-import { openWriteAheadLog, type WalOptions, type WriteAheadLog } from '@engram/replication';
+import { openWriteAheadLog, type Lsn, type WalOptions, type WriteAheadLog } from '@engram/replication';
 
 /** A write that a replica may accept while no primary can be reached. */
 export type ProvisionalOperation = StoreOperation | ForgetOperation;
@@ -32,6 +32,7 @@ export class ProvisionalWrites {
       if (entry.partition === kinds.accepted) writes.#add(entry.payload);
       else writes.#remove(entry.payload);
     }
+    await writes.#discardIfEmpty().catch(() => undefined);
     return writes;
   }
 
@@ -93,7 +94,24 @@ export class ProvisionalWrites {
   async replicated(operations: readonly ProvisionalOperation[]): Promise<void> {
     const known = operations.map(encodeOperation).filter((bytes) => this.#remove(bytes));
     if (known.length > 0) await this.#append(kinds.replicated, known);
-    if (this.count === 0) await this.#log.checkpoint(this.#log.status().durableLsn);
+    await this.#discardIfEmpty().catch(() => undefined);
+  }
+
+  /** Resolves when the files have no text. @throws EngramError while writes wait, or if the disk refuses */
+  async purge(): Promise<void> {
+    if (await this.#discardIfEmpty()) return;
+    throw new EngramError('unavailable', `provisional writes wait for their primary: ${this.count}`);
+  }
+
+  /** The text may be forgotten later without this node hearing of it, so it goes as soon as no write waits. */
+  async #discardIfEmpty(): Promise<boolean> {
+    if (this.count > 0) return false;
+    const written = this.#written;
+    const end = await this.#log.roll!();
+    const { nextLsn, queuedBytes } = this.#log.status();
+    if (this.count > 0 || this.#written !== written || nextLsn !== end || queuedBytes > 0) return false;
+    await this.#log.discard!((end - 1) as Lsn);
+    return this.#log.status().firstLsn === end;
   }
 
   close(): Promise<void> {

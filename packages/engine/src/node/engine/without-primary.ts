@@ -160,6 +160,11 @@ export class WithoutPrimary {
     return { durability: await this.#keep(write) };
   }
 
+  /** Resolves when the files of provisional writes have no text. @throws EngramError while writes wait @internal */
+  purge(): Promise<void> {
+    return this.#parts.writes.purge();
+  }
+
   /** Ends the hand-over in progress after its present step. What is left stays on disk until the next start. */
   async close(): Promise<void> {
     this.#isClosed = true;

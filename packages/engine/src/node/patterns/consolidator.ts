@@ -65,6 +65,8 @@ const smallSpace = 1_000;
 const writeEveryMs = 5_000;
 /** After a run in the background, the next one waits this many times as long. */
 const restFactor = 3;
+/** Longer than a message of the gossip can be under way. */
+const refuseForeignMs = 10_000;
 /** Bytes of records that are scrubbed in one turn of the event loop. */
 const turnBytes = 512 * 1024;
 
@@ -84,6 +86,7 @@ export class Consolidator {
   #hasForgotten = false;
   #isTicking = false;
   #restsUntilMs = -Infinity;
+  #refusesForeignUntilMs = -Infinity;
   #state: 'opening' | 'open' | 'stopped' = 'opening';
 
   constructor(parts: ConsolidatorParts) {
@@ -94,6 +97,7 @@ export class Consolidator {
     const { isForgotten } = this.#basis;
     this.records = new RecordTable({
       isForgotten,
+      accepts: (space) => nowMs(parts.clock) >= this.#refusesForeignUntilMs || !this.#isForeign(space),
       wallClockMs,
       onChanged: (space) => this.#changed(space),
       onScrubbed: () => (this.#hasForgotten = true),
@@ -143,6 +147,27 @@ export class Consolidator {
     if (!record?.current.some(({ isWhole, patterns }) => isWhole || patterns.length > 0)) return undefined;
     const ageMs = Math.max(...record.current.map((one) => ageOf(one, wallClockMs)));
     return { patterns: record.patterns(wallClockMs), ageMs };
+  }
+
+  /**
+   * Leaves only records without forgotten memories. Those of spaces that this node has no replica of cannot be checked here, so they
+   * are dropped, and the gossip brings them back a little later. Once every node has done so, they come from a replica.
+   */
+  dropForeign(): void {
+    this.#refusesForeignUntilMs = nowMs(this.#parts.clock) + refuseForeignMs;
+    this.records.removeWhere((space) => this.#isForeign(space));
+    for (const space of this.#progress.keys()) this.#scrub(space);
+  }
+
+  /** Resolves when the files have no patterns of memories that this node knows to be forgotten. */
+  purge(): Promise<void> {
+    for (const space of this.#progress.keys()) this.#scrub(space);
+    return this.#files.purge();
+  }
+
+  #isForeign(space: SpaceId): boolean {
+    const { memories = 0 } = this.#parts.store.space(space) ?? {};
+    return memories === 0;
   }
 
   /** Starts no further work. */

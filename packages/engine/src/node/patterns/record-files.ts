@@ -18,6 +18,10 @@ const checksumBytes = 4;
 
 const fileOf = (space: SpaceId): string => `${recordFormat}.${crc32(space) % fileCount}`;
 
+function ignoreMissing(error: unknown): void {
+  if (!['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+}
+
 /**
  * The records of a node on its disk: a cache that may be deleted or damaged. Each file is a CRC-32 and a JSON list of spaces with
  * their records. It is replaced as a whole, so nothing of an earlier record stays in it.
@@ -25,6 +29,7 @@ const fileOf = (space: SpaceId): string => `${recordFormat}.${crc32(space) % fil
 export class RecordFiles {
   readonly #parts: RecordFilesParts;
   readonly #outdated = new Set<string>();
+  readonly #undeleted = new Set<string>();
   #saving: Promise<void> | undefined;
   #hasWarned = false;
 
@@ -70,6 +75,14 @@ export class RecordFiles {
     if (this.#outdated.size > 0) await (this.#saving = this.#saveAll().finally(() => (this.#saving = undefined)));
   }
 
+  /** Like `save`, but also makes the removal of files durable. @throws Error if an old file may be left */
+  async purge(): Promise<void> {
+    const { directory, files } = this.#parts;
+    await this.save();
+    if (this.#undeleted.size > 0) throw new Error(`${[...this.#undeleted].join(', ')} cannot be deleted`);
+    await files.syncDirectory(directory).catch(ignoreMissing);
+  }
+
   get isSaving(): boolean {
     return this.#saving !== undefined;
   }
@@ -85,6 +98,7 @@ export class RecordFiles {
     const { directory, files, log } = this.#parts;
     const path = join(directory, name);
     const json = this.#jsonOf(name);
+    this.#undeleted.delete(path);
     try {
       if (json !== undefined) {
         const checksum = Buffer.alloc(checksumBytes);
@@ -98,7 +112,13 @@ export class RecordFiles {
       this.#hasWarned = true;
     }
     // Also after a failure, because the old file may have forgotten words.
-    await files.remove(path).catch(() => undefined);
+    await files
+      .remove(path)
+      .catch(ignoreMissing)
+      .catch(() => {
+        this.#undeleted.add(path);
+        this.#outdated.add(name);
+      });
   }
 
   /** Undefined if the file has no records. */

@@ -116,6 +116,8 @@ export type CurrentEvent =
       readonly end: boolean;
     }
   | { readonly kind: 'log-read-failed'; readonly id: number; readonly message: string }
+  /** The log has begun a new segment, so that the older ones can be removed soon. */
+  | { readonly kind: 'log-rolled' }
   /** Retention removed the entries before `first`. */
   | { readonly kind: 'log-trimmed'; readonly first: Lsn }
   /** The stream requested by `open-stream` is open. The driver numbers the streams and never reuses a number. */

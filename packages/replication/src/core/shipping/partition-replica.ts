@@ -110,6 +110,11 @@ export class PartitionReplica {
     return this.lineage.seq === 0 && this.diverged.ranges.length === 0;
   }
 
+  /** True if the store may hold data of the partition. */
+  get hasData(): boolean {
+    return !this.isEmpty || this.hasChunks || this.isBeingRemoved;
+  }
+
   get position(): Position {
     return { epoch: this.lineage.epochAt(this.durable), seq: this.durable };
   }

@@ -218,6 +218,9 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       case 'log-read-failed':
         this.#logReadFailed(event.id, event.message);
         break;
+      case 'log-rolled':
+        for (const copy of this.#shared.replicas.values()) copy.logIndex.markNext();
+        break;
       case 'log-trimmed':
         this.#logTrimmed(event.first);
         break;
@@ -409,6 +412,23 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         if (acked < copy.durable) needed = lower(needed, copy.logIndex.floor(acked + 1));
     }
     return { needed: lower(needed, mustKeep), mustKeep };
+  }
+
+  /** Returns the connected follower that needs the oldest entry of the log, and the position of that entry. */
+  slowestFollower(): { readonly node: NodeId; readonly lsn: Lsn } | undefined {
+    let slowest: { readonly node: NodeId; readonly lsn: Lsn } | undefined;
+    for (const { reign, durable, logIndex } of this.#shared.replicas.values())
+      for (const { node, acked } of reign?.cursors.values() ?? []) {
+        if (acked >= durable || this.#peers.get(node)?.storage === undefined) continue;
+        const at = logIndex.from(acked + 1);
+        if (at !== undefined && at < (slowest?.lsn ?? Infinity)) slowest = { node, lsn: at };
+      }
+    return slowest;
+  }
+
+  /** True if the store may hold data of the partition, also of a replica that has moved away. */
+  hasData(partition: number): boolean {
+    return this.#shared.replicas.get(partition)?.hasData === true;
   }
 
   #tableChanged(entries: readonly PartitionAssignment[], now: Instant): void {

@@ -10,11 +10,18 @@ export class SparseLogIndex {
   #seqs: number[] = [];
   #lsns: Lsn[] = [];
   #stride = 1;
+  #marksNext = false;
+
+  /** Marks the next entry regardless of the stride, so that a reader of later entries needs nothing before it. */
+  markNext(): void {
+    this.#marksNext = true;
+  }
 
   /** Adds an entry. Both `seq` and `lsn` must increase. */
   add(seq: number, lsn: Lsn): void {
     const last = this.#seqs.at(-1);
-    if (last !== undefined && seq < last + this.#stride) return;
+    if (last !== undefined && seq < last + this.#stride && !this.#marksNext) return;
+    this.#marksNext = false;
     this.#seqs.push(seq);
     this.#lsns.push(lsn);
     if (this.#seqs.length <= marksMax) return;

@@ -1,0 +1,19 @@
+import type { ClusterDriver, Host } from '@engram/cluster/node';
+import type { Engine } from '../engine/index.js';
+import { PurgeSteps } from './purge-steps.js';
+import { Purges } from './purges.js';
+
+/** @param driver Undefined on a node that runs alone. */
+export function openPurges(engine: Engine, driver: ClusterDriver | undefined, { random, clock }: Host): Purges {
+  engine.purge.followers = driver && {
+    logRolled: () => driver.logRolled(),
+    slowest: () => driver.core?.replicas?.slowestFollower(),
+  };
+  const steps = new PurgeSteps({
+    local: engine.purge,
+    driver,
+    provisionalWrites: () => engine.withoutPrimary?.waiting ?? 0,
+    dropForeignPatterns: () => engine.consolidator.dropForeign(),
+  });
+  return new Purges({ self: engine.nodeId, steps, driver, random: random.fork('purges'), clock });
+}

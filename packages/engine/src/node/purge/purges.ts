@@ -1,0 +1,131 @@
+/** Leads all nodes through the steps of a purge. The nodes keep the progress, so any node can go on with one. */
+import { RequestStreams, type ClusterDriver } from '@engram/cluster/node';
+import { EngramError, nowMs, type Clock, type NodeId, type Random } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import type { PurgeReport, PurgedNode } from './purge-report.js';
+import {
+  purgeSteps,
+  type PartitionPosition,
+  type PurgeSteps,
+  type StepAnswer,
+  type StepRequest,
+} from './purge-steps.js';
+
+export interface PurgesParts {
+  readonly self: NodeId;
+  readonly steps: Pick<PurgeSteps, 'answer'>;
+  /** Undefined on a node that runs alone. */
+  readonly driver: Pick<ClusterDriver, 'answerCall' | 'isAlive' | 'links' | 'map'> | undefined;
+  readonly random: Random;
+  readonly clock: Clock;
+}
+
+type Answer = StepAnswer | { readonly state: 'missing' | 'outdated'; readonly reason: string };
+
+const method = 'Purge';
+const timeoutMs = 5_000;
+const roundMs = 250;
+const missing: Answer = { state: 'missing', reason: 'it does not answer' };
+const outdated: Answer = { state: 'outdated', reason: 'it runs a release that cannot purge' };
+
+export class Purges {
+  readonly #parts: PurgesParts;
+  readonly #closing = new AbortController();
+  #streams: RequestStreams | undefined;
+
+  constructor(parts: PurgesParts) {
+    this.#parts = parts;
+    parts.driver?.answerCall(method, async (_, bytes) => {
+      const answer = await parts.steps.answer(readRequest(bytes));
+      return { outcome: 'answered', response: Buffer.from(JSON.stringify(answer)), metadata: undefined };
+    });
+  }
+
+  /**
+   * Begins a purge, or goes on with one. Resolves when it has ended, or after `waitMs` with the state `running`.
+   *
+   * @throws EngramError `shutting_down`
+   */
+  async run(waitMs: number, given?: string, signal?: AbortSignal): Promise<PurgeReport> {
+    const { clock, random } = this.#parts;
+    const id = given ?? Buffer.from(random.bytes(12)).toString('hex');
+    const endsAtMs = nowMs(clock) + waitMs;
+    for (;;) {
+      let report = await this.#round(id);
+      // A node that has answered first may have got a replica from one that answered last.
+      if (report.state === 'done') report = await this.#round(id);
+      if (this.#closing.signal.aborted) throw new EngramError('shutting_down', 'This node is shutting down.');
+      if (report.state !== 'running' || nowMs(clock) + roundMs > endsAtMs || signal?.aborted === true) return report;
+      await sleep(clock, roundMs, this.#closing.signal);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#streams?.close(0);
+  }
+
+  /** Goes as far as the nodes are. Those that answer purge without the others. */
+  async #round(id: string): Promise<PurgeReport> {
+    const { self, driver } = this.#parts;
+    const all = [...new Set([self, ...(driver?.map()?.roster.map((node) => node.id) ?? [])])].sort();
+    const answers = new Map<NodeId, Answer>();
+    let [nodes, purge] = [all, id];
+    let positions: readonly PartitionPosition[] = [];
+    for (const step of purgeSteps) {
+      await Promise.all(
+        nodes.map(async (node) => answers.set(node, await this.#ask(node, { purge, step, positions }))),
+      );
+      if (step === 'hand-over') {
+        nodes = all.filter((node) => answers.get(node) !== missing && answers.get(node) !== outdated);
+        // A node that comes back may bring forgets along, so the others begin again.
+        purge = [id, ...nodes].join(' ');
+      }
+      if (step === 'settle') positions = latestOf(answers.values());
+      const states = nodes.map((node) => answers.get(node)!.state);
+      if (step !== 'purge' && states.every((state) => state === 'done')) continue;
+      const movesOn = states.some((state) => state !== 'done' && state !== 'blocked');
+      const isDone = nodes.length === all.length && states.every((state) => state === 'done');
+      return {
+        id,
+        state: movesOn ? 'running' : isDone ? 'done' : 'incomplete',
+        nodes: all.map((node) => reportOf(node, answers.get(node)!, step === 'purge')),
+      };
+    }
+    throw new EngramError('internal', 'a purge ends with the step purge');
+  }
+
+  async #ask(node: NodeId, asked: StepRequest): Promise<Answer> {
+    const { self, steps, driver, clock } = this.#parts;
+    if (node === self) return steps.answer(asked);
+    if (!driver?.isAlive(node) || this.#closing.signal.aborted) return missing;
+    this.#streams ??= new RequestStreams({ dialer: driver.links.dialer, connectTimeoutMs: 1_000, clock });
+    const request = Buffer.from(JSON.stringify(asked));
+    const outcome = await this.#streams.to(node)?.call({ method, request, metadata: new Map(), timeoutMs });
+    if (outcome?.kind === 'answered') return JSON.parse(Buffer.from(outcome.response).toString()) as StepAnswer;
+    return outcome?.kind === 'refused' && outcome.error.code === 'invalid_argument' ? outdated : missing;
+  }
+}
+
+function reportOf(node: NodeId, { state, reason }: Answer, isLastStep: boolean): PurgedNode {
+  if (state !== 'done') return { node, state, ...(reason !== undefined && { reason }) };
+  return isLastStep ? { node, state: 'purged' } : { node, state: 'waiting', reason: 'another node is not ready' };
+}
+
+/** Committed entries are in one log, so their numbers can be compared. */
+function latestOf(answers: Iterable<Answer>): PartitionPosition[] {
+  const latest = new Map<number, PartitionPosition>();
+  for (const answer of answers)
+    for (const position of ('positions' in answer && answer.positions) || [])
+      if (position[2] > (latest.get(position[0])?.[2] ?? 0)) latest.set(position[0], position);
+  return [...latest.values()];
+}
+
+function readRequest(bytes: Uint8Array): StepRequest {
+  const { purge, step, positions } = JSON.parse(Buffer.from(bytes).toString()) as StepRequest;
+  const isPosition = (value: unknown): boolean =>
+    Array.isArray(value) && value.length === 3 && value.every(Number.isSafeInteger);
+  if (typeof purge === 'string' && purgeSteps.includes(step) && Array.isArray(positions) && positions.every(isPosition))
+    return { purge, step, positions };
+  throw new EngramError('invalid_argument', 'This is no step of a purge.');
+}
