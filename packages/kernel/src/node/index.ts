@@ -15,6 +15,7 @@ export { LineSplitter, type Line } from './line-splitter.js';
 export { runAsync } from './run-async.js';
 export { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { atFixedRate } from './fixed-rate.js';
+export { isOutOfMemory, outOfMemory } from './system/out-of-memory.js';
 export { isBrokenPipe, isDiskFull } from './system/error-codes.js';
 export {
   fileIdentity,

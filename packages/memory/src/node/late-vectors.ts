@@ -40,6 +40,7 @@ export function lateVectorsOf(
   spaces: Pick<SpaceTable, 'get' | 'values'>,
   read: (space: SpaceId, id: MemoryId) => Memory | undefined,
   watchers: Set<VectorsGone>,
+  hasRoom: () => boolean = () => true,
 ): LateVectors {
   const takes = (state: SpaceState, length: number): boolean =>
     (state.dimension ?? state.index.dimension ?? length) === length;
@@ -58,7 +59,7 @@ export function lateVectorsOf(
       let left = limit;
       for (const state of spaces.values()) {
         const { space } = state;
-        if (left <= 0) return;
+        if (left <= 0 || !hasRoom()) return;
         if (state.index.withoutVector === 0 || !takes(state, dimension) || !admits(space)) continue;
         for (const id of state.index.idsWithoutVector(left)) {
           left--;

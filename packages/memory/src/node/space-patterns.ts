@@ -39,7 +39,7 @@ export class StorePatterns {
 
   /** @param clock Only in virtual time. */
   constructor(max = bytesMax, clock?: Clock) {
-    this.#bytesMax = max;
+    this.#bytesMax = Math.min(max, bytesMax);
     this.#clock = clock;
   }
 

@@ -1,4 +1,5 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { isOutOfMemory } from '@engram/kernel/node';
 import type { Memory, UnreadTexts } from '../core/index.js';
 import { LazyIndex } from '../core/lazy-index.js';
 import type { SpacePolicy } from './operation.js';
@@ -27,6 +28,18 @@ export interface SpaceHost {
   readonly onGone: VectorsGone;
   /** Hears by how much a space of this partition has grown. */
   counted(partition: number, memories: number, bytes: number): void;
+  /** The spaces whose index was dropped and is not complete yet, in the order in which that happened. */
+  readonly unindexed: Set<SpaceState>;
+  /** Whether the id has the record of a memory. Asked for those that belong in no index. */
+  isStored(space: SpaceId, id: MemoryId): boolean;
+}
+
+/** What a space remembers of an index that was dropped. */
+interface Dropped {
+  /** The size of the index ÷ the encoded size of its memories. */
+  readonly ratio: number;
+  /** A rebuild has come up to this id: the index has the memories up to here, and no others. */
+  upTo: MemoryId | undefined;
 }
 
 /** An id whose index entry stays as it is while operations change its record. */
@@ -48,6 +61,10 @@ export class SpaceState {
   #next: LazyIndex | undefined;
   /** The most memories that the index has had. Its tables do not shrink. */
   #peak = 0;
+  #bytesMost = 0;
+  #dropped: Dropped | undefined;
+  /** Ids whose record was damaged when the store opened. The space does not count them. */
+  #leftOut: Set<MemoryId> | undefined;
   readonly #host: SpaceHost;
   #held: Map<MemoryId, HeldId> | undefined;
   /** How many more memories are stored than the index has. */
@@ -94,7 +111,13 @@ export class SpaceState {
 
   has(id: MemoryId): boolean {
     const held = this.#held?.get(id);
-    return held ? held.stored !== undefined : this.#index.has(id);
+    if (held) return held.stored !== undefined;
+    if (this.#belongsInIndex(id)) return this.#index.has(id);
+    return this.#leftOut?.has(id) !== true && this.#host.isStored(this.space, id);
+  }
+
+  leaveOut(id: MemoryId): void {
+    (this.#leftOut ??= new Set()).add(id);
   }
 
   /** Undefined if no id is held. */
@@ -137,7 +160,9 @@ export class SpaceState {
       held.stored = memory;
       this.#unshown++;
     } else this.#enterIndex(memory);
+    this.#leftOut?.delete(memory.id);
     this.#bytes += bytes;
+    this.#bytesMost = Math.max(this.#bytesMost, this.#bytes);
     this.#host.counted(this.partition, 1, bytes);
     return first;
   }
@@ -154,7 +179,23 @@ export class SpaceState {
     this.#host.counted(this.partition, -1, -bytes);
   }
 
+  #belongsInIndex(id: MemoryId): boolean {
+    return this.#dropped === undefined || id <= (this.#dropped.upTo ?? '');
+  }
+
+  /** A logged memory cannot be refused, so a failed allocation costs the index. */
   #enterIndex(memory: Memory): void {
+    const { memories } = this;
+    try {
+      if (this.#belongsInIndex(memory.id)) return this.#addToIndex(memory);
+    } catch (error) {
+      if (!isOutOfMemory(error)) throw error;
+      this.dropIndex();
+    }
+    this.#unshown = memories + 1 - this.#index.size;
+  }
+
+  #addToIndex(memory: Memory): void {
     const searchable = this.#searchable(memory);
     this.#index.add(searchable);
     this.#next?.add(searchable);
@@ -163,6 +204,10 @@ export class SpaceState {
   }
 
   #leaveIndex(id: MemoryId, memory: Memory | undefined): boolean {
+    if (!this.#belongsInIndex(id)) {
+      this.#unshown--;
+      return true;
+    }
     if (!this.#index.remove(id, memory)) return false;
     this.#next?.remove(id, memory);
     if (id === this.#embedded) this.#embedded = undefined;
@@ -172,7 +217,7 @@ export class SpaceState {
 
   /** Whether a new index would be much smaller. */
   get isSparse(): boolean {
-    return this.#peak >= sparsePeakMin && 2 * this.#index.size <= this.#peak;
+    return this.isIndexed && this.#peak >= sparsePeakMin && 2 * this.#index.size <= this.#peak;
   }
 
   /**
@@ -182,6 +227,7 @@ export class SpaceState {
    * @yields about how many characters were indexed
    */
   *rebuildIndex(pages: Iterable<readonly Memory[]>): Generator<number, void> {
+    if (!this.isIndexed) return;
     const next = (this.#next = new LazyIndex(this.#host.unread));
     try {
       for (const page of pages) {
@@ -192,9 +238,70 @@ export class SpaceState {
       }
       if (next.size !== this.#index.size || next.withoutVector !== this.#index.withoutVector) return;
       [this.#index, this.#next, this.#peak] = [next, this.#index, next.size];
+      this.#bytesMost = this.#bytes;
     } finally {
       this.#dropNext();
     }
+  }
+
+  /** Whether the index has all memories. */
+  get isIndexed(): boolean {
+    return this.#dropped === undefined;
+  }
+
+  /** The estimated RAM of the index. */
+  get indexBytes(): number {
+    return this.#ramOf(this.#index);
+  }
+
+  /** The most encoded bytes that the index has had. It keeps its size when memories leave. */
+  get indexedBytesMost(): number {
+    return this.#dropped ? (this.#bytes * this.#index.size) / Math.max(1, this.memories) : this.#bytesMost;
+  }
+
+  /** The estimated RAM that the rest of the index needs. */
+  get missingIndexBytes(): number {
+    return this.#dropped ? Math.max(0, this.#dropped.ratio * (this.#bytes - this.indexedBytesMost)) : 0;
+  }
+
+  get indexedUpTo(): MemoryId | undefined {
+    return this.#dropped?.upTo;
+  }
+
+  /** Frees the index. The space goes on counting its memories. */
+  dropIndex(): void {
+    const ratio = this.indexedBytesMost === 0 ? 1 : this.indexBytes / this.indexedBytesMost;
+    this.#unshown = this.memories;
+    this.release();
+    [this.#index, this.#embedded, this.#peak] = [new LazyIndex(this.#host.unread), undefined, 0];
+    this.#dropped = { ratio, upTo: undefined };
+    this.#host.unindexed.add(this);
+  }
+
+  /** Restores a dropped index: adds the memory that follows `indexedUpTo`. Throws if there is no RAM for it. */
+  indexNext(memory: Memory): void {
+    this.#dropped!.upTo = memory.id;
+    if (this.#leftOut?.has(memory.id) === true) return;
+    this.#unshown--;
+    this.#enterIndex(memory);
+    if (this.indexedUpTo === undefined) throw new RangeError(`an allocation failed for the index of ${this.space}`);
+  }
+
+  indexIsComplete(): void {
+    [this.#dropped, this.#bytesMost] = [undefined, this.#bytes];
+    this.#host.unindexed.delete(this);
+  }
+
+  /** Gives up what `rebuildIndex` is building, and returns its estimated RAM. */
+  dropReplacement(): number {
+    const bytes = this.#next ? this.#ramOf(this.#next) : 0;
+    this.#dropNext();
+    return bytes;
+  }
+
+  /** Packed memories take about as much as their records. */
+  #ramOf(index: LazyIndex): number {
+    return index.tableBytes ?? (this.#bytes * index.size) / Math.max(1, this.memories);
   }
 
   #dropNext(): void {
@@ -204,6 +311,7 @@ export class SpaceState {
 
   /** Must be called before the state is dropped. */
   release(): void {
+    this.#host.unindexed.delete(this);
     this.#dropNext();
     this.#index.release();
     this.#host.onGone(this.space);

@@ -38,6 +38,8 @@ interface Partition extends Sums {
 
 /** The spaces of a store: by name, in the order of their names, and by partition. */
 export class SpaceTable implements SpaceDirectory {
+  /** The spaces without a complete index. */
+  readonly unindexed = new Set<SpaceState>();
   readonly #states = new Map<SpaceId, SpaceState>();
   readonly #names: SpaceId[] = [];
   readonly #partitions = new Map<number, Partition>();
@@ -45,11 +47,17 @@ export class SpaceTable implements SpaceDirectory {
   readonly #partitionOf: (space: SpaceId) => number;
   readonly #host: SpaceHost;
 
-  constructor(partitionOf: (space: SpaceId) => number, onGone: VectorsGone) {
+  constructor(
+    partitionOf: (space: SpaceId) => number,
+    onGone: VectorsGone,
+    isStored: SpaceHost['isStored'] = () => false,
+  ) {
     this.#partitionOf = partitionOf;
     this.#host = {
       unread: new UnreadTexts(),
       onGone,
+      isStored,
+      unindexed: this.unindexed,
       counted: (partition, memories, bytes) => this.#count(partition, 0, memories, bytes),
     };
   }

@@ -5,6 +5,7 @@ import type { DeprecatedStoreMethods } from './deprecated.js';
 import type { ConflictDecision, LoggedOperation, Operation } from './operation.js';
 import type { Position } from './overlay.js';
 import type { IdempotencyRecord } from './record-codec.js';
+import type { RecallIndexes } from './recall-indexes.js';
 import type { RecordDigests } from './record-digests.js';
 import type { RecordFingerprint } from './record-fingerprints.js';
 import type { HeldMemories } from './held-memories.js';
@@ -65,7 +66,7 @@ export interface StoreRecall<Hits extends Iterable<StoreHit> = readonly StoreHit
    */
   readonly tooLarge: readonly (RecallHit & { readonly space: SpaceId })[];
   readonly confidence: number;
-  /** Spaces that were not searched because the time was up. */
+  /** Spaces that were not searched because the time was up, or because their index was dropped. */
   readonly missed: readonly SpaceId[];
 }
 
@@ -202,7 +203,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   /**
    * Recalls from several spaces and merges the hits: score descending, confidence descending, space and id ascending.
    * Unknown spaces are empty. Throws as `SpaceIndex.recall`. Spaces whose embeddings have another dimension than the
-   * cue are searched by words alone, unless no space has the dimension of the cue.
+   * cue are searched by words alone, unless no space has the dimension of the cue. Throws `capacity_exhausted` if the index
+   * of every space was dropped.
    *
    * @param options by default the ten best
    * @param inTime Called before each space. Once it returns false, the remaining spaces are reported as missed.
@@ -248,6 +250,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly purge?: StorePurge;
   /** Keeps applied operations from readers. Every store of this package has it. */
   readonly held?: HeldMemories;
+  /** Frees RAM at the cost of recall. Every store of this package has it. */
+  readonly indexes?: RecallIndexes;
   /** Vectors for memories that were stored without one. */
   readonly lateVectors: LateVectors;
   /** All spaces ordered by id, always with `default`. */
