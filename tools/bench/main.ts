@@ -5,6 +5,7 @@ import { complaintAboutBuild } from './build-check.js';
 import { createCorpus, type Corpus } from './corpus.js';
 import type { Figure } from './figure.js';
 import { measureAgents } from './figures/agents.js';
+import { measureHalfLost, measureRollingRestart } from './figures/availability.js';
 import { measureBalance } from './figures/balance.js';
 import { measureBatch } from './figures/batch.js';
 import { measureBytes } from './figures/bytes.js';
@@ -45,6 +46,8 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   stream: measureStream,
   balance: measureBalance,
   failover: measureFailover,
+  'rolling-restart': measureRollingRestart,
+  'half-lost': measureHalfLost,
   'cluster-writes': measureClusterWrites,
   nodes: measureNodes,
   rest: measureRest,
