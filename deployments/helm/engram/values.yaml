@@ -16,6 +16,9 @@ protected: false
 certificatesSecret: engram-certificates
 clusterKeysSecret: engram-cluster-keys
 
+# With `available`, a pod without a majority stays in the services, for spaces with that partition policy. Other writes get 503 there.
+readinessPolicy: majority
+
 # Further variables of docs/configuration.md, such as ENGRAM_LOG_LEVEL: debug
 settings: {}
 

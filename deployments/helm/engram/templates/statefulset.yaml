@@ -134,7 +134,7 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz{{ if eq .Values.readinessPolicy "available" }}?policy=available{{ end }}
               port: http
               {{- if $.Values.protected }}
               scheme: HTTPS

@@ -3,6 +3,7 @@ import {
   balanceOf,
   copiesWantedOf,
   fewestCopies,
+  fillingReason,
   minorityModeReason,
   type PlacementView,
   underReplicatedReason,
@@ -73,6 +74,23 @@ export function readinessOf(
   const unready = reasonsUnready(membership, placement);
   const causes = unready.length > 0 ? reasonsIncompatible(membership) : [];
   return { ready: ready && unready.length === 0, reasons: [...new Set([...reasons, ...causes, ...unready])] };
+}
+
+/**
+ * Whether a node takes writes to spaces with the policy `available`, for which it needs no majority.
+ *
+ * @param obstacle Why it takes no provisional writes.
+ */
+export function readinessWithoutMajorityOf(
+  engine: { readonly ready: boolean; readonly reasons: readonly string[] },
+  obstacle: string | undefined,
+  membership: Membership,
+  placement: PlacementView,
+): { ready: boolean; reasons: string[] } {
+  const { ready, reasons } = readinessOf(engine, membership, placement);
+  if (!lacksQuorum(membership, placement)) return { ready, reasons };
+  const unready = [formationBlocker(membership), obstacle].filter((reason) => reason !== undefined);
+  return { ready: engine.ready && unready.length === 0, reasons: [...new Set([...reasons, ...unready])] };
 }
 
 export interface NodeDurability {
@@ -168,6 +186,7 @@ function reasonsUnready(membership: Membership, placement: PlacementView): reado
         ]
       : []),
     ...(!isUnheard && lacksQuorum(membership, placement) ? [noQuorumReasonOf(placement)] : []),
+    ...(placement.filling?.isRestoring === true ? [fillingReason(placement.filling)] : []),
     ...(placement.isInMinorityMode ? [minorityModeReason] : []),
     ...(placement.failure === undefined ? [] : [placement.failure]),
     ...(placement.isRemoved

@@ -62,6 +62,7 @@ export type HttpEngine = Pick<
   | 'health'
   | 'ready'
   | 'status'
+  | 'withoutPrimary'
 >;
 
 /**

@@ -166,8 +166,10 @@ function isDone({ status }: Wire<'NodeDuties'>): boolean {
 }
 
 function describe({ node, status, state, primaries, copies, eta_seconds, blocked_by }: Wire<'NodeDuties'>): string {
-  const rest =
-    state === 'decommissioning'
+  const isHandedOver = status === 'draining' && (state === 'removed' || (state === 'draining' && primaries === 0));
+  const rest = isHandedOver
+    ? 'waiting for its provisional writes'
+    : state === 'decommissioning'
       ? `${copies} copies to move`
       : state === 'draining'
         ? `${primaries} partitions to hand over`

@@ -259,7 +259,11 @@ export class Failovers {
     )
       return;
     this.#lastReported.set(node, waiting.length);
-    this.#ports.notice(waiting.length > 0 ? 'warn' : 'info', 'took over from a node', {
+    const what =
+      waiting.length > 0
+        ? 'partitions of a node that is gone take no writes: too few of their replicas answer to choose a primary'
+        : 'took over from a node';
+    this.#ports.notice(waiting.length > 0 ? 'warn' : 'info', what, {
       node,
       promoted: promoted.length,
       provisional: provisional.length,

@@ -3,7 +3,7 @@ import { replicasOf, type ClusterMap, type PartitionPlacement } from '@engram/pl
 import { isKeptOutside } from './coordinator.js';
 
 /**
- * What happens to a write that a client sends to this node. `provisional`: a replica takes it without its primary, and hands
+ * What happens to a write that a client sends to this node. `provisional`: a node takes it without its primary, and hands
  * it over later. `read_only`: it is refused, or, in minority mode, at most forwarded.
  */
 export type WriteMode = 'read_write' | 'provisional' | 'read_only';
@@ -31,7 +31,7 @@ export interface SplitFacts {
   readonly hears: (node: NodeId) => boolean;
   /** Whether a node has said that it stops. Its silence is no sign of a split. */
   readonly hasLeft: (node: NodeId) => boolean;
-  /** Whether the policy of the spaces in a partition lets a replica take writes provisionally. */
+  /** Whether the policy of the spaces in a partition lets this node take writes provisionally. */
   readonly mayBeProvisional: (partition: number) => boolean;
 }
 
@@ -81,10 +81,9 @@ export function splitStatus(facts: SplitFacts): SplitStatus {
 }
 
 function stateOf(facts: SplitFacts, placement: PartitionPlacement, partition: number): PartitionException {
-  const { self, isInMinorityMode, hears, mayBeProvisional } = facts;
+  const { isInMinorityMode, mayBeProvisional } = facts;
   const obstacle = obstacleOf(facts, placement, partition);
-  const isProvisional =
-    !isInMinorityMode && mayBeProvisional(partition) && replicasOf(placement).some((id) => id === self || hears(id));
+  const isProvisional = obstacle !== undefined && !isInMinorityMode && mayBeProvisional(partition);
   const mode = obstacle === undefined ? 'read_write' : isProvisional ? 'provisional' : 'read_only';
   return { partition, primary: placement.primary, mode, obstacle };
 }

@@ -74,6 +74,7 @@ import { openStateStore, promisesIn, type StateStore } from './storage/state-sto
 import type { ReplicatedNodeOptions } from './driver-options.js';
 import { checkCoordinator, checkPromises, mapMismatch, readAcceptor, votedForOtherCluster } from './join-checks.js';
 import { reportReplication } from './replication-reports.js';
+import { Filling, type FillingStatus } from './filling.js';
 import { FormatRecorder } from './format-recorder.js';
 import { recordedFormat } from './storage/data-directory.js';
 import { ClusterRumour } from './cluster-rumour.js';
@@ -124,6 +125,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   #leaseLostAt: Instant | undefined;
   #closed: Promise<void> | undefined;
   #isInMinorityMode: boolean;
+  readonly #filling = new Filling();
   readonly #waiters = new CoreWaiters();
   readonly #ownCalls = new Map<string, ForwardedCalls['answer']>();
 
@@ -348,6 +350,9 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
   get card(): NodeInfo {
     return this.#card;
+  }
+  get filling(): FillingStatus | undefined {
+    return this.#filling.status(this.#clock.now());
   }
   get hasKnownDisk(): boolean {
     return this.map()?.roster.find(({ id }) => id === this.#card.id)?.storageId === this.#card.storageId;
@@ -747,6 +752,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         this.#checkMap(effect.map);
         void this.#formatRecorder.follow(() => (this.#isWorking ? this.map()?.format : undefined));
         this.#addresses.agreed(new Map(effect.map.roster.map(({ id, addresses }) => [id, addresses])));
+        this.#filling.learned(effect.map, this.#card, this.#clock.now());
         this.moves.learned(effect.changes, this.#clock.now());
         this.#options.onMapChanged(effect.map, effect.changes);
         return this.#waiters.mapChanged();

@@ -20,6 +20,7 @@ export type { ReplicatedState, ReviewedState, StateSnapshot, StateStorage } from
 export type { DigestAt, KeyFingerprint, Primaries, ReplicaContents } from './replica-contents.js';
 export { ReplicaComparer, type ComparerParts, type ComparisonReport } from './replica-comparer.js';
 export type { ClusterAdmin } from './cluster-admin.js';
+export { fillingReason } from './filling.js';
 export { minorityModeHint, minorityModeReason, refusedInMinorityMode } from './minority-mode.js';
 export { MoveProgress } from './move-progress.js';
 export {

@@ -4,6 +4,7 @@ import type { ClusterMap, PartitionPlacement } from '@engram/placement';
 import type { ReplicationStatus } from '@engram/replication/core';
 import type { FormatStatus, LackOfRoom, SplitFacts, SplitStatus, StalledTarget } from '../core/index.js';
 import type { CoordinatorStatus } from './external-engine.js';
+import type { FillingStatus } from './filling.js';
 import type { ComparisonReport } from './replica-comparer.js';
 import { partitionsShortOf } from './replica-count.js';
 import type { CallProblem } from './transport/control-link.js';
@@ -36,6 +37,8 @@ export interface PlacementView {
   hasQuorum(): boolean;
   /** Who keeps the map of the cluster. Undefined on a node that runs alone. */
   readonly coordinator: CoordinatorStatus | undefined;
+  /** The replicas that this node is still getting. Undefined if there are none. */
+  readonly filling?: FillingStatus | undefined;
   /** Whether an operator has turned the minority mode of this node on. */
   readonly isInMinorityMode: boolean;
   /** Why this node has no room for more data. Undefined while it has, and on a node that runs alone. */

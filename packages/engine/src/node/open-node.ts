@@ -11,6 +11,7 @@ import {
 } from '@engram/cluster/internal/membership';
 import {
   clusterConflict,
+  fillingReason,
   ReplicatingNode,
   type ClusterDriver,
   type DataDirectory,
@@ -136,6 +137,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       ),
     );
 
+    engine.warnings.add('filling', () => driver.filling && fillingReason(driver.filling));
     const heard = await HeardListings.open(engine.dataDirectory, host.files, reports);
     engine.withoutPrimary?.join(driver, heard);
 

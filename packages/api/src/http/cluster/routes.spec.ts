@@ -183,6 +183,25 @@ describe('a node of a cluster', () => {
     expect(await get(node, '/health')).toMatchObject({ body: { status: 'healthy', reasons: [] } });
   });
 
+  test('without a majority is ready only for spaces that are available, and says so to who asks for those', async () => {
+    placement.quorum = false;
+    const statuses: number[] = [];
+    for (const policy of ['available', 'majority', 'any'])
+      statuses.push((await get(node, `/readyz?policy=${policy}`)).status);
+    placement.quorum = true;
+    expect(statuses).toEqual([200, 503, 400]);
+  });
+
+  test.each([
+    [false, 200],
+    [true, 503],
+  ])('says that it is being filled, and is unready only after a lost disk (%s)', async (isRestoring, status) => {
+    Object.assign(placement, { filling: { replicas: 63, isRestoring } });
+    const answer = await get(node, '/readyz');
+    Object.assign(placement, { filling: undefined });
+    expect(answer).toMatchObject({ status, body: { replicas_filling: 63 } });
+  });
+
   test('reports the same number of peers in its metrics and in its answers', async () => {
     const { body } = await node.server.inject('/metrics');
     for (const state of ['alive', 'suspect', 'dead', 'left'])

@@ -14,6 +14,7 @@ import {
   repairFields,
   replicationConfigFields,
 } from './fields.js';
+import { withProvisionalWrites } from './provisional-duties.js';
 import * as schemas from './schemas.js';
 
 const tags = ['Operations'];
@@ -76,7 +77,7 @@ function nodeOperations(server: HttpServer, context: RouteContext): void {
         hint: 'GET /api/v1/cluster/nodes lists those it has.',
         details: { node },
       });
-    return fields;
+    return withProvisionalWrites(context, fields);
   };
 
   const verb = (

@@ -14,7 +14,7 @@ export const NodeDuties = Type.Object(
     node: Node,
     status: oneOf(
       ['active', 'draining', 'drained', 'done'],
-      '`draining`: it leads partitions still, or, to be decommissioned, holds copies. `drained`: it leads none. `done`: it was decommissioned and has left the roster.',
+      '`draining`: it leads partitions still, may have provisional writes, or, to be decommissioned, holds copies. `drained`: it leads none. `done`: it was decommissioned and has left the roster.',
     ),
     state: oneOf(['active', 'draining', 'decommissioning', 'removed'], 'What the map says of it.'),
     primaries: Type.Integer({ description: 'Partitions that it leads.' }),
@@ -27,6 +27,11 @@ export const NodeDuties = Type.Object(
       Type.Integer({
         description:
           'Entries that only it has and offers to the primaries of today; it stays in the roster until there are none. Only when the node itself is asked.',
+      }),
+    ),
+    provisional_writes: Type.Optional(
+      Type.Integer({
+        description: 'Acknowledged writes that only it has. It is asked once nothing else is left to do.',
       }),
     ),
     moved: Type.Integer({

@@ -39,6 +39,9 @@ export function splitFields(context: RouteContext): Static<typeof schemas.Partit
 
 /** The policy of its spaces decides about a partition, and that of the cluster where this node knows no space. */
 function provisionalPartitions({ engine, placement }: RouteContext): SplitFacts['mayBeProvisional'] {
+  // It also knows the spaces of which this node has no replica.
+  const cluster = engine.withoutPrimary?.cluster;
+  if (cluster) return (partition) => cluster.hasAvailableSpaces(partition);
   const inCluster = placement.map()?.policies.partitionPolicy;
   const known = new Map<number, boolean>();
   for (const { space, policy } of engine.spaces()) {

@@ -1,8 +1,8 @@
 import { Type } from 'typebox';
-import { readinessOf } from '../../health/node-health.js';
+import { readinessOf, readinessWithoutMajorityOf } from '../../health/node-health.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
-import { ref } from '../schemas.js';
+import { oneOf, ref } from '../schemas.js';
 import { healthFields, statusFields } from './fields.js';
 import * as schemas from './schemas.js';
 
@@ -43,15 +43,27 @@ export function routes(
         tags,
         summary: 'Check readiness',
         description:
-          'Ready means that writes sent now are taken. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, and whenever it does not reach a majority of it.',
+          'Ready means that writes sent now are taken. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, whenever it does not reach a majority of it, and while it gets the replicas of a lost disk back.',
+        querystring: Type.Object({
+          policy: Type.Optional(
+            oneOf(
+              ['majority', 'available'],
+              'The partition policy of the spaces that are written. With `available`, no majority is needed.',
+            ),
+          ),
+        }),
         response: { 200: ref(schemas.Readiness), 503: ref(schemas.Readiness) },
       },
     },
-    (_request, reply) => {
-      const { ready, reasons } = readinessOf(engine.ready(), membership, placement);
+    ({ query }, reply) => {
+      const { ready, reasons } =
+        query.policy === 'available'
+          ? readinessWithoutMajorityOf(engine.ready(), engine.withoutPrimary?.obstacle, membership, placement)
+          : readinessOf(engine.ready(), membership, placement);
+      const { filling } = placement;
       reply.code(ready ? 200 : 503);
       // Everybody may ask this, and where keys are wanted the reasons are nobody's business.
-      return { ready, reasons: keys ? [] : reasons };
+      return { ready, reasons: keys ? [] : reasons, ...(filling && { replicas_filling: filling.replicas }) };
     },
   );
 

@@ -23,7 +23,11 @@ export const Health = Type.Object(
 );
 
 export const Readiness = Type.Object(
-  { ready: Type.Boolean(), reasons: Type.Array(Type.String()) },
+  {
+    ready: Type.Boolean(),
+    reasons: Type.Array(Type.String()),
+    replicas_filling: Type.Optional(Type.Integer({ description: 'Replicas that the node is still getting, if any.' })),
+  },
   { $id: 'Readiness', description: 'Whether requests should be sent here, and why not.' },
 );
 
