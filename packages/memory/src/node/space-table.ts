@@ -17,6 +17,8 @@ export interface SpaceDirectory {
   readonly totals: SpaceTotals;
   /** The same for one partition. */
   totalsOf(partition: number): SpaceTotals;
+  /** The number of memories in a space; 0 if it does not exist. */
+  memoriesOf(space: SpaceId): number;
   /** The partition of a space, without hashing its name if the store has it. */
   partitionOf(space: SpaceId): number;
   /** The names of the spaces of a partition, in order. */
@@ -73,6 +75,10 @@ export class SpaceTable implements SpaceDirectory {
   totalsOf(partition: number): SpaceTotals {
     const { spaces = 0, memories = 0, bytes = 0 } = this.#partitions.get(partition) ?? {};
     return { spaces, memories, bytes };
+  }
+
+  memoriesOf(space: SpaceId): number {
+    return this.#states.get(space)?.memories ?? 0;
   }
 
   partitionOf(space: SpaceId): number {

@@ -73,6 +73,8 @@ import { recalledPatterns } from './recalled-patterns.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
 import { Upkeep } from './upkeep.js';
+import { catalogOf, type LocalSpaces, type SpaceCatalog, type SpaceRange } from './space-catalog.js';
+import { spaceLimitWarning } from './space-limit.js';
 import { Warnings } from './warnings.js';
 import { WithoutPrimary } from './without-primary.js';
 import { WriteAdmission } from './write-admission.js';
@@ -103,6 +105,8 @@ export class Engine {
   readonly purge: LocalPurge;
   /** What the health of the node warns of. @internal */
   readonly warnings = new Warnings();
+  /** For requests about many spaces. */
+  readonly catalog: SpaceCatalog;
   /** Takes writes while no primary can be reached. Undefined on a node that runs alone. */
   withoutPrimary: WithoutPrimary | undefined;
 
@@ -137,6 +141,8 @@ export class Engine {
   ) {
     this.#wallClockMs = options.wallClockMs;
     this.#isSimulated = options.clock !== undefined;
+    this.catalog = catalogOf(store, options.clock);
+    this.warnings.add('spaces', () => spaceLimitWarning(this.spaceDirectory.totals.spaces, options.memory?.maxSpaces));
     this.#logger = options.log;
     const { fileSystem, clock, random } = options.wal ?? {};
     this.#provisionalLog = { ...(fileSystem && { fileSystem }), ...(clock && { clock }), ...(random && { random }) };
@@ -386,23 +392,12 @@ export class Engine {
   /** @throws EngramError `invalid_argument`, `space_not_found`, `embedding_dimension_mismatch`, `shutting_down`. */
   async recall(request: RecallRequest): Promise<RecallAnswer> {
     this.#checkReadable();
-    const { within = () => true } = request;
-    const spaces =
-      request.spaces === '*'
-        ? this.spaces()
-            .map(({ space }) => space)
-            .filter(within)
-        : [...new Set(request.spaces)];
-    for (const space of spaces) this.#checkSpace(space);
+    if (request.spaces !== '*') for (const space of request.spaces) this.#checkSpace(space);
     // Recalls arrive from clients and from other nodes, many at a time.
     if (!this.#isSimulated) await turnForShortWork();
     const { timeoutMs = this.recallTimeoutMs } = request;
-    const answer = await gatherRecall(
-      this.#store,
-      spaces,
-      { ...request, timeoutMs },
-      (space) => this.#partitions.of(space),
-      () => nowMs(this.#time),
+    const answer = await gatherRecall(this.#store, { ...request, timeoutMs }, this.catalog.pace(), () =>
+      nowMs(this.#time),
     );
     if (request.patterns !== true) return answer;
     // The work goes on after the time limit, and the next recall uses it.
@@ -467,15 +462,15 @@ export class Engine {
    * because the node belongs to a cluster but was started alone, every partition is reported as missing: the other
    * nodes may have accepted writes since.
    */
-  listSpaces(): {
-    readonly spaces: readonly SpaceSummary[];
-    readonly missing: readonly { readonly partitions: readonly number[]; readonly reason: string }[];
-  } {
+  listSpaces(): LocalSpaces;
+  /** The same for a range, while other work runs in between. */
+  listSpaces(range?: SpaceRange): LocalSpaces | Promise<LocalSpaces>;
+  listSpaces(range?: SpaceRange): LocalSpaces | Promise<LocalSpaces> {
+    this.#checkReadable();
     const reason = this.#admission.blockedReason;
-    return {
-      spaces: this.spaces(),
-      missing: reason === undefined ? [] : [{ partitions: this.#partitions.all(), reason }],
-    };
+    const missing = reason === undefined ? [] : [{ partitions: this.#partitions.all(), reason }];
+    if (range === undefined) return { spaces: this.spaces(), missing };
+    return this.catalog.inRange(range).then((spaces) => ({ spaces, missing }));
   }
 
   /** @throws EngramError `space_not_found`. */

@@ -1,6 +1,6 @@
-import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import { LongWork } from '@engram/kernel/node';
+import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
 import { pinnedTag, type Memory, type MemoryStore } from '@engram/memory';
+import { eachInTurns, paceOn, type Pace } from './pace.js';
 
 export interface ExpiryOptions {
   readonly store: Pick<MemoryStore, 'expired' | 'lifetimes' | 'list'>;
@@ -8,6 +8,8 @@ export interface ExpiryOptions {
   readonly leads: (space: SpaceId) => boolean;
   readonly forget: (space: SpaceId, id: MemoryId) => Promise<unknown>;
   readonly wallClockMs: () => number;
+  /** Only in virtual time. */
+  readonly clock?: Clock | undefined;
 }
 
 /** When to look at a space again, unless its policy changes. */
@@ -44,7 +46,9 @@ export class Expiry {
     const nowMs = this.#options.wallClockMs();
     let forgotten = 0;
     let failure: unknown;
+    const pace = paceOn(this.#options.clock);
     for (const [space, ids] of store.expired(nowMs)) {
+      if (pace.isDue) await pace.step();
       try {
         for (let at = 0; at < ids.length && leads(space) && !this.#stopped; at += pageMax)
           forgotten += await this.#forget(space, ids.slice(at, at + pageMax));
@@ -53,12 +57,15 @@ export class Expiry {
       }
     }
     const { lifetimes } = store;
-    for (const space of this.#visits.keys()) if (!lifetimes.has(space) || !leads(space)) this.#visits.delete(space);
-    for (const [space, ttlMs] of [...lifetimes]) {
+    await eachInTurns(this.#visits.keys(), pace, (space) => {
+      if (!lifetimes.has(space) || !leads(space)) this.#visits.delete(space);
+    });
+    for (const [space, ttlMs] of lifetimes) {
+      if (pace.isDue) await pace.step();
       const known = this.#visits.get(space);
       if (!leads(space) || (known?.ttlMs === ttlMs && known.atMs > nowMs)) continue;
       try {
-        const { forgotten: here, nextMs } = await this.#expire(space, nowMs - ttlMs);
+        const { forgotten: here, nextMs } = await this.#expire(space, nowMs - ttlMs, pace);
         forgotten += here;
         // What is stored from now on expires later than this.
         this.#visits.set(space, { ttlMs, atMs: Math.min(nextMs, nowMs) + ttlMs });
@@ -71,8 +78,11 @@ export class Expiry {
   }
 
   /** Forgets what was stored until then. Returns when the oldest of the others was stored. */
-  async #expire(space: SpaceId, untilMs: number): Promise<{ readonly forgotten: number; readonly nextMs: number }> {
-    const work = new LongWork();
+  async #expire(
+    space: SpaceId,
+    untilMs: number,
+    pace: Pace,
+  ): Promise<{ readonly forgotten: number; readonly nextMs: number }> {
     let forgotten = 0;
     let nextMs = Infinity;
     for (let after: MemoryId | undefined; !this.#stopped; ) {
@@ -86,7 +96,7 @@ export class Expiry {
       );
       if (page.next === undefined) break;
       after = page.next;
-      await work.step();
+      await pace.step();
     }
     return { forgotten, nextMs };
 

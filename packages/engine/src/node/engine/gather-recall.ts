@@ -2,12 +2,15 @@ import type { NodeId, SpaceId } from '@engram/kernel';
 import type { Cue, Memory, MemoryStore, ScoreParts, StoreHit } from '@engram/memory';
 import { matchedWords, type Matched } from '@engram/memory/core';
 import { nextTurn } from '@engram/kernel/node';
+import { eachInTurns, type Pace } from './pace.js';
 import type { RecalledPattern } from './recalled-patterns.js';
 
 /** Number of characters after which a recall yields to other work. */
 const longText = 262_144;
 /** The same if it also looks for the words that matched, which costs far more than reading. */
 const longExplainedText = 16_384;
+/** If more spaces than this are missing, an answer names only their partitions. */
+export const namedMissedMax = 1_024;
 
 /** What to recall, and from which spaces. */
 export interface RecallRequest {
@@ -94,20 +97,20 @@ export interface AskedNode {
 export const coverageOf = (penalty: number): number => 1 - 2 * penalty;
 
 /**
- * Recalls from one space after the other until the time limit. After the limit, the answer lists the spaces that
+ * Recalls from one space after the other until the time limit, while other work runs in between. After the limit, the answer lists the spaces that
  * were not searched, and its confidence is reduced: `confidence × (1 − 0.5 × missing)`, where `missing` is their
  * share of the memories.
  */
 export async function gatherRecall(
   store: MemoryStore,
-  spaces: readonly SpaceId[],
   request: RecallRequest & { readonly timeoutMs: number },
-  partitionOf: (space: SpaceId) => number,
+  pace: Pace,
   nowMs: () => number,
 ): Promise<RecallAnswer> {
   const { cue, limit, minConfidence, explain, timeoutMs } = request;
   const started = nowMs();
-  const { hits, tooLarge, confidence, missed } = store.recallEach(
+  const spaces = request.spaces === '*' ? await everySpace(store, request, pace) : [...new Set(request.spaces)];
+  const steps = store.recallInSteps!(
     spaces,
     cue,
     {
@@ -117,6 +120,9 @@ export async function gatherRecall(
     },
     () => nowMs() - started < timeoutMs,
   );
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) if (spaces.length > 1 && pace.isDue) await pace.step();
+  const { hits, tooLarge, confidence, missed } = step.value;
   const memories: RecalledMemory[] = [];
   let length = 0;
   for (const hit of hits) {
@@ -126,16 +132,24 @@ export async function gatherRecall(
     length = 0;
     await nextTurn();
   }
-  const penalty = missed.length === 0 ? 0 : 0.5 * (weightOf(store, missed) / weightOf(store, spaces));
-  const damaged = spaces.filter((space) => store.damaged(space) > 0);
-  const { length: dimension } = cue.embedding ?? [];
-  const vectorFits = dimension !== undefined && spaces.some((space) => store.space(space)?.dimension === dimension);
+  const penalty =
+    missed.length === 0
+      ? 0
+      : 0.5 * Math.min(1, (await weightOf(store, missed, pace)) / (await weightOf(store, spaces, pace)));
+  const damaged = store.damaged() === 0 ? [] : spaces.filter((space) => store.damaged(space) > 0);
+  const vectorFits = cue.embedding !== undefined && (await hasDimension(store, spaces, cue.embedding.length, pace));
+  const partitionOf = (space: SpaceId): number => store.spaceDirectory!.partitionOf(space);
+  const reason = `not asked within ${timeoutMs} ms`;
+  const late: MissingPart[] =
+    missed.length <= namedMissedMax
+      ? missed.map((space) => ({ space, partition: partitionOf(space), reason }))
+      : [...new Set(missed.map(partitionOf))].map((partition) => ({ partition, reason }));
   return {
     memories,
     confidence: confidence * (1 - penalty),
     partial: missed.length + tooLarge.length + damaged.length > 0,
     missing: [
-      ...missed.map((space) => ({ space, partition: partitionOf(space), reason: `not asked within ${timeoutMs} ms` })),
+      ...late,
       ...damaged.map((space) => ({
         space,
         partition: partitionOf(space),
@@ -153,12 +167,38 @@ export async function gatherRecall(
   };
 }
 
+/** The spaces that `*` stands for. */
+async function everySpace(store: MemoryStore, { partitions, within }: RecallRequest, pace: Pace): Promise<SpaceId[]> {
+  const directory = store.spaceDirectory!;
+  const wanted = partitions && new Set(partitions);
+  const spaces: SpaceId[] = [];
+  await eachInTurns(directory.names(), pace, (space) => {
+    if (wanted?.has(directory.partitionOf(space)) !== false && within?.(space) !== false) spaces.push(space);
+  });
+  return spaces;
+}
+
+async function hasDimension(
+  store: MemoryStore,
+  spaces: readonly SpaceId[],
+  dimension: number,
+  pace: Pace,
+): Promise<boolean> {
+  for (const space of spaces) {
+    if (store.space(space)?.dimension === dimension) return true;
+    if (pace.isDue) await pace.step();
+  }
+  return false;
+}
+
 /** Terms mean something only to the analyser that made them, and other nodes may run another release. */
 function withMatched({ terms = [], ...hit }: StoreHit): RecalledMemory {
   return { ...hit, matched: matchedWords(hit.memory, terms) };
 }
 
 /** How many memories the spaces hold. An empty space counts as one, so that the share never divides by zero. */
-function weightOf(store: MemoryStore, spaces: readonly SpaceId[]): number {
-  return spaces.reduce((sum, space) => sum + Math.max(1, store.space(space)?.memories ?? 0), 0);
+async function weightOf(store: MemoryStore, spaces: readonly SpaceId[], pace: Pace): Promise<number> {
+  let weight = 0;
+  await eachInTurns(spaces, pace, (space) => (weight += Math.max(1, store.space(space)?.memories ?? 0)));
+  return weight;
 }

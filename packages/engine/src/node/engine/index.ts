@@ -18,3 +18,5 @@ export type { WithoutPrimary } from './without-primary.js';
 export { refusal, spaceNotFound } from './refusals.js';
 export { SpacePartitions } from './space-partitions.js';
 export type { ReviewedOperation, ReviewedOperations } from './review.js';
+export type { LocalSpaces, SpaceCatalog, SpaceRange } from './space-catalog.js';
+export type { Pace } from './pace.js';

@@ -30,7 +30,7 @@ export class Upkeep {
     this.#options = options;
     this.#parts = parts;
     const { store, leads, forget, clock } = parts;
-    this.#expiry = new Expiry({ store, leads, forget, wallClockMs: options.wallClockMs });
+    this.#expiry = new Expiry({ clock: options.clock, store, leads, forget, wallClockMs: options.wallClockMs });
     this.#stopTimers = [
       every(clock, options.checkpointEveryMs ?? 5_000, () => void this.checkpoint()),
       every(clock, options.consolidateEveryMs ?? 300_000, () => {

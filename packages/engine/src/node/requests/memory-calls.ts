@@ -240,9 +240,11 @@ async function listSpaces(
   messageBytesMax: number,
 ): Promise<ListSpacesResponse> {
   requireRange('limit', limit, spacesLimitMax);
-  const { spaces: all, missing } = await operations.listSpaces();
+  // Encoding a longer page would hold the event loop. One more space shows whether the list goes on.
+  const length = Math.min(limit, 2 * spacesLimitDefault);
+  const { spaces: all, missing } = await operations.listSpaces({ after, limit: length + 1 });
   const rest = all.filter(({ space }) => space > after);
-  const spaces = fitting(rest.slice(0, limit), spaceMessage, SpaceMessage, messageBytesMax);
+  const spaces = fitting(rest.slice(0, length), spaceMessage, SpaceMessage, messageBytesMax);
   return {
     spaces,
     missing: missing.map(({ partitions, node, reason }) => ({ partitions: [...partitions], node, reason })),

@@ -1,6 +1,10 @@
 /** Lists the spaces of the whole cluster from the replicas on each node. */
-import { EngramError, type NodeId } from '@engram/kernel';
+import { EngramError, isNodeId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
+import type { ListSpacesRequest, ListSpacesResponse } from '@engram/rpc';
+import { spaceSummaryOf } from '../messages/from-message.js';
+import type { Pace } from '../engine/pace.js';
+import { catalogOfList, type SpaceCatalog, type SpaceRange } from '../engine/space-catalog.js';
 import type { LocalEngine } from './request-context.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import type { SpaceList } from './operations.js';
@@ -10,18 +14,26 @@ import type { Router } from './router.js';
 /** Maximum number of concurrent requests to other nodes. */
 const askedAtOnceMax = 16;
 
+export function catalogIn({ engine, router }: { readonly engine: LocalEngine; readonly router: Router }): SpaceCatalog {
+  return engine.catalog ?? catalogOfList(engine.spaces(), (space) => router.partitionOf(space));
+}
+
 /**
  * Lists the spaces in the replicas of this node. Partitions without a replica here are reported as missing. So are
  * partitions that this node is primary of but may not act for, because another node may have accepted writes since.
  *
  * @throws EngramError `not_ready` while this node does not know the map of its cluster.
  */
-export function spacesHere(router: Router, engine: LocalEngine): SpaceList {
+export async function spacesHere(router: Router, engine: LocalEngine, range: SpaceRange): Promise<SpaceList> {
   const table = tableOf(router);
-  const spaces = engine.spaces().filter(({ space }) => router.hasReplica(router.partitionOf(space)));
+  const catalog = catalogIn({ engine, router });
+  const isHeld = table.map((_placement, partition) => router.hasReplica(partition));
+  const within = (space: SpaceId): boolean =>
+    isHeld[catalog.partitionOf(space)] !== false && range.within?.(space) !== false;
+  const spaces = await catalog.inRange({ ...range, within });
   const missing = new Missing();
   for (const [partition, { primary }] of table.entries()) {
-    if (!router.hasReplica(partition)) missing.add(partition, primary, `${engine.nodeId} has no copy of them`);
+    if (!isHeld[partition]) missing.add(partition, primary, `${engine.nodeId} has no copy of them`);
     else if (primary === engine.nodeId && !router.cluster.leads(partition))
       missing.add(partition, primary, router.whyNotLeading);
   }
@@ -33,16 +45,18 @@ export function spacesHere(router: Router, engine: LocalEngine): SpaceList {
  * answer. A node answers for all of its replicas at once, so each node is asked only once, whatever the number of
  * partitions.
  *
- * @param ask Rejects when the node does not answer within `deadlineMs`.
+ * @param ask Returns the range of one node. Rejects when the node does not answer within `deadlineMs`.
  * @throws EngramError as {@link spacesHere}
  */
 export async function everySpace(
   router: Router,
   engine: LocalEngine,
+  range: SpaceRange,
   ask: (node: NodeId, deadlineMs: number) => Promise<SpaceList>,
   budgetMs: number,
 ): Promise<SpaceList> {
   const table = tableOf(router);
+  const catalog = catalogIn({ engine, router });
   const endsAtMs = router.nowMs() + budgetMs;
   const answers = new Map<NodeId, SpaceList>();
   const failures = new Map<NodeId, string>();
@@ -62,8 +76,13 @@ export async function everySpace(
     ];
     if (unasked.length === 0) {
       // Read last, because this node may have become primary of more partitions during the requests.
-      answers.set(engine.nodeId, spacesHere(router, engine));
-      return { spaces: merged(router, routes, answers, engine.nodeId), missing: missingOf(table, routes, failures) };
+      answers.set(engine.nodeId, await spacesHere(router, engine, range));
+      const answererOf = (space: SpaceId): NodeId => {
+        const route = routes[catalog.partitionOf(space)];
+        return route?.kind === 'remote' ? route.node : engine.nodeId;
+      };
+      const spaces = await merged(answers, answererOf, range.limit ?? Infinity, catalog.pace());
+      return { spaces, missing: missingOf(table, routes, failures) };
     }
     await forEachConcurrent(askedAtOnceMax, unasked, async (node) => {
       // Half of the remaining time, so that another replica can be asked after a timeout.
@@ -97,21 +116,61 @@ function tableOf({ cluster }: Router): ClusterMap['table'] {
  * Includes every space that any replica has. Its numbers come from the node that answers for the partition, if that
  * node has the space.
  */
-function merged(
-  router: Router,
-  routes: readonly Route[],
+async function merged(
   answers: ReadonlyMap<NodeId, SpaceList>,
-  self: NodeId,
-): SpaceList['spaces'] {
-  const found = new Map<string, SpaceList['spaces'][number]>();
-  for (const [node, { spaces }] of answers) {
-    for (const summary of spaces) {
-      const route = routes[router.partitionOf(summary.space)];
-      const answerer = route?.kind === 'remote' ? route.node : self;
-      if (answerer === node || !found.has(summary.space)) found.set(summary.space, summary);
+  answererOf: (space: SpaceId) => NodeId,
+  limit: number,
+  pace: Pace,
+): Promise<SpaceList['spaces']> {
+  const lists = [...answers].map(([node, { spaces }]) => ({ node, spaces, at: 0 }));
+  const found: SpaceList['spaces'][number][] = [];
+  while (found.length < limit) {
+    let first: SpaceList['spaces'][number] | undefined;
+    for (const { spaces, at } of lists) {
+      const head = spaces[at];
+      if (head !== undefined && (first === undefined || head.space < first.space)) first = head;
     }
+    if (first === undefined) break;
+    const answerer = answererOf(first.space);
+    for (const list of lists) {
+      if (list.spaces[list.at]?.space !== first.space) continue;
+      if (list.node === answerer) first = list.spaces[list.at]!;
+      list.at++;
+    }
+    found.push(first);
+    if (pace.isDue) await pace.step();
   }
-  return [...found.values()].sort((a, b) => (a.space < b.space ? -1 : 1));
+  return found;
+}
+
+/** A longer page would hold the event loop of both nodes while it is encoded and decoded. */
+const spacesPerRequest = 1_000;
+
+/**
+ * Reads a range of the spaces of another node, page by page.
+ *
+ * @param ask Sends one request.
+ */
+export async function spacesThere(
+  { after: start, limit = Infinity, within }: SpaceRange,
+  ask: (request: ListSpacesRequest) => Promise<ListSpacesResponse>,
+): Promise<SpaceList> {
+  const spaces: SpaceList['spaces'][number][] = [];
+  for (let after = start; ; ) {
+    const page = await ask({
+      after,
+      limit: within ? spacesPerRequest : Math.min(limit - spaces.length, spacesPerRequest),
+    });
+    for (const summary of page.spaces.map(spaceSummaryOf)) if (within?.(summary.space) !== false) spaces.push(summary);
+    after = page.next;
+    if (after !== undefined && spaces.length < limit) continue;
+    const missing = page.missing.map(({ partitions, node, reason }) => ({
+      partitions,
+      node: isNodeId(node) ? node : undefined,
+      reason,
+    }));
+    return { spaces, missing };
+  }
 }
 
 function missingOf(

@@ -11,6 +11,7 @@ import type {
   RecallAnswer,
   RecallRequest,
   Resolution,
+  SpaceRange,
   StoreResult,
   WriteOptions,
 } from '../engine/index.js';
@@ -81,8 +82,8 @@ export interface MemoryOperations {
   list(space: SpaceId, request: ListRequest & ReadOptions): ListAnswer | Promise<ListAnswer>;
   /** Returns the memories that match a cue. */
   recall(request: RecallRequest & RecallOptions): RecallAnswer | Promise<RecallAnswer>;
-  /** Lists the spaces of the whole cluster. */
-  listSpaces(): SpaceList | Promise<SpaceList>;
+  /** Lists the spaces of the whole cluster, or a range of them. */
+  listSpaces(range?: SpaceRange): SpaceList | Promise<SpaceList>;
   /** Describes one space. */
   space(space: SpaceId): SpaceSummary | Promise<SpaceSummary>;
   /** Returns the topics that keep coming up in a space, the largest first. */

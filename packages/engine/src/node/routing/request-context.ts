@@ -35,7 +35,8 @@ export type LocalEngine = Pick<
   | 'decideConflict'
   | 'newMemoryId'
   | 'withoutPrimary'
->;
+> &
+  Partial<Pick<Engine, 'catalog'>>;
 
 export interface OperationsParts {
   readonly engine: LocalEngine;

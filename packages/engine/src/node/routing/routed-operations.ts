@@ -1,5 +1,5 @@
 /** The operations of one request, on any space of the cluster. */
-import { isNodeId, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
+import { type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import {
   checkFilter,
   type Conflict,
@@ -18,6 +18,7 @@ import type {
   RecallAnswer,
   RecallRequest,
   Resolution,
+  SpaceRange,
   StoreResult,
   WriteOptions,
 } from '../engine/index.js';
@@ -27,7 +28,7 @@ import { durabilityOf, memoryOf, spaceSummaryOf } from '../messages/from-message
 import { filterMessage, policyMessage } from '../messages/to-message.js';
 import type { PatternsOptions } from '../patterns/consolidator.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
-import { everySpace, spacesHere } from './every-space.js';
+import { everySpace, spacesHere, spacesThere } from './every-space.js';
 import type { ListAnswer, MemoryOperations, ReadOptions, RecallOptions, SpaceList } from './operations.js';
 import { RequestContext } from './request-context.js';
 import { patterns } from './routed-patterns.js';
@@ -110,10 +111,16 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
   }
 
   /** Asks each node at most once. A request that was forwarded, or must not be, is answered from the local replicas. */
-  async listSpaces(): Promise<SpaceList> {
+  async listSpaces(range: SpaceRange = {}): Promise<SpaceList> {
     const { engine, router } = this.parts;
-    if (!this.mayForward) return spacesHere(router, engine);
-    return everySpace(router, engine, (node, deadlineMs) => this.#spacesOf(node, deadlineMs), this.budgetMs());
+    if (!this.mayForward) return spacesHere(router, engine, range);
+    return everySpace(
+      router,
+      engine,
+      range,
+      (node, deadlineMs) => this.#spacesOf(node, range, deadlineMs),
+      this.budgetMs(),
+    );
   }
 
   space(space: SpaceId): Promise<SpaceSummary> {
@@ -198,30 +205,14 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
   }
 
   /** Lists the spaces in the replicas of another node. */
-  async #spacesOf(node: NodeId, deadlineMs: number): Promise<SpaceList> {
+  #spacesOf(node: NodeId, range: SpaceRange, deadlineMs: number): Promise<SpaceList> {
     const { requests, router } = this.parts;
     const endsAtMs = router.nowMs() + deadlineMs;
-    const spaces: SpaceSummary[] = [];
-    for (let after: string | undefined; ; ) {
-      const call = this.reading(endsAtMs - router.nowMs(), undefined, 'primary');
-      const page = await requests.forward(node, 'listSpaces', { limit: spacesPerRequest, after }, call);
-      spaces.push(...page.spaces.map(spaceSummaryOf));
-      after = page.next;
-      if (after === undefined)
-        return {
-          spaces,
-          missing: page.missing.map(({ partitions, node: of, reason }) => ({
-            partitions,
-            node: isNodeId(of) ? of : undefined,
-            reason,
-          })),
-        };
-    }
+    return spacesThere(range, (page) =>
+      requests.forward(node, 'listSpaces', page, this.reading(endsAtMs - router.nowMs(), undefined, 'primary')),
+    );
   }
 }
-
-/** The most that one request may ask for. */
-const spacesPerRequest = 10_000;
 
 function spaceOf({ memory, others }: Conflict): SpaceId {
   return (memory ?? others[0]!).space;

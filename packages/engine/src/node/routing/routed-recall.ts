@@ -1,13 +1,16 @@
 /** Routes a recall to the nodes that have its spaces, and says what the answer may lack. */
 import { EngramError, type NodeId, type SpaceId } from '@engram/kernel';
-import { checkCue, checkRecallOptions, defaultSpace, type SpaceSummary } from '@engram/memory';
+import { checkCue, checkRecallOptions, defaultSpace } from '@engram/memory';
 import type { MissingPart, RecallAnswer, RecallRequest } from '../engine/index.js';
+import { namedMissedMax } from '../engine/gather-recall.js';
+import type { SpaceCatalog } from '../engine/space-catalog.js';
 import { recallAnswerOf } from '../messages/from-message.js';
 import { recallRequestMessage } from '../messages/to-message.js';
+import { catalogIn } from './every-space.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
 import type { Consistency } from './route.js';
-import { noReplica, readMaybeStale, type RequestContext, type LocalEngine } from './request-context.js';
+import { noReplica, readMaybeStale, type RequestContext } from './request-context.js';
 
 const notHeld = 'the node that was asked has no copy of it';
 const notHeard = 'a copy was searched that has no recent report from its primary, and may lack the latest memories';
@@ -129,18 +132,17 @@ async function recallHere(
   request: RecallRequest & ReadOptions,
   asked: readonly SpaceId[] | '*',
 ): Promise<RecallAnswer> {
-  const { engine, router, recalls } = context.parts;
+  const { router, recalls } = context.parts;
   const map = router.cluster.map();
   if (map === undefined) return recallWithoutMap(context, request, asked);
+  const catalog = catalogIn(context.parts);
   const partitions =
     asked === '*' ? (request.partitions ?? [...map.table.keys()]) : asked.map((space) => router.partitionOf(space));
-  const wanted = new Set(partitions);
   const behind = await context.behind(partitions, request.timeoutMs);
   const isAbsent = (partition: number): boolean => !router.hasReplica(partition) || behind.has(partition);
-  const here = (asked === '*' ? spacesWithin(engine, request).map(({ space }) => space) : asked).filter(
-    (space) => wanted.has(router.partitionOf(space)) && !isAbsent(router.partitionOf(space)),
-  );
-  const memories = sizesHere(context);
+  const present = partitions.filter((partition) => !isAbsent(partition) && catalog.totalsOf(partition).spaces > 0);
+  const here = asked === '*' ? '*' : asked.filter((space) => !isAbsent(router.partitionOf(space)));
+  const memories = sizesHere(catalog, partitions);
   recalls.sizes.learn(
     partitions.filter((partition) => router.hasReplica(partition)),
     memories,
@@ -164,9 +166,9 @@ async function recallHere(
   }
   router.count('recall', { kind: 'local' });
   const found =
-    here.length === 0
+    (here === '*' ? present : here).length === 0
       ? nothingRecalled
-      : await recallFromEngine(context, { ...request, spaces: here }, partitions.length);
+      : await recallFromEngine(context, { ...request, spaces: here, partitions: present }, partitions.length);
   const sizes = new Map(partitions.flatMap((each) => (memories.has(each) ? [[each, memories.get(each)!]] : [])));
   const answer: RecallAnswer = request.partitions === undefined ? found : { ...found, sizes };
   return missing.length === 0 ? answer : withReducedConfidence(answer, share, missing);
@@ -205,12 +207,11 @@ async function recallFromEngine(
 }
 
 /** Numbers of memories in the local replicas, by partition. */
-function sizesHere(context: RequestContext): ReadonlyMap<number, number> {
-  const { engine, router } = context.parts;
+function sizesHere(catalog: SpaceCatalog, partitions: readonly number[]): ReadonlyMap<number, number> {
   const sizes = new Map<number, number>();
-  for (const { space, memories } of engine.spaces()) {
-    const partition = router.partitionOf(space);
-    sizes.set(partition, (sizes.get(partition) ?? 0) + memories);
+  for (const partition of partitions) {
+    const { spaces, memories } = catalog.totalsOf(partition);
+    if (spaces > 0) sizes.set(partition, memories);
   }
   return sizes;
 }
@@ -228,13 +229,16 @@ async function recallWithoutMap(
   const route = router.chooseRoute(0, 'read', 'primary');
   const staleReason = 'staleReason' in route ? route.staleReason : undefined;
   if (staleReason === undefined) return recallFromEngine(context, request, 1);
-  const summaries = spacesWithin(engine, request).filter(({ space }) => asked === '*' || asked.includes(space));
+  const catalog = catalogIn(context.parts);
+  const summaries = await catalog.inRange({
+    within: asked === '*' ? request.within : (space) => asked.includes(space),
+  });
   const spaces = asked === '*' ? summaries.map(({ space }) => space) : asked;
-  const behind = await context.behind(
-    spaces.map((space) => router.partitionOf(space)),
-    request.timeoutMs,
-  );
-  for (const space of spaces) if (behind.has(router.partitionOf(space))) throw context.behindError(space);
+  const partitionOf = (space: SpaceId): number => catalog.partitionOf(space);
+  const partitions = [...new Set(spaces.map(partitionOf))];
+  const behind = await context.behind(partitions, request.timeoutMs);
+  const late = behind.size === 0 ? undefined : spaces.find((space) => behind.has(partitionOf(space)));
+  if (late !== undefined) throw context.behindError(late);
   const answer = await readMaybeStale(
     staleReason,
     asked === '*' ? defaultSpace : (asked[0] ?? defaultSpace),
@@ -247,7 +251,9 @@ async function recallWithoutMap(
   return withReducedConfidence(
     answer,
     share,
-    summaries.map(({ space }) => ({ partition: router.partitionOf(space), space, reason: staleReason })),
+    summaries.length > namedMissedMax
+      ? partitions.map((partition) => ({ partition, reason: staleReason }))
+      : summaries.map(({ space }) => ({ partition: partitionOf(space), space, reason: staleReason })),
   );
 }
 
@@ -258,17 +264,14 @@ function markStale(
   answer: RecallAnswer,
 ): RecallAnswer {
   if (staleReason === undefined) return answer;
-  const { engine, router } = context.parts;
+  const { router } = context.parts;
   const partition = router.partitionOf(space);
   const node = router.cluster.map()?.table[partition]?.primary;
   if (staleReason === noReplica)
     return withReducedConfidence(answer, 1, [{ partition, space, node, reason: noReplica }]);
   // A replica on another node has at least the memories in its answer.
   const share = router.hasReplica(partition)
-    ? missingShare(
-        engine.spaces().find((summary) => summary.space === space)?.memories ?? 0,
-        router.cluster.entriesLacking?.(partition),
-      )
+    ? missingShare(catalogIn(context.parts).memoriesOf(space), router.cluster.entriesLacking?.(partition))
     : missingShare(answer.memories.length, undefined);
   return withReducedConfidence(answer, share, [
     {
@@ -278,10 +281,4 @@ function markStale(
       reason: `${staleReason}; a copy answered, which may lack the latest memories`,
     },
   ]);
-}
-
-/** The spaces that `*` stands for, as far as this node has a replica of them. */
-function spacesWithin(engine: LocalEngine, { spaces, within }: RecallRequest): readonly SpaceSummary[] {
-  const all = engine.spaces();
-  return spaces === '*' && within !== undefined ? all.filter(({ space }) => within(space)) : all;
 }
