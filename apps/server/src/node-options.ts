@@ -52,6 +52,7 @@ function engineOptions(config: Config, { metrics, log, tls, tracing }: NodeParts
     version,
     recallTimeoutMs: query.timeout_ms,
     checkpointEveryMs: wal.checkpoint_every_ms,
+    purgeAfterMs: memory.purge_after_ms,
     consolidateEveryMs: consolidation.interval_ms,
     partitions: config.cluster.placement.partitions,
     wal: {

@@ -74,6 +74,7 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     ...(replicated && { placement: replicated, operator: replicated }),
     backups: backup.backups,
     restores: backup.restores,
+    purges: node.purges,
     onShutdownRequested: parts.onShutdownRequested,
   });
   stack.use(http);

@@ -106,6 +106,7 @@ export function startServer(
       backups: () => backup.counters(),
       spans: () => tracing?.counts,
       models: models.status,
+      purgeOwedSeconds: () => engine.purge.owedSeconds,
       warnings: () => engine.warnings.byName(),
     });
     log.info(
@@ -137,6 +138,7 @@ export function startServer(
       ...(swimAddress !== undefined && { swimAddress }),
       isHttps: certificates.clients !== undefined,
       wantsKeys: keys?.access.isOptional === false,
+      purgeIfOwed: () => engine.purge.runIfOwed(),
       idleMs: () => performance.now() - calledAtMs,
     };
   });

@@ -14,6 +14,7 @@ import type { KeyAdmin } from '../access/key-admin.js';
 import type { Permission } from '../access/roles.js';
 import type { Membership } from '@engram/cluster/internal/membership';
 import type { Engine, MemoryOperations, OperationName } from '@engram/engine/node';
+import type { OpenedNode } from '@engram/engine/internal/open-node';
 import type { ModelStatus } from '../models/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import type { Backups, Restores } from '@engram/backup/node';
@@ -84,6 +85,7 @@ export interface RouteContext {
   /** Undefined where a test needs none. */
   readonly backups: Backups | undefined;
   readonly restores: Restores | undefined;
+  readonly purges: Pick<OpenedNode['purges'], 'run'> | undefined;
   readonly metrics: ServerMetrics;
   readonly log: FastifyBaseLogger;
   readonly limits: Required<HttpLimits>;

@@ -19,6 +19,8 @@ import * as operations from './operations/routes.js';
 import { operationSchemas } from './operations/schemas.js';
 import * as placement from './placement/routes.js';
 import { placementSchemas } from './placement/schemas.js';
+import * as purge from './purge/routes.js';
+import { purgeSchemas } from './purge/schemas.js';
 import * as recall from './recall/routes.js';
 import { recallSchemas } from './recall/schemas.js';
 import * as root from './root/routes.js';
@@ -43,6 +45,7 @@ export const resources = [
   split,
   keys,
   backups,
+  purge,
   system,
   mcp,
   root,
@@ -65,6 +68,7 @@ export const allSchemas = [
   ...splitSchemas,
   ...keySchemas,
   ...backupSchemas,
+  ...purgeSchemas,
 ];
 
 const permissions = new Map<string, RoutePermissions[string]>([

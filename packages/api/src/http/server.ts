@@ -89,6 +89,8 @@ export interface HttpServerOptions {
   /** Makes backups, and restores them. @default the routes for it answer that this node cannot */
   readonly backups?: Backups;
   readonly restores?: Restores;
+  /** @default the route answers that this node cannot purge */
+  readonly purges?: RouteContext['purges'];
   /** Every effective configuration value, without secrets. @default none */
   readonly effectiveConfig?: () => readonly PrintableValue[];
   /** Called after the answer to `POST /api/v1/shutdown` was written. */
@@ -260,6 +262,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     operator,
     backups: options.backups,
     restores: options.restores,
+    purges: options.purges,
     metrics,
     log,
     limits,

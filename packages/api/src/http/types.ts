@@ -10,6 +10,7 @@ import type * as keys from './keys/schemas.js';
 import type * as memories from './memories/schemas.js';
 import type * as operations from './operations/schemas.js';
 import type * as placement from './placement/schemas.js';
+import type * as purge from './purge/schemas.js';
 import type * as recall from './recall/schemas.js';
 import type * as spaces from './spaces/schemas.js';
 import type * as split from './split/schemas.js';
@@ -25,6 +26,7 @@ type Schemas = typeof shared &
   typeof memories &
   typeof operations &
   typeof placement &
+  typeof purge &
   typeof recall &
   typeof spaces &
   typeof split &

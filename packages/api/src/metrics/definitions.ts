@@ -138,6 +138,7 @@ export const metricDefinitions = {
     type: 'gauge',
     help: 'Memories that wait for a vector from `memory.embedder`; 0 without it.',
   },
+  engram_purge_owed_seconds: { type: 'gauge', help: 'Age of the oldest forget that is not purged; 0 if none.' },
   engram_spaces: { type: 'gauge', help: 'Spaces on this node.' },
   engram_store_bytes: {
     type: 'gauge',

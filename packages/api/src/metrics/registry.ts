@@ -62,6 +62,7 @@ export interface MetricSources {
   /** Undefined where nothing is traced. */
   readonly spans: () => SpanCounts | undefined;
   readonly models: () => readonly ModelStatus[];
+  readonly purgeOwedSeconds: () => number;
   /** The text of each warning that holds, by name. */
   readonly warnings: () => ReadonlyMap<string, string | undefined>;
 }
@@ -230,6 +231,7 @@ export class ServerMetrics {
       setCounter(this.#counters.engram_trace_spans_total, counts?.[outcome] ?? 0, { outcome });
     const embedder = this.#sources.models?.().find(({ role }) => role === 'embedder');
     gauges.engram_memories_without_vector.set(embedder?.memories_without_vector ?? 0);
+    gauges.engram_purge_owed_seconds.set(this.#sources.purgeOwedSeconds?.() ?? 0);
     for (const [name, text] of this.#sources.warnings?.() ?? [])
       gauges.engram_warning.set({ name }, text === undefined ? 0 : 1);
     if (pendingStores) gauges.engram_store_pending_operations.set(pendingStores());

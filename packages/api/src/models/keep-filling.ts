@@ -1,13 +1,15 @@
 /** Runs a `VectorFiller` in the background of a node. */
 import type { Embedder } from '@engram/embedder';
 import { every, type EngramError, type Log } from '@engram/kernel';
-import { backgroundClock } from '@engram/kernel/node';
+import { backgroundClock, removePath } from '@engram/kernel/node';
 import type { LateModel } from './late-model.js';
 import { VectorFiller, type VectorFillerOptions } from './vector-filler.js';
 
 export interface Filling {
   /** Why memories stay without a vector. */
   warnings(): readonly string[];
+  /** Takes the vectors of forgotten memories off the disk. */
+  purge(): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -48,6 +50,14 @@ export async function keepFilling(
       return [
         `${count === 1 ? 'one space has' : `${count} spaces have`} vectors of another model with the same length: memories without a vector get none there. Go back to that model, or copy with \`engram reembed\``,
       ];
+    },
+    async purge() {
+      for (let busy = running; filler === undefined && busy !== undefined; busy = running) await busy;
+      if (filler !== undefined) return filler.purge(fill);
+      // Without the model, nobody can tell which vectors are still needed.
+      const removed = removePath(options.file, { force: true });
+      running = removed.catch(() => undefined).finally(() => (running = undefined));
+      return removed;
     },
     async stop() {
       isStopped = true;

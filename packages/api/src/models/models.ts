@@ -30,7 +30,7 @@ export interface Models {
   close(): Promise<void>;
 }
 
-type Node = Pick<Engine, 'dataDirectory' | 'lateVectors'>;
+type Node = Pick<Engine, 'dataDirectory' | 'lateVectors' | 'purge'>;
 
 /** Keys of the table `memory` of the configuration. */
 interface Settings {
@@ -91,6 +91,7 @@ export async function openModels(
       filling = await keepFilling(embedder, { vectors: node.lateVectors, model: settings.embedder!, file, leads }, log);
     // Nobody would remove the vectors of forgotten memories from it.
     else await removePath(file, { force: true });
+    node.purge.include(async () => filling?.purge());
     const reranker = await begin('reranker', 0, (of) => [of.isKnownReranker, of.openReranker]);
     const { reranker_timeout_ms: timeoutMs, reranker_hits: hits } = settings;
     return {

@@ -15,7 +15,7 @@ export interface Entry {
   readonly vector: Float32Array;
 }
 
-/** Only `release` and `read` may be called while another call runs. */
+/** Only `release`, `read`, `sync` and `watchErasure` may be called while another call runs. */
 export class VectorFile {
   readonly #handle: FileHandle;
   readonly #slotBytes: number;
@@ -23,6 +23,9 @@ export class VectorFile {
   #free: number[] = [];
   /** Not in use, but not erased yet. */
   #released: number[] = [];
+  /** How many calls of `release` there were, and how many of them `erase` has carried out. */
+  #releases = 0;
+  #erasures = 0;
 
   /** Creates the file if there is none. `keys` or `clear` must be called before the first `take`. */
   static async open(path: string, dimension: number): Promise<VectorFile> {
@@ -47,7 +50,8 @@ export class VectorFile {
         const bytes = all.subarray(at * size, (at + 1) * size);
         const key = bytes.toString('base64', 0, keyBytes);
         if (isIntact(bytes) && !slots.has(key)) slots.set(key, first + at);
-        else (bytes.equals(empty) ? this.#free : this.#released).push(first + at);
+        else if (bytes.equals(empty)) this.#free.push(first + at);
+        else this.release(first + at);
       }
     }
     return slots;
@@ -78,6 +82,17 @@ export class VectorFile {
   /** The next `erase` erases the slot. */
   release(slot: number): void {
     this.#released.push(slot);
+    this.#releases++;
+  }
+
+  /** The result says whether the slots that are released by now have been erased. */
+  watchErasure(): () => boolean {
+    const releases = this.#releases;
+    return () => this.#erasures >= releases;
+  }
+
+  sync(): Promise<void> {
+    return this.#handle.datasync();
   }
 
   /** Overwrites the released slots with zeros, and cuts off those at the end of the file. */
@@ -85,6 +100,7 @@ export class VectorFile {
     if (this.#released.length === 0) return;
     const slots = this.#released.sort((a, b) => b - a);
     this.#released = [];
+    const releases = this.#releases;
     let done = 0;
     try {
       let last = 0;
@@ -98,6 +114,7 @@ export class VectorFile {
         this.#free.push(...slots.slice(done, done + count));
         done += count;
       }
+      this.#erasures = releases;
     } finally {
       this.#released = this.#released.concat(slots.slice(done));
     }
@@ -105,7 +122,7 @@ export class VectorFile {
 
   async clear(): Promise<void> {
     await this.#handle.truncate(0);
-    [this.#end, this.#free, this.#released] = [0, [], []];
+    [this.#end, this.#free, this.#released, this.#erasures] = [0, [], [], this.#releases];
   }
 
   close(): Promise<void> {

@@ -81,6 +81,22 @@ export class VectorFiller {
     if (failures.length > 0) throw failures[0];
   }
 
+  /**
+   * Resolves when the vectors of the memories that are gone by now are off the disk. Only `fill` erases them.
+   *
+   * @param fill Starts a call of `fill` unless one is running.
+   * @throws Error if that takes more than ten seconds
+   */
+  async purge(fill: () => void): Promise<void> {
+    const isErased = this.#file.watchErasure();
+    for (let tries = 0; !isErased(); tries++) {
+      if (tries === 100 || this.#stopping.signal.aborted) throw new Error(`${this.#options.file} is not erased yet`);
+      fill();
+      await sleep(systemClock, 100, this.#stopping.signal);
+    }
+    await this.#file.sync();
+  }
+
   /** A call of `fill` ends after its present text. */
   stop(): void {
     this.#stopping.abort();

@@ -11,6 +11,7 @@ const commands = [
   'list',
   'history',
   'forget',
+  'purge',
   'spaces',
   'mcp',
   'setup',

@@ -26,6 +26,7 @@ import { membersCommand } from './members.js';
 import { recallCommand } from './recall.js';
 import { pageCommand } from './page.js';
 import { patternsCommand } from './patterns.js';
+import { purgeCommand } from './purge.js';
 import { reembedCommand } from './reembed.js';
 import { remindCommand } from './remind.js';
 import { restoreCommand } from './restore.js';
@@ -82,6 +83,7 @@ export function buildProgram(cli: Cli, host: Host, exit: (code: number) => void)
   listCommand(program, cli, exit);
   historyCommand(program, cli);
   forgetCommand(program, cli, exit);
+  purgeCommand(program, cli, exit);
   spacesCommand(program, cli, exit);
   mcpCommand(program, cli);
   setupCommand(program, cli);

@@ -90,9 +90,17 @@ export async function runServer(
     server = await startServer(loaded, log);
     print(cli.stdout, renderBanner(server, localShell(), cli.programFile));
     const started = server;
+    let stoppingIdle: Promise<void> | undefined;
+    // Such a node may never run until a purge is due. It goes on serving meanwhile, and stays if it is called.
+    const stopIfIdle = async (): Promise<void> => {
+      if (started.idleMs() >= stopWhenIdleMs) await started.purgeIfOwed?.();
+      if (started.idleMs() >= stopWhenIdleMs) await started.close('nobody calls');
+    };
     idle = setInterval(
       () => {
-        if (started.idleMs() >= stopWhenIdleMs) void started.close('nobody calls').catch(crash);
+        stoppingIdle ??= stopIfIdle()
+          .catch(crash)
+          .finally(() => (stoppingIdle = undefined));
       },
       Math.min(stopWhenIdleMs / 4, 60_000),
     );

@@ -21,6 +21,8 @@ export interface RunningServer {
   close(reason: string): Promise<void>;
   /** Milliseconds since the last request over HTTP, or since the start. */
   idleMs(): number;
+  /** Purges the disk of this node if anything was forgotten. Never rejects. */
+  purgeIfOwed?(): Promise<void>;
   /** Settles once the server has stopped, for any reason. */
   readonly closed: Promise<void>;
 }

@@ -171,6 +171,12 @@ const memory = z.object({
     description:
       'Maximum memories on this node. Beyond it, stores fail with `capacity_exhausted`; recall and forget still work.',
   }),
+  purge_after_ms: duration({
+    default: '24h',
+    minMs: 1_000,
+    maxMs: 365 * 86_400_000,
+    description: 'Time from a forget until the node purges its disk, which rewrites the store.',
+  }),
   flush_every_ms: duration({
     default: '200ms',
     minMs: 1,

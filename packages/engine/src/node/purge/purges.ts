@@ -46,7 +46,7 @@ export class Purges {
    *
    * @throws EngramError `shutting_down`
    */
-  async run(waitMs: number, given?: string, signal?: AbortSignal): Promise<PurgeReport> {
+  async run(waitMs: number, given?: string): Promise<PurgeReport> {
     const { clock, random } = this.#parts;
     const id = given ?? Buffer.from(random.bytes(12)).toString('hex');
     const endsAtMs = nowMs(clock) + waitMs;
@@ -55,8 +55,8 @@ export class Purges {
       // A node that has answered first may have got a replica from one that answered last.
       if (report.state === 'done') report = await this.#round(id);
       if (this.#closing.signal.aborted) throw new EngramError('shutting_down', 'This node is shutting down.');
-      if (report.state !== 'running' || nowMs(clock) + roundMs > endsAtMs || signal?.aborted === true) return report;
-      await sleep(clock, roundMs, this.#closing.signal);
+      if (report.state !== 'running' || nowMs(clock) >= endsAtMs) return report;
+      await sleep(clock, Math.min(roundMs, endsAtMs - nowMs(clock)), this.#closing.signal);
     }
   }
 
