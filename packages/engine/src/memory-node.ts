@@ -45,7 +45,7 @@ import {
   type RoutedEngine,
   type SpaceList,
 } from './node/index.js';
-import { openNode, type OpenedNode } from './node/open-node.js';
+import { machineRam, openNode, type OpenedNode } from './node/open-node.js';
 import type { PurgeReport } from './node/purge/purge-report.js';
 
 /** Options of `openMemoryNode`. Only `id` and `dataDirectory` are required. */
@@ -54,6 +54,12 @@ export interface MemoryNodeOptions extends ClusterNodeOptions {
   readonly maxMemories?: number;
   /** The most spaces on this node. @default 100000 */
   readonly maxSpaces?: number;
+  /**
+   * The RAM that the whole process may use, or `Infinity` for what its cgroup, rlimits and machine allow. At 80 % of the least of
+   * these, or of the heap limit, the node refuses to store; at 90 % it drops recall indexes. Near them it collects garbage.
+   * @default the node does not watch the RAM, since it cannot tell its own share from that of the program
+   */
+  readonly maxRamBytes?: number;
 }
 
 /** How long a call may take. */
@@ -156,9 +162,11 @@ export interface PurgesCluster {
  *   Nothing stays open then.
  */
 export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNode & PurgesCluster & ListsMembers> {
-  const { maxMemories, maxSpaces, ...cluster } = options ?? {};
-  const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces });
-  const host = machineHost();
+  const { maxMemories, maxSpaces, maxRamBytes, ...cluster } = options ?? {};
+  const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
+  if (maxRamBytes !== undefined && !(typeof maxRamBytes === 'number' && maxRamBytes >= 2 ** 27))
+    throw new OptionsError('maxRamBytes', 'must be at least 134217728 (128 MiB), or Infinity');
+  const host = { ...machineHost(), ram: maxRamBytes === undefined ? undefined : machineRam(maxRamBytes) };
   return CloseStack.opening(async (stack) => {
     const node = await openNode(host, {
       engine: {

@@ -138,7 +138,11 @@ export class EngramProcess {
       commitMs: () => 2 * syncMs(),
       isFull: () => machine.diskIsFull,
     });
-    this.#serving = await this.serve({ ...host, simulated: { directory, database } }, machine, log);
+    this.#serving = await this.serve(
+      { ...host, ram: machine.ram?.hostOf(this.#env), simulated: { directory, database } },
+      machine,
+      log,
+    );
     this.node = this.#serving.node;
     machine.startFailure = undefined;
     machine.opener = this;

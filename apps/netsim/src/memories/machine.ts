@@ -3,6 +3,7 @@ import { SimulatedMachine } from '@engram/cluster/internal/simulation';
 import type { SimEnv, SimWorld } from '@engram/kernel/sim';
 import { SimulatedTables } from '@engram/memory/testing';
 import { EngramProcess } from './engram-process.js';
+import type { SimulatedRam } from './simulated-ram.js';
 
 export interface ClusterSettings {
   readonly partitions: number;
@@ -22,6 +23,8 @@ export class Machine extends SimulatedMachine<EngramProcess> {
   /** The latest process that opened this disk, alive or dead. The entries that it had applied are durable here. */
   opener: EngramProcess | undefined;
   hasLostDisk = false;
+  /** Its RAM from the next start on. Undefined for as much as a process wants. */
+  ram: SimulatedRam | undefined;
   /** Why the last process could not start. */
   startFailure: string | undefined;
 

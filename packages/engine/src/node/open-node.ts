@@ -25,12 +25,18 @@ import { PatternExchange } from './patterns/pattern-exchange.js';
 import { HeardListings } from './provisional/heard-listings.js';
 import { openPurges } from './purge/open-purges.js';
 import type { Purges } from './purge/purges.js';
+import { RamGuard, type RamHost } from './ram/ram-guard.js';
 import { PeerRequests } from './requests/index.js';
 import { clusterViewOf, RoutedEngine, type RoutedEngineOptions } from './routing/index.js';
 import { stopServing, type Serving } from './stop-serving.js';
 
+export { machineRam } from './ram/machine-ram.js';
+export type { RamGuard, RamHost, RamStatus } from './ram/ram-guard.js';
+
 /** Everything that a node uses of its machine. */
 export interface NodeHost extends Host {
+  /** Absent if the node is not to watch its RAM. */
+  readonly ram?: RamHost | undefined;
   /** On a simulated machine, the engine takes its time and its files from the host as well. */
   readonly simulated?: { readonly directory: DataDirectory; readonly database: StoreDatabase };
 }
@@ -53,6 +59,8 @@ export interface OpenNodeOptions {
 
 export interface OpenedNode {
   readonly engine: Engine;
+  /** Undefined if the host has no readings of its RAM. */
+  readonly ram?: RamGuard | undefined;
   readonly membership: MembershipLifecycle;
   readonly purges: Purges;
   /** The following four are undefined for a node that runs alone. */
@@ -79,9 +87,10 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     stack.use(settings?.membership.tls);
     // The port for other nodes closes after the engine, which completes its writes first.
     const afterEngine = stack.use(new CloseStack());
+    const ram = host.ram && new RamGuard(host.ram, host.clock, options.engine.log);
     const engine = stack.use(
       await openEngine({
-        ...engineOn(host, options.engine),
+        ...engineOn(host, { ...options.engine, memory: { ...options.engine.memory, ...(ram && { ram }) } }),
         ...(settings && {
           commitLog: async (parts) => {
             const observer = replicationReports(reports, (type, detail) => membership?.recordEvent(type, detail));
@@ -91,6 +100,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
         }),
       }),
     );
+    stack.use(ram)?.start(engine.warnings, opening?.driver);
     const close = (): Promise<void> => stack.close();
 
     if (!settings || !opening) {
@@ -100,6 +110,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       membership = new SingleNodeMembership(engine.nodeId, host.wallClockMs());
       return {
         engine,
+        ram,
         membership,
         purges: stack.use(openPurges(engine, undefined, host)),
         cluster: undefined,
@@ -160,7 +171,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       clock: host.clock,
     });
     const purges = stack.use(openPurges(engine, driver, host));
-    return { engine, membership, purges, cluster, replicated: driver, requests, routed, close };
+    return { engine, ram, membership, purges, cluster, replicated: driver, requests, routed, close };
   });
 }
 

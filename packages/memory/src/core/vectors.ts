@@ -5,13 +5,15 @@ import { VectorPage } from './vector-page.js';
 
 /** Components of the first page when it is full: 1 MiB, or one vector if that is larger. */
 const firstPageComponents = 2 ** 18;
+/** No page is more than 2^4 times as large as the first: a data rlimit counts a page as a whole, used or not. */
+const doublingsMax = 4;
 const noSlot = -1;
 const noOrdinal = -1;
 
 /**
  * The vectors of one space, all of one dimension. Each is scaled to length 1 when it is added, so the cosine is a dot
  * product. The first page grows to 1 MiB by doubling from a single vector. Each further page is as large as all before
- * it, so there are few, and growing never copies more than half a MiB. The system provides memory for the part of a page
+ * it, up to 16 MiB, and growing never copies more than half a MiB. The system provides memory for the part of a page
  * that is in use. Freed slots are reused.
  */
 export class Vectors {
@@ -113,10 +115,12 @@ export class Vectors {
   }
 
   #pageNumber(slot: number): number {
-    return 32 - Math.clz32(Math.floor(slot / this.#firstPageSlots));
+    const firstPages = Math.floor(slot / this.#firstPageSlots);
+    return firstPages < 2 ** doublingsMax ? 32 - Math.clz32(firstPages) : doublingsMax + (firstPages >> doublingsMax);
   }
 
   #firstSlot(page: number): number {
+    if (page > doublingsMax) return this.#firstPageSlots * 2 ** doublingsMax * (page - doublingsMax);
     return page === 0 ? 0 : this.#firstPageSlots * 2 ** (page - 1);
   }
 
@@ -125,7 +129,9 @@ export class Vectors {
     const page = this.#pages[number];
     if (page !== undefined && place < page.places) return page;
     const places =
-      number === 0 ? Math.min(this.#firstPageSlots, Math.max(1, 2 * (page?.places ?? 0))) : this.#firstSlot(number);
+      number === 0
+        ? Math.min(this.#firstPageSlots, Math.max(1, 2 * (page?.places ?? 0)))
+        : this.#firstSlot(number + 1) - this.#firstSlot(number);
     const bigger = new VectorPage(places, dimension);
     if (page !== undefined) bigger.components.set(page.components);
     return (this.#pages[number] = bigger);

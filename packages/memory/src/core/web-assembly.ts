@@ -26,7 +26,7 @@ export interface WasmInstance {
 export function wasmModule(definition: WasmFunction): (bytes: number) => WasmInstance | undefined {
   let compiled: object | undefined;
   return (bytes) => {
-    if (memories === memoriesMax) return undefined;
+    if (memories >= memoriesMax) return undefined;
     try {
       compiled ??= new WebAssembly.Module(assemble(definition));
       const memory = new WebAssembly.Memory({ initial: Math.ceil(bytes / wasmPageBytes) });
@@ -42,10 +42,15 @@ export function wasmModule(definition: WasmFunction): (bytes: number) => WasmIns
 
 const wasmPageBytes = 65_536;
 /** Each memory reserves 10 GiB of address space, whatever its size. A process has 128 TiB. */
-const memoriesMax = 4_096;
+let memoriesMax = 4_096;
 let memories = 0;
 // oxlint-disable-next-line core/no-restricted-globals -- decides only where results are computed, never what they are
 const released = new FinalizationRegistry(() => memories--);
+
+/** For a process with little address space: from now on, the same results are computed in JavaScript. @internal */
+export function avoidWebAssembly(): void {
+  memoriesMax = 0;
+}
 
 /** The part of the global object that is used here; the library `ES2023` does not declare it. */
 declare const WebAssembly: {

@@ -13,6 +13,8 @@ export interface RecallIndexes {
   readonly missing: number;
   /** A measure of what the store holds, in the order of the RAM that it needs. */
   readonly dataBytes: number;
+  /** Why the store takes no new memories for lack of RAM. Undefined if it does. */
+  readonly fullReason: string | undefined;
   /** Whether a space can be recalled. True for an unknown one. */
   has(space: SpaceId): boolean;
   /** The estimated size of all indexes. Walks over all spaces. */
@@ -33,9 +35,11 @@ export interface RamKeeper {
   readonly limitBytes: number;
   /** While it is true, `checkCapacity` throws `refusal()` for new memories and spaces. */
   readonly isFull: boolean;
+  /** Describes the lack of RAM, if there is one. */
+  readonly shortage?: string | undefined;
   /** The error for what does not fit. */
   refusal(): EngramError;
-  /** Called whenever the store has grown by a few hundred kilobytes, also while it opens. It may drop indexes. */
+  /** Called when the store begins to open, and whenever it has grown by a few hundred kilobytes. It may drop indexes. */
   grown(indexes: RecallIndexes): void;
 }
 
@@ -67,6 +71,11 @@ export class StoreIndexes implements RecallIndexes {
     this.#source = source;
     this.#keeper = keeper;
     this.#clock = clock;
+    keeper?.grown(this);
+  }
+
+  get fullReason(): string | undefined {
+    return this.#keeper?.isFull === true ? this.#keeper.shortage : undefined;
   }
 
   get missing(): number {

@@ -12,6 +12,8 @@ const longExplainedText = 16_384;
 /** If more spaces than this are missing, an answer names only their partitions. */
 export const namedMissedMax = 1_024;
 
+const notInRam = 'its recall index does not fit into the RAM of this node';
+
 /** What to recall, and from which spaces. */
 export interface RecallRequest {
   readonly spaces: readonly SpaceId[] | '*';
@@ -139,7 +141,10 @@ export async function gatherRecall(
   const damaged = store.damaged() === 0 ? [] : spaces.filter((space) => store.damaged(space) > 0);
   const vectorFits = cue.embedding !== undefined && (await hasDimension(store, spaces, cue.embedding.length, pace));
   const partitionOf = (space: SpaceId): number => store.spaceDirectory!.partitionOf(space);
-  const reason = `not asked within ${timeoutMs} ms`;
+  const reasons = missed.map((space) =>
+    store.indexes?.has(space) === false ? notInRam : `not asked within ${timeoutMs} ms`,
+  );
+  const reason = [...new Set(reasons)].join(', or ');
   const late: MissingPart[] =
     missed.length <= namedMissedMax
       ? missed.map((space) => ({ space, partition: partitionOf(space), reason }))

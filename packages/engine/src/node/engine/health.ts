@@ -1,10 +1,11 @@
+import { isOutOfMemory } from '@engram/kernel/node';
 import type { StoreStatus } from '@engram/memory';
 import type { LogStatus } from '@engram/replication';
 import type { EngineHealth } from './engine-types.js';
 
 /**
- * A `failed` node acknowledges no writes until a restart. A `degraded` node refuses them until the disk has room
- * again. Both serve reads.
+ * A `failed` node acknowledges no writes until a restart. A `degraded` node refuses them until the disk or the RAM
+ * has room again. Both serve reads.
  */
 export function healthOf(
   log: LogStatus,
@@ -12,21 +13,21 @@ export function healthOf(
   failure: string | undefined,
   held?: string,
   damaged = 0,
+  fullRam?: string,
 ): EngineHealth {
   const failed = [
     ...(failure === undefined ? [] : [failure]),
     ...(log.state === 'failed'
-      ? [`the write-ahead log failed: ${log.reason ?? 'unknown reason'}; restart the node once the disk is sound`]
+      ? [`the write-ahead log failed: ${log.reason ?? 'unknown reason'}; ${restartAfter(log.reason)}`]
       : []),
     ...(store.state === 'failed'
-      ? [
-          `the store failed: ${store.reason}; acknowledged writes are safe in the log, restart the node once the disk is sound`,
-        ]
+      ? [`the store failed: ${store.reason}; acknowledged writes are safe in the log, ${restartAfter(store.reason)}`]
       : []),
   ];
   if (failed.length > 0) return { status: 'failed', reasons: failed };
   const degraded = [
     ...(held === undefined ? [] : [held]),
+    ...(fullRam === undefined ? [] : [fullRam]),
     ...(log.state === 'full' ? [`${log.reason ?? 'the disk is full'}; writes resume when space returns`] : []),
     ...(store.state === 'stalled'
       ? [`the store cannot commit: ${store.reason}; acknowledged writes are safe in the log`]
@@ -35,4 +36,8 @@ export function healthOf(
   if (damaged > 0)
     degraded.push(`${damaged} memories are damaged on this disk; they are replaced if another copy has them`);
   return { status: degraded.length > 0 ? 'degraded' : 'healthy', reasons: degraded };
+}
+
+function restartAfter(message: string | undefined): string {
+  return `restart the node ${isOutOfMemory({ message }) ? 'with more RAM' : 'once the disk is sound'}`;
 }

@@ -46,6 +46,14 @@ export class WriteAdmission {
   }
 
   health(): EngineHealth {
-    return healthOf(this.#log.status(), this.#store.status(), this.#failure, this.#blocked(), this.#store.damaged());
+    const store = this.#store;
+    return healthOf(
+      this.#log.status(),
+      store.status(),
+      this.#failure,
+      this.#blocked(),
+      store.damaged(),
+      store.indexes?.fullReason,
+    );
   }
 }

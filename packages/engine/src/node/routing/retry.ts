@@ -84,6 +84,8 @@ export function mayAskAnother(error: unknown): boolean {
       error.code === 'shutting_down' ||
       error.code === 'not_ready' ||
       error.code === 'overloaded' ||
-      error.code === 'copy_behind')
+      error.code === 'copy_behind' ||
+      // The recall index of the space does not fit into the RAM of that node.
+      (error.code === 'capacity_exhausted' && error.details['resource'] === 'ram' && 'space' in error.details))
   );
 }

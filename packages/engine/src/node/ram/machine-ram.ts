@@ -1,0 +1,96 @@
+/** The RAM of this process, on any operating system. */
+import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { avoidWebAssembly } from '@engram/memory/core';
+import type { RamReading } from '../../core/ram/ram-budget.js';
+import type { RamHost } from './ram-guard.js';
+import {
+  cgroupLimit,
+  limitIn,
+  processUsage,
+  readingsOf,
+  resourceLimits,
+  type ProcessLimits,
+  type ProcessUsage,
+  type ReadText,
+} from './ram-limits.js';
+
+const MiB = 2 ** 20;
+/** The limit of a container can change while it runs. */
+const limitsLastMs = 10_000;
+/** Code, stacks and buffers of native libraries, which V8 does not count. */
+const outsideV8Bytes = 64 * MiB;
+/** A collection stops the process. With a larger live heap it would take long enough to cost a lease. */
+const collectedHeapBytesMax = 512 * MiB;
+
+/**
+ * Measures this process against the least of its cgroup, its rlimits, the physical RAM and `configuredBytes`, and its heap
+ * against the limit of V8.
+ *
+ * @param read A test can pass its own files.
+ */
+export function machineRam(configuredBytes = Infinity, read: ReadText = readText): RamHost {
+  let limits: ProcessLimits;
+  let limitsAtMs = -Infinity;
+  const readings = (): RamReading[] => {
+    if (performance.now() - limitsAtMs >= limitsLastMs) {
+      const cgroup = Math.min(cgroupLimit(read), limitIn(process.constrainedMemory()));
+      limits = { configured: configuredBytes, cgroup, physical: limitIn(totalmem()), ...resourceLimits(read) };
+      limitsAtMs = performance.now();
+    }
+    return readingsOf(limits, processUsage(read) ?? estimatedUsage());
+  };
+  if (resourceLimits(read).address_rlimit < Infinity) avoidWebAssembly();
+  return {
+    limitBytes: Math.min(...readings().map(({ limitBytes }) => limitBytes)),
+    read: () => [...readings(), heapReading()],
+    collectGarbage,
+  };
+}
+
+function readText(path: string): string | undefined {
+  if (process.platform !== 'linux') return undefined;
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return undefined;
+  }
+}
+
+/** The resident size includes the pages of the store that were read, which the system can take back. */
+function estimatedUsage(): ProcessUsage {
+  const { rss, heapTotal, external } = process.memoryUsage();
+  const anonymous = Math.min(rss, heapTotal + external + outsideV8Bytes);
+  return { anonymous, data: anonymous, addressSpace: anonymous };
+}
+
+/** V8 aborts when the old generation is full. Its reported limit includes the young one. */
+function heapReading(): RamReading {
+  const old = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'));
+  const usedBytes = old.reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);
+  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
+  const named = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  const whole = getHeapStatistics().heap_size_limit;
+  return { kind: 'heap', usedBytes, limitBytes: Math.min(limitIn(Number(named) * MiB), whole) };
+}
+
+type Collect = (options?: { readonly type: 'minor' }) => void;
+let liveHeapBytes = 0;
+let collect = (globalThis as { gc?: Collect }).gc;
+
+/** V8 knows nothing of most limits, and lets garbage grow to several times the live heap. */
+function collectGarbage(): void {
+  liveHeapBytes = Math.min(liveHeapBytes, getHeapStatistics().used_heap_size);
+  if (liveHeapBytes > collectedHeapBytesMax) return;
+  if (collect === undefined) {
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('gc') as Collect;
+    setFlagsFromString('--no-expose-gc');
+  }
+  collect();
+  // Array buffers are freed by another thread, for which the next collection waits.
+  collect({ type: 'minor' });
+  liveHeapBytes = getHeapStatistics().used_heap_size;
+}
