@@ -1,6 +1,6 @@
 import { answerRange, reconcileRanges, type RangeAnswer, type RangeRequest } from '@engram/gossip/ranges';
 import { EngramError, every, plusMs, type Clock, type Instant, type NodeId } from '@engram/kernel';
-import type { ClusterMap } from '@engram/placement';
+import { replicasOf, type ClusterMap } from '@engram/placement';
 import type { Position, SessionToken } from '@engram/replication/core';
 import type { CallHandler, CallResult, CallSender } from '@engram/rpc';
 import type { PeerLog } from './transport/peer-links.js';
@@ -53,7 +53,7 @@ export interface ComparisonReport {
   readonly different: readonly { readonly partition: number; readonly node: NodeId }[];
   /** Partitions that this node is the acting primary of. Nobody compares the replicas of one that has none. */
   readonly leading: number;
-  /** Replicas that were not compared yet since their node or this one was away. */
+  /** Replicas that were not compared yet since their node or this one was away, and 1 while this node verifies its disk. */
   readonly waiting: number;
   /** Nodes whose replicas could not be compared the last time, although the nodes are alive. */
   readonly failing: readonly NodeId[];
@@ -111,6 +111,8 @@ export class ReplicaComparer implements Primaries {
   #atRest: { readonly map: ClusterMap | undefined; readonly logEnd: number; readonly until: Instant } | undefined;
   #stats = { rounds: 0, bytes: 0, equal: 0, repaired: 0 };
   #round: Promise<void> | undefined;
+  /** Set while this node reads its disk for a full comparison. */
+  #verifying: Promise<void> | undefined;
   #closed = false;
 
   constructor(parts: ComparerParts) {
@@ -129,7 +131,13 @@ export class ReplicaComparer implements Primaries {
     const leading = (map()?.table ?? []).filter(
       ({ primary }, partition) => primary === self && leads(partition),
     ).length;
-    return { ...this.#stats, different, leading, waiting: waiting.length, failing };
+    return {
+      ...this.#stats,
+      different,
+      leading,
+      waiting: waiting.length + Number(this.#verifying !== undefined),
+      failing,
+    };
   }
 
   /** The reports of all nodes. Undefined for those that do not answer. @param again Compares everything again first. */
@@ -177,6 +185,7 @@ export class ReplicaComparer implements Primaries {
 
   #reported(again: boolean): ComparisonReport {
     if (again) {
+      this.#verifying ??= this.#parts.contents.verify?.().finally(() => (this.#verifying = undefined));
       this.#equal.clear();
       this.#atRest = undefined;
       this.#compareSoon();
@@ -197,6 +206,24 @@ export class ReplicaComparer implements Primaries {
     this.#closed = true;
     this.#stop();
     await this.#round;
+  }
+
+  // ── Records that are damaged here ────────────────────────────────────────────────────────────────────────────────
+
+  async fetch(partition: number, all: readonly string[], take: (part: Uint8Array) => number): Promise<void> {
+    const { self, map, isAlive } = this.#parts;
+    const placement = map()?.table[partition];
+    const peers = placement ? replicasOf(placement).filter((node) => node !== self && isAlive(node)) : [];
+    for (const keys of inParts(all)) {
+      let lacking = keys.length;
+      // All are asked at once, so that one that hangs delays no read. A node of 38f1757c answers only its primary.
+      const answers = peers.map(async (peer) => {
+        const taken = take(await this.#call(peer, methods.read, jsonOf({ partition, keys })));
+        this.#stats.repaired += taken;
+        if ((lacking -= taken) > 0) throw new EngramError('unavailable', `Node ${peer} lacks some of the records.`);
+      });
+      await Promise.any(answers).catch(() => undefined);
+    }
   }
 
   // ── Primary ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -377,7 +404,7 @@ export class ReplicaComparer implements Primaries {
       return jsonOf((asked as readonly Candidate[]).map((candidate) => this.#isEqual(candidate, from)));
     if (method === methods.read) {
       const { partition, keys } = asked as { partition: number; keys: readonly string[] };
-      this.#checkPrimary(partition, from);
+      this.#checkReplicas(partition, from);
       return Buffer.from(contents.read(partition, keys.slice(0, recordsAtOnce)));
     }
     return jsonOf(await this.#compareRange(asked as RecordsRequest, from));
@@ -400,6 +427,12 @@ export class ReplicaComparer implements Primaries {
     if (!(await this.#parts.awaitPosition(token, applyMs)))
       throw new EngramError('unavailable', `The replica of partition ${partition} is behind.`);
     return answerRange((after, limit) => this.#parts.contents.fingerprints(partition, after, limit), range);
+  }
+
+  #checkReplicas(partition: number, from: NodeId): void {
+    const placement = this.#parts.map()?.table[partition];
+    if (!placement || ![from, this.#parts.self].every((node) => replicasOf(placement).includes(node)))
+      throw new EngramError('precondition_failed', `Node ${from} and this one do not share partition ${partition}.`);
   }
 
   #checkPrimary(partition: number, from: NodeId): void {

@@ -15,6 +15,8 @@ export interface ReplicaContents {
   read(partition: number, keys: readonly string[]): Uint8Array;
   /** Appends the records of such a part to the log. Called on a primary that lacks them. */
   append(partition: number, part: Uint8Array): Promise<void>;
+  /** Reads all records from the disk, so that the digests show which are damaged. Never rejects. @default none can be */
+  verify?(): Promise<void>;
 }
 
 /** The primaries of the partitions, for records that were accepted while their primary could not be reached. */
@@ -32,6 +34,13 @@ export interface Primaries {
    * @throws EngramError when they may not be in the log. Calling it again does no harm.
    */
   append(partition: number, part: Uint8Array): Promise<void>;
+  /**
+   * Asks the other replicas for records that are damaged here. Resolves once all are taken or every replica has had its
+   * turn, and never rejects.
+   *
+   * @param take Receives each answer as a part of a snapshot, and returns how many of its records it has taken.
+   */
+  fetch?(partition: number, keys: readonly string[], take: (part: Uint8Array) => number): Promise<void>;
 }
 
 /** The digest of a partition at an entry of its log. */

@@ -9,6 +9,7 @@ import type { Lsn, ReadEntry, WriteAheadLog } from '@engram/replication';
 import { readPayload } from '@engram/replication/core';
 import { encodeChunk } from '../engine/snapshot-chunk.js';
 import type { AcknowledgementGate } from './acknowledgement-gate.js';
+import { LeftOut, type Damage } from './left-out.js';
 import { encodeLogChunk, type BackedUpEntry } from './log-chunk.js';
 
 /** What a `BackupSource` reads and calls. */
@@ -16,6 +17,8 @@ export interface BackupSourceParts {
   readonly store: Pick<MemoryStore, 'snapshotParts' | 'spaces'>;
   readonly log: Pick<WriteAheadLog, 'read' | 'status'>;
   readonly gate: AcknowledgementGate;
+  /** How memories that are damaged on the disk get into the backup. @default they do not */
+  readonly damage?: Damage;
   readonly clock: Clock;
   /** Number of partitions. */
   readonly partitions: number;
@@ -79,6 +82,7 @@ interface Scan {
   spacesRead: number;
   readonly positions: readonly PartitionPosition[];
   readonly parts: Iterator<readonly Operation[], void>;
+  readonly leftOut: LeftOut | undefined;
 }
 
 interface Lease {
@@ -180,12 +184,13 @@ export class BackupSource {
    */
   scan(backup: string, partitions: readonly number[], bytesMax: number): readonly PartitionPosition[] {
     const lease = this.#renewed(backup);
-    const { store, leads, partitionOf } = this.#parts;
+    const { store, leads, partitionOf, damage } = this.#parts;
     const led = new Set(partitions.filter((partition) => leads(partition)));
     const positions = [...led].map((partition) => this.#positionOf(partition));
     // The store lists them in order.
     const spaces = store.spaces().flatMap(({ space }) => (led.has(partitionOf(space)) ? [space] : []));
-    lease.scan = { spaces, spacesRead: 0, positions, parts: store.snapshotParts(spaces, bytesMax) };
+    const leftOut = damage && new LeftOut(damage, (space) => led.has(partitionOf(space)));
+    lease.scan = { spaces, spacesRead: 0, positions, parts: store.snapshotParts(spaces, bytesMax), leftOut };
     return positions;
   }
 
@@ -198,13 +203,16 @@ export class BackupSource {
     if (scan === undefined) throw ended(backup);
     const beganMs = nowMs(clock);
     const { value, done } = scan.parts.next();
+    scan.leftOut?.note();
     if (done !== true) {
-      const chunk = value.length === 0 ? undefined : encodeChunk(value);
+      const chunk = chunkOfState(value);
       lease.workMs = nowMs(clock) - beganMs;
       const [last] = value.slice(-1);
       while (last && scan.spaces[scan.spacesRead]! < spaceOfOperation(last)) scan.spacesRead += 1;
       return { chunk, isEnd: false, share: scan.spacesRead / scan.spaces.length, lost: [] };
     }
+    const repaired = await scan.leftOut?.next();
+    if (repaired !== undefined) return { chunk: chunkOfState(repaired), isEnd: false, share: 1, lost: [] };
     // A node that is no longer the primary may have removed its replica meanwhile.
     const lost = scan.positions.flatMap(([partition, epoch]) => {
       const isSame = this.#parts.leads(partition) && this.#parts.position(partition).epoch === epoch;
@@ -297,6 +305,10 @@ function isWanted({ epoch, seq, payload }: ReadEntry['entry'], { after, until }:
   if (epoch > until.epoch) return readPayload(payload).kind === 'epoch-open';
   const isLater = epoch > after.epoch || (epoch === after.epoch && seq > after.seq);
   return isLater && (epoch < until.epoch || seq <= until.seq);
+}
+
+function chunkOfState(operations: readonly Operation[]): Uint8Array | undefined {
+  return operations.length === 0 ? undefined : encodeChunk(operations);
 }
 
 function chunkOf(entries: readonly BackedUpEntry[]): Uint8Array | undefined {

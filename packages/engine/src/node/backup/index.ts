@@ -1,3 +1,4 @@
+export type { Damage } from './left-out.js';
 export {
   BackupSource,
   type BackupSourceParts,

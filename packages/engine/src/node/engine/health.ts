@@ -12,7 +12,7 @@ export function healthOf(
   store: StoreStatus,
   failure: string | undefined,
   held?: string,
-  damaged = 0,
+  damaged?: string,
   fullRam?: string,
 ): EngineHealth {
   const failed = [
@@ -33,8 +33,10 @@ export function healthOf(
       ? [`the store cannot commit: ${store.reason}; acknowledged writes are safe in the log`]
       : []),
   ];
-  if (damaged > 0)
-    degraded.push(`${damaged} memories are damaged on this disk; they are replaced if another copy has them`);
+  if (damaged !== undefined)
+    degraded.push(
+      `${damaged}; each is replaced if another copy has it, and otherwise has to be forgotten or stored again`,
+    );
   return { status: degraded.length > 0 ? 'degraded' : 'healthy', reasons: degraded };
 }
 

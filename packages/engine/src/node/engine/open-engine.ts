@@ -32,13 +32,11 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
         ...options.memory,
         directory: directory.storePath,
         partitionOf: (space) => partitions.of(space),
-        ...(mayRepair && {
-          onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
-            options.log?.warn(
-              { space, id, reason },
-              'a memory is damaged on this disk; it is fetched from another copy',
-            ),
-        }),
+        onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
+          options.log?.warn(
+            { space, id, reason },
+            `a memory is damaged on this disk; ${mayRepair ? 'it is fetched from another copy' : 'store it again, or forget it'}`,
+          ),
       });
     const store = await open().catch(async (error: unknown) => {
       const isDamaged = error instanceof EngramError && error.code === 'store_damaged';

@@ -3,7 +3,7 @@ import type { MemoryStore } from '@engram/memory';
 import type { WriteAheadLog } from '@engram/replication';
 import type { EngineHealth } from './engine-types.js';
 import { healthOf } from './health.js';
-import { writesHeld } from './refusals.js';
+import { damageOf, writesHeld } from './refusals.js';
 
 /** Whether a node takes writes, and why not. A block passes; a failure lasts until a restart. */
 export class WriteAdmission {
@@ -52,7 +52,7 @@ export class WriteAdmission {
       store.status(),
       this.#failure,
       this.#blocked(),
-      store.damaged(),
+      damageOf(store),
       store.indexes?.fullReason,
     );
   }
