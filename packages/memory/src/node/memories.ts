@@ -55,7 +55,7 @@ export interface Memories {
   /** Returns one memory by its id. */
   get(id: string, where?: InSpace): Memory | undefined;
   /** Lists the memories of a space by id, one page at a time. @param options by default the first hundred */
-  list(options?: InSpace & Partial<ListOptions>): ListPage;
+  list(options?: InSpace & Partial<Omit<ListOptions, 'skipsDamaged'>>): ListPage;
   /**
    * Returns the patterns of a space: topics that keep coming up, the largest first, each with its memories. The same
    * memories always give the same patterns. After the first call, keeping them up to date takes about
@@ -168,8 +168,8 @@ class StoredMemories implements Memories, Purges {
     return found.kind === 'memory' ? found.memory : undefined;
   }
 
-  list(given: InSpace & Partial<ListOptions> = {}): ListPage {
-    checkOptions<InSpace & Partial<ListOptions>>('list', given, {
+  list(given: InSpace & Partial<Omit<ListOptions, 'skipsDamaged'>> = {}): ListPage {
+    checkOptions<InSpace & Partial<Omit<ListOptions, 'skipsDamaged'>>>('list', given, {
       space: true,
       tag: true,
       afterMs: true,
