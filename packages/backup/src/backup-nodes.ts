@@ -26,6 +26,8 @@ interface Requests {
     { next: number; isEnd: boolean },
   ];
   BackupEnd: [{ backup: string }, object];
+  /** Names a space that was deleted on the node, if there is one. */
+  RestoreDeletedSpace: [object, { space: string | undefined }];
   /** Appends operations of one partition. */
   RestoreOperations: [{ partition: number }, object];
 }
@@ -82,6 +84,7 @@ function answersOf(source: BackupSource, driver: Pick<ClusterDriver, 'map' | 'le
       source.end(backup);
       return {};
     },
+    RestoreDeletedSpace: () => ({ space: source.deletedSpace() }),
     async RestoreOperations({ partition }, chunk) {
       if (driver?.leads(partition) === false)
         throw new EngramError('not_primary', `This node takes no writes of partition ${partition}.`);

@@ -2,7 +2,7 @@
 import { EngramError, type Clock, type ClusterId, type Log, type Random } from '@engram/kernel';
 import { BackupDirectory, writeFailure, type FoundBackup, type StartedBackup } from './backup-directory.js';
 import type { BackupNodes } from './backup-nodes.js';
-import { backupFormat, backupIdAt, bytesOf, type BackupManifest, type BackupPart } from './manifest.js';
+import { backupIdAt, bytesOf, type BackupManifest, type BackupPart } from './manifest.js';
 import { PartWriter } from './part-writer.js';
 import { takeSnapshot, type TakenSnapshot } from './take-snapshot.js';
 
@@ -208,7 +208,7 @@ export class Backups {
           if (this.#running) this.#running.partitionsDone = partitionsDone;
         },
       });
-      const manifest = newManifest(this.#options, started, taken, await writer.finish());
+      const manifest = newManifest(this.#options, started, taken, await writer.finish(), writer.format);
       await directory.complete(manifest);
       this.#note(manifest);
       log.info(
@@ -278,10 +278,11 @@ export function newManifest(
   { id, description, started_at }: StartedBackup,
   { positions, takenAtMs }: TakenSnapshot,
   parts: readonly BackupPart[],
+  format: number,
 ): BackupManifest {
   const cluster = clusterId();
   return {
-    format: backupFormat,
+    format,
     id,
     description,
     version,

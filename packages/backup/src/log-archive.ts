@@ -113,7 +113,7 @@ export class LogArchive {
     const takenAt = new Date(taken.takenAtMs).toISOString();
     if (this.#increment) {
       const { started, writer } = this.#increment;
-      const manifest = newManifest(this.#options, started, taken, await writer.finish());
+      const manifest = newManifest(this.#options, started, taken, await writer.finish(), writer.format);
       await this.#directory.complete({ ...manifest, started_at: going.takenAt, continues_at: going.takenAt });
       this.#increment = undefined;
       going.takenAt = takenAt;

@@ -12,8 +12,8 @@
 import { createHash } from 'node:crypto';
 import { EngramError } from '@engram/kernel';
 
-/** Raised when an older release could not restore the backup correctly. */
-export const backupFormat = 1;
+/** The formats that this release restores. A backup names the oldest one that has all its operations. */
+const backupFormats = [1, 2];
 
 export const manifestName = 'manifest.json';
 
@@ -65,10 +65,10 @@ export function readManifest(text: string, where: string): BackupManifest {
     throw new EngramError('store_damaged', `The manifest of the backup in ${where} is damaged or cut short.`, {
       hint: 'Use another copy of this backup, or another backup.',
     });
-  if (manifest.format !== backupFormat)
+  if (!backupFormats.includes(manifest.format))
     throw new EngramError(
       'invalid_argument',
-      `The backup in ${where} is in format ${manifest.format}, written by Engram ${manifest.version}; this release reads format ${backupFormat}.`,
+      `The backup in ${where} is in format ${manifest.format}, written by Engram ${manifest.version}; this release reads format ${backupFormats.join(' and ')}.`,
       { hint: `Use Engram ${manifest.version} or newer.` },
     );
   return manifest;

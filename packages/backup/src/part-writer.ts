@@ -1,6 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { open, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
+import { formatOfChunk } from '@engram/engine/node';
 import { frameOf } from './frames.js';
 import type { BackupPart } from './manifest.js';
 
@@ -18,6 +19,7 @@ export class PartWriter {
   readonly #parts: BackupPart[] = [];
   #open: OpenPart | undefined;
   #bytes = 0;
+  #format = 1;
 
   /** @param partBytesMax The size after which a new file begins. An interrupted transfer repeats one file at most. */
   constructor(directory: string, partBytesMax = 64 * 2 ** 20) {
@@ -30,7 +32,13 @@ export class PartWriter {
     return this.#bytes;
   }
 
+  /** The newest format of what was written. A release that does not read it cannot restore the backup. */
+  get format(): number {
+    return this.#format;
+  }
+
   async write(chunk: Uint8Array): Promise<void> {
+    this.#format = Math.max(this.#format, formatOfChunk(chunk));
     if (this.#open && this.#open.bytes >= this.#partBytesMax) await this.#closePart();
     const part = (this.#open ??= await this.#openPart());
     const frame = frameOf(chunk);

@@ -60,9 +60,30 @@ export class Restores {
       );
     const filled = spaces.filter(hasData);
     if (filled.length > 0) throw notEmpty(filled, before);
+    await this.#checkNothingDeleted();
     const state = { backup, ...(to !== undefined && { to }), partsDone: 0, isDone: false };
     await this.#options.record.change(before, state);
     return (this.#state = state);
+  }
+
+  /** A node that has deleted a space drops all that was written to it before, and so what a backup has of it. */
+  async #checkNothingDeleted(): Promise<void> {
+    const { nodes } = this.#options;
+    for (const node of nodes.reachable()) {
+      const { space } = await nodes.ask(node, 'RestoreDeletedSpace', {}).catch((error: unknown) => {
+        // The release before does not know the request, and cannot delete a space.
+        if (error instanceof EngramError && error.code === 'invalid_argument') return { space: undefined };
+        throw error;
+      });
+      if (space !== undefined)
+        throw new EngramError(
+          'precondition_failed',
+          `Spaces were deleted here, such as ${space}, and a backup does not bring them back. Nothing was changed.`,
+          {
+            hint: 'A backup is restored into a new cluster or node: start it with an empty data directory.',
+          },
+        );
+    }
   }
 
   /** Notes how many parts are restored, so that an interrupted restore continues there. */

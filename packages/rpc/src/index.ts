@@ -15,6 +15,7 @@
 // A client.
 export {
   createMemoryClient,
+  type ErasingClient,
   type MemoryClient,
   type MemoryClientOptions,
   type UnaryCallOptions,
@@ -35,6 +36,10 @@ export {
   ConflictStrategy,
   DecideConflictRequest,
   DecideConflictResponse,
+  DeleteSpaceRequest,
+  DeleteSpaceResponse,
+  ForgetMatchingRequest,
+  ForgetMatchingResponse,
   ListConflictsRequest,
   ListConflictsResponse,
   ListPatternsRequest,

@@ -21,6 +21,10 @@ import {
   type GetSpaceResponse,
   type DecideConflictRequest,
   type DecideConflictResponse,
+  type DeleteSpaceRequest,
+  type DeleteSpaceResponse,
+  type ForgetMatchingRequest,
+  type ForgetMatchingResponse,
   type ListConflictsRequest,
   type ListConflictsResponse,
   type ListPatternsRequest,
@@ -63,6 +67,14 @@ export interface UnaryCallOptions {
   readonly deadlineMs?: number;
   /** Sent as `x-request-id`, so that the logs of both sides can be joined. */
   readonly requestId?: string;
+}
+
+/** The calls of a `MemoryClient` that remove many memories at once. */
+export interface ErasingClient {
+  /** Counts the next memories that match, or with `confirm` forgets them. Repeat it with `next` as `cursor`. */
+  forgetMatching(request: DeepPartial<ForgetMatchingRequest>, call?: UnaryCallOptions): Promise<ForgetMatchingResponse>;
+  /** Removes a space with all that it has. Deleting it again succeeds again. */
+  deleteSpace(request: DeepPartial<DeleteSpaceRequest>, call?: UnaryCallOptions): Promise<DeleteSpaceResponse>;
 }
 
 /**
@@ -121,7 +133,7 @@ const methods = MemoryDefinition.methods;
  * @throws OptionsError when the address is not HOST:PORT or a limit is not a positive whole number; EngramError
  *   `invalid_argument` when the session is no token.
  */
-export function createMemoryClient(options: MemoryClientOptions): MemoryClient {
+export function createMemoryClient(options: MemoryClientOptions): MemoryClient & ErasingClient {
   checkOptions<MemoryClientOptions>('createMemoryClient', options, {
     address: true,
     deadlineMs: true,
@@ -191,6 +203,8 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClient {
     recall: (request, call) => unary(methods.recall, request, call, 'reads'),
     get: (request, call) => unary(methods.get, request, call, 'reads'),
     forget: (request, call) => unary(methods.forget, request, call),
+    forgetMatching: (request, call) => unary(methods.forgetMatching, request, call),
+    deleteSpace: (request, call) => unary(methods.deleteSpace, request, call),
     list: (request, call) => unary(methods.list, request, call, 'reads'),
     listSpaces: (request = {}, call) => unary(methods.listSpaces, request, call, 'reads'),
     listPatterns: (request, call) => unary(methods.listPatterns, request, call, 'reads'),

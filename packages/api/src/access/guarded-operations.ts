@@ -1,8 +1,12 @@
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import {
+  erasureOf,
   refusal,
   spaceNotFound,
   type BatchResult,
+  type DeletedSpace,
+  type ErasureOperations,
+  type ForgottenStep,
   type MemoryOperations,
   type RecallAnswer,
 } from '@engram/engine/node';
@@ -73,6 +77,23 @@ export class GuardedOperations implements MemoryOperations {
   async forget(...[space, id, options]: Parameters<MemoryOperations['forget']>): Answer<'forget'> {
     this.#mustChange('write', space);
     return this.#operations.forget(space, id, options);
+  }
+
+  /** The audit log has no filter, which may itself name a person. */
+  get erasure(): ErasureOperations {
+    const erasure = erasureOf(this.#operations);
+    return {
+      forgetMatching: async (space, request) => {
+        this.#mustChange('write', space);
+        const step = (): Promise<ForgottenStep> => erasure.forgetMatching(space, request);
+        return request.confirm === true ? this.#recorded('forgetMatching', space, step) : step();
+      },
+      deleteSpace: async (space, request) => {
+        this.#mustChange('manage', space);
+        const deletion = (): Promise<DeletedSpace> => erasure.deleteSpace(space, request);
+        return request?.dryRun === true ? deletion() : this.#recorded('deleteSpace', space, deletion);
+      },
+    };
   }
 
   get(space: SpaceId, id: MemoryId): Answer<'get'> {

@@ -258,6 +258,8 @@ const operationOf: Readonly<Record<string, OperationName>> = {
   SetSpacePolicy: 'set_space_policy',
   ListConflicts: 'conflicts',
   DecideConflict: 'conflicts',
+  ForgetMatching: 'forget_matching',
+  DeleteSpace: 'delete_space',
 };
 
 /** The call of a client, or one that another node forwards: `from` is then its id. */

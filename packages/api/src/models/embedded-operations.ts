@@ -85,6 +85,10 @@ class EmbeddedOperations implements MemoryOperations {
     return this.#operations.session;
   }
 
+  get erasure(): MemoryOperations['erasure'] {
+    return this.#operations.erasure;
+  }
+
   get staleReason(): string | undefined {
     return this.#operations.staleReason;
   }

@@ -24,3 +24,13 @@ export { searchablePart } from './engine/searchable-part.js';
 export { resultMessage } from './messages/to-message.js';
 export type { AgedPattern } from '../core/patterns/consolidation-record.js';
 export type { EarlierPatterns, PatternsOptions } from './patterns/consolidator.js';
+
+// Deleting spaces, and forgetting by filter.
+export {
+  erasureOf,
+  type DeletedSpace,
+  type DeleteSpaceRequest,
+  type ErasureOperations,
+  type ForgetMatchingRequest,
+  type ForgottenStep,
+} from './erasure/erasure-operations.js';

@@ -5,6 +5,8 @@ import { consolidationBytesMax, readRecord, sizeOf } from './read-record.js';
 export interface RecordTableOptions {
   /** Whether the local replica of the space, if there is one, has a tombstone for the id. */
   readonly isForgotten: (space: SpaceId, id: MemoryId) => boolean;
+  /** How often the space was deleted, as far as the local replica knows. @default never */
+  readonly generationOf?: (space: SpaceId) => number;
   readonly wallClockMs: () => number;
   /** A record was added, changed or removed. */
   readonly onChanged?: (space: SpaceId) => void;
@@ -23,6 +25,11 @@ const dayMs = 86_400_000;
 export const lapseMs = 30 * dayMs;
 /** Nodes that write at the same time each see the same room, so a node takes more from others than it would write. */
 const receivedFactor = 2;
+/**
+ * Each generation of a space has this many generations of records. So after a deletion an empty record replaces all earlier ones, also
+ * on nodes without a replica.
+ */
+const generationsPerLife = 2 ** 16;
 
 /** The records that a node holds, within bounds. None gets in with a pattern of a memory that this node knows to be forgotten. */
 export class RecordTable {
@@ -32,6 +39,7 @@ export class RecordTable {
 
   constructor(options: RecordTableOptions) {
     this.#options = {
+      generationOf: () => 0,
       spacesMax: 10_000,
       bytesMax: 32 * 2 ** 20,
       accepts: () => true,
@@ -67,7 +75,9 @@ export class RecordTable {
     const all = [...found.patterns].sort(largestFirst);
     const end = all.findIndex((pattern) => (room -= sizeOf([pattern])) < 0);
     const patterns = end < 0 ? all : all.slice(0, end);
-    const record = before ?? ConsolidationRecord.empty.asked(wallClockMs());
+    const record = this.#sinceDeletion(space, before ?? ConsolidationRecord.empty.asked(wallClockMs()));
+    // The local replica has not heard of the deletion yet, so these are the patterns of deleted memories.
+    if (record.generation >= (this.#options.generationOf(space) + 1) * generationsPerLife) return;
     this.#set(
       space,
       this.#scrubbed(space, record.write(node, { ...found, patterns, isWhole: end < 0, isScrubbed: false })),
@@ -114,9 +124,15 @@ export class RecordTable {
   }
 
   #scrubbed(space: SpaceId, record: ConsolidationRecord): ConsolidationRecord {
-    const scrubbed = record.scrubbed((id) => this.#options.isForgotten(space, id));
+    const scrubbed = this.#sinceDeletion(space, record).scrubbed((id) => this.#options.isForgotten(space, id));
     if (scrubbed !== record) this.#options.onScrubbed();
     return scrubbed;
+  }
+
+  #sinceDeletion(space: SpaceId, record: ConsolidationRecord): ConsolidationRecord {
+    const generation = this.#options.generationOf(space) * generationsPerLife;
+    if (record.generation >= generation) return record;
+    return new ConsolidationRecord({ ...ConsolidationRecord.empty, generation, askedAtMs: record.askedAtMs });
   }
 
   #set(space: SpaceId, record: ConsolidationRecord): void {

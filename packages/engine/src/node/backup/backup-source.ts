@@ -14,7 +14,7 @@ import { encodeLogChunk, type BackedUpEntry } from './log-chunk.js';
 
 /** What a `BackupSource` reads and calls. */
 export interface BackupSourceParts {
-  readonly store: Pick<MemoryStore, 'snapshotParts' | 'spaces'>;
+  readonly store: Pick<MemoryStore, 'deletedSpaces' | 'snapshotParts' | 'spaces'>;
   readonly log: Pick<WriteAheadLog, 'read' | 'status'>;
   readonly gate: AcknowledgementGate;
   /** How memories that are damaged on the disk get into the backup. @default they do not */
@@ -187,8 +187,10 @@ export class BackupSource {
     const { store, leads, partitionOf, damage } = this.#parts;
     const led = new Set(partitions.filter((partition) => leads(partition)));
     const positions = [...led].map((partition) => this.#positionOf(partition));
-    // The store lists them in order.
-    const spaces = store.spaces().flatMap(({ space }) => (led.has(partitionOf(space)) ? [space] : []));
+    const existing = store.spaces().flatMap(({ space }) => (led.has(partitionOf(space)) ? [space] : []));
+    // The log of the backup may have a late write to a deleted space, which only that deletion keeps out.
+    const deleted = [...led].flatMap((partition) => store.deletedSpaces?.spacesOf(partition) ?? []);
+    const spaces = [...new Set([...existing, ...deleted])].sort();
     const leftOut = damage && new LeftOut(damage, (space) => led.has(partitionOf(space)));
     lease.scan = { spaces, spacesRead: 0, positions, parts: store.snapshotParts(spaces, bytesMax), leftOut };
     return positions;
@@ -269,6 +271,15 @@ export class BackupSource {
     }
     lease.reading = { next, entries };
     return { chunk: chunkOf(found), next, isEnd: false };
+  }
+
+  /** A space that was deleted on this node, if there is one. It would drop what a backup has under its name. */
+  deletedSpace(): string | undefined {
+    for (let partition = 0; partition < this.#parts.partitions; partition++) {
+      const [space] = this.#parts.store.deletedSpaces?.spacesOf(partition) ?? [];
+      if (space !== undefined) return space;
+    }
+    return undefined;
   }
 
   /** Appends operations of one partition from a backup. Repeating it does no harm. */

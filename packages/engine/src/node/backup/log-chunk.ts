@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
-import { decodeOperation, type Operation } from '@engram/memory';
+import { decodeOperation, formatOfEncoded, type Operation } from '@engram/memory';
 import { chunkHeaderBytes, chunkProblem, sealChunk } from '../engine/chunk-header.js';
-import { decodeChunk } from '../engine/snapshot-chunk.js';
+import { encodedOperationsOf, decodeChunk } from '../engine/snapshot-chunk.js';
 
 /** An entry of the log as a backup has it. */
 export interface BackedUpEntry {
@@ -71,6 +71,13 @@ export function decodeLogChunk(bytes: Uint8Array): BackedUpEntry[] {
 export function operationsOfChunk(chunk: Uint8Array): readonly Operation[] {
   if (chunk[0] !== version) return decodeChunk(chunk);
   return decodeLogChunk(chunk).flatMap(({ operation }) => (operation.length === 0 ? [] : [decodeOperation(operation)]));
+}
+
+/** The newest format of the operations in any chunk of a backup. */
+export function formatOfChunk(chunk: Uint8Array): number {
+  const encoded =
+    chunk[0] === version ? decodeLogChunk(chunk).map(({ operation }) => operation) : encodedOperationsOf(chunk);
+  return encoded.reduce((newest, bytes) => Math.max(newest, formatOfEncoded(bytes)), 1);
 }
 
 function refused(complaint: string): EngramError {

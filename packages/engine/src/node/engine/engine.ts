@@ -42,6 +42,8 @@ import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/rep
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
+import { deletionFormat, Erasure, notFinalized } from '../erasure/erasure.js';
+import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import { LocalPurge } from '../purge/local-purge.js';
@@ -78,7 +80,7 @@ import { spaceLimitWarning } from './space-limit.js';
 import { Warnings } from './warnings.js';
 import { WithoutPrimary } from './without-primary.js';
 import { WriteAdmission } from './write-admission.js';
-import { StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
+import { newWrite, StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
 
 /** An item of a batch that is about to be appended. */
 interface AcceptedItem {
@@ -99,6 +101,8 @@ export class Engine {
   readonly recallTimeoutMs: number;
   /** What this node does for backups of its cluster. */
   readonly backup: BackupSource;
+  /** Deletes spaces, and forgets by filter. */
+  readonly erasure: ErasureOperations;
   /** The patterns that this node has computed, or has heard of. @internal */
   readonly consolidator: Consolidator;
   /** Takes forgotten text off the disk of this node. @internal */
@@ -192,6 +196,17 @@ export class Engine {
       position: (partition) =>
         this.#commitLog.position?.(partition) ?? this.#store.applied.partitions.get(partition) ?? { epoch: 0, seq: 0 },
       append: (operations) => this.#restore(operations),
+    });
+    this.erasure = new Erasure({
+      store,
+      locks: this.#locks,
+      commitLog: () => this.#commitLog,
+      partitionOf: (space) => this.#partitions.of(space),
+      checkOpen: () => this.#checkOpen(),
+      levelOf: (space) => this.#levelOf(space, undefined),
+      commit: (space, writes, level) =>
+        writes.length === 0 ? this.#confirm(space, level) : this.#commit(writes, level, () => {}),
+      wallClockMs: options.wallClockMs,
     });
     this.#startedAt = this.#time.now();
     this.#upkeep = new Upkeep(options, {
@@ -367,7 +382,7 @@ export class Engine {
       // The log of the partition may lack a tombstone that this store has, so it is appended again, like a repeated
       // store.
       const atMs = found.kind === 'forgotten' ? found.atMs : this.#wallClockMs();
-      const write = writeOf(space, { kind: 'forget', space, id, atMs }, [idLock(id)]);
+      const write = newWrite(this.#store, { kind: 'forget', space, id, atMs }, [idLock(id)]);
       return { durability: await this.#commit([write], level, this.#locks.acquire(write.locks)) };
     }
   }
@@ -435,7 +450,7 @@ export class Engine {
         await pending;
         continue;
       }
-      const writes = operations.map((operation) => writeOf(space, operation, []));
+      const writes = operations.map((operation) => newWrite(this.#store, operation, []));
       if (writes.length > 0) await this.#commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
       return this.#store.conflict(space, id) ?? { others: [] };
     }
@@ -501,7 +516,7 @@ export class Engine {
     if (policy.ack !== undefined) this.#commitLog.checkLevel(policy.ack);
     this.#commitLog.checkWritable(this.#partitions.of(space));
     const level = this.#levelOf(space, undefined);
-    const write = writeOf(space, { kind: 'set-space-policy', space, policy }, [policyLock(space)]);
+    const write = newWrite(this.#store, { kind: 'set-space-policy', space, policy }, [policyLock(space)]);
     this.#store.checkCapacity(write.operation);
     for (
       let pending = this.#locks.whenReleased(policyLock(space));
@@ -640,6 +655,8 @@ export class Engine {
   async #restore(operations: readonly Operation[]): Promise<void> {
     if (operations.length === 0) return;
     this.#checkOpen();
+    if (!this.mayWrite(deletionFormat) && operations.some(({ generation }) => generation))
+      throw notFinalized('This backup');
     const locks = [...new Set(operations.map(lockOf))];
     for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
     for (const operation of operations) checkRestorable(this.#store, operation);

@@ -25,6 +25,7 @@ export interface MemoryStateParts {
     MemoryStore,
     | 'applied'
     | 'backlog'
+    | 'deletedSpaces'
     | 'digests'
     | 'fingerprints'
     | 'flush'
@@ -156,7 +157,13 @@ export class MemoryState implements ReplicatedState {
     return operations;
   }
 
+  /** With those that were deleted, of which other replicas must hear too. */
   #spacesOf(partition: number): readonly SpaceId[] {
+    const deleted = this.#parts.store.deletedSpaces?.spacesOf(partition) ?? [];
+    return [...new Set([...this.#existingSpacesOf(partition), ...deleted])];
+  }
+
+  #existingSpacesOf(partition: number): readonly SpaceId[] {
     if (this.#parts.spacesOf) return this.#parts.spacesOf(partition);
     return this.#parts.store
       .spaces()

@@ -26,14 +26,19 @@ export function encodeChunk(operations: readonly Operation[]): Uint8Array {
 
 /** @throws EngramError `invalid_argument` when the chunk is damaged or comes from another release. */
 export function decodeChunk(bytes: Uint8Array): Operation[] {
+  return encodedOperationsOf(bytes).map(decodeOperation);
+}
+
+/** The same without decoding the operations. */
+export function encodedOperationsOf(bytes: Uint8Array): Uint8Array[] {
   const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const problem = chunkProblem(chunk, version);
   if (problem !== undefined) throw refused(problem);
-  const operations: Operation[] = [];
+  const operations: Uint8Array[] = [];
   for (let at = chunkHeaderBytes; at < chunk.length; ) {
     const length = at + 4 <= chunk.length ? chunk.readUInt32LE(at) : chunk.length;
     if (at + 4 + length > chunk.length) throw refused('is cut short');
-    operations.push(decodeOperation(chunk.subarray(at + 4, at + 4 + length)));
+    operations.push(chunk.subarray(at + 4, at + 4 + length));
     at += 4 + length;
   }
   return operations;

@@ -6,6 +6,8 @@ import {
   idConflict,
   memoryDamaged,
   idForgotten,
+  inGeneration,
+  spaceOfOperation,
   sameMemory,
   type IdempotencyRecord,
   type Memory,
@@ -106,7 +108,7 @@ export class StorePlanner {
     }
     const operation: Operation = idempotency ? { kind: 'store', memory, idempotency } : { kind: 'store', memory };
     this.#parts.store.checkCapacity(operation);
-    return { kind: 'append', write: writeOf(memory.space, operation, locks), outcome: 'stored' };
+    return { kind: 'append', write: newWrite(this.#parts.store, operation, locks), outcome: 'stored' };
   }
 
   /**
@@ -150,12 +152,23 @@ export class StorePlanner {
     const operation: Operation = idempotency ? { kind: 'store', memory, idempotency } : { kind: 'store', memory };
     return {
       kind: 'append',
-      write: writeOf(memory.space, operation, [...locks, idLock(memory.id)]),
+      write: newWrite(this.#parts.store, operation, [...locks, idLock(memory.id)]),
       outcome: 'already-stored',
     };
   }
 }
 
+/** The write of an operation that is made now, and so belongs to the present generation of its space. */
+export function newWrite(
+  store: Pick<MemoryStore, 'generationOf'>,
+  operation: Operation,
+  locks: readonly string[],
+): Write {
+  const space = spaceOfOperation(operation);
+  return writeOf(space, inGeneration(operation, store.generationOf?.(space) ?? 0), locks);
+}
+
+/** The write of an operation that has its generation already. */
 export function writeOf(space: SpaceId, operation: Operation, locks: readonly string[]): Write {
   return { space, operation, locks, payload: encodeOperation(operation) };
 }

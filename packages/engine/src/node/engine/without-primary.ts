@@ -9,7 +9,7 @@ import { idLock, type KeyLocks } from './key-locks.js';
 import { nameOf, type ProvisionalOperation, type ProvisionalWrites } from './provisional-writes.js';
 import { indeterminate, needsPrimary } from './refusals.js';
 import { encodeChunk } from './snapshot-chunk.js';
-import { writeOf, type StorePlan, type Write } from './store-planner.js';
+import { newWrite, type StorePlan, type Write } from './store-planner.js';
 
 /** What a `WithoutPrimary` works with. */
 export interface WithoutPrimaryParts {
@@ -61,7 +61,12 @@ export class WithoutPrimary {
   join(driver: ClusterDriver, heard: HeardListings): void {
     const { store, clock } = this.#parts;
     const own = {
-      spacesOf: (partition: number) => store.spaceDirectory?.spacesOf(partition) ?? [],
+      spacesOf: (partition: number) => [
+        ...new Set([
+          ...(store.spaceDirectory?.spacesOf(partition) ?? []),
+          ...(store.deletedSpaces?.spacesOf(partition) ?? []),
+        ]),
+      ],
       termsOf: (space: SpaceId) => this.#ownTermsOf(space),
     };
     this.#cluster = new ProvisionalCluster({ driver, own, heard, clock, waiting: () => this.waiting });
@@ -122,6 +127,7 @@ export class WithoutPrimary {
   /** @throws EngramError as `Engine.store`, and `unavailable` if the policy of the space does not allow it */
   async store(draft: MemoryDraft, { idempotencyKey }: WriteOptions = {}): Promise<StoreResult> {
     this.#check(draft.space);
+    this.#followDeletions(draft.space);
     for (;;) {
       const planned = this.#parts.plan(draft, idempotencyKey, this.#termsOf(draft.space) ?? {});
       if (planned.kind === 'wait') {
@@ -146,7 +152,7 @@ export class WithoutPrimary {
     for (let pending = locks.whenReleased(idLock(id)); pending; pending = locks.whenReleased(idLock(id))) await pending;
     if (this.#step?.ids.has(`${space} ${id}`) === true) await this.#step.over.catch(() => undefined);
     const waiting = writes.get(space, id);
-    if (waiting?.kind === 'store') {
+    if (waiting?.kind === 'store' && (waiting.generation ?? 0) === (store.generationOf?.(space) ?? 0)) {
       // Others may have stored another memory under this id meanwhile, which nobody here has seen. It stays.
       store.withdraw(space, id);
       await store.flush();
@@ -156,7 +162,7 @@ export class WithoutPrimary {
     }
     // Another replica may have a memory that this one lacks, so only a known id can be forgotten here.
     if (store.lookup(space, id).kind === 'absent') throw needsPrimary(space, 'an id that is unknown here');
-    const write = writeOf(space, { kind: 'forget', space, id, atMs: wallClockMs() }, [idLock(id)]);
+    const write = newWrite(store, { kind: 'forget', space, id, atMs: wallClockMs() }, [idLock(id)]);
     return { durability: await this.#keep(write) };
   }
 
@@ -174,13 +180,22 @@ export class WithoutPrimary {
     await this.#parts.writes.close();
   }
 
+  /** A node without a replica must write in the generation that it has heard of, or the primary would drop the write. */
+  #followDeletions(space: SpaceId): void {
+    const { store } = this.#parts;
+    const { generation = 0 } = this.#termsOf(space) ?? {};
+    if (generation > (store.generationOf?.(space) ?? 0))
+      store.merge([{ kind: 'delete-space', space, generation, atMs: 0 }]);
+  }
+
   #termsOf(space: SpaceId): SpaceTerms | undefined {
     return this.#cluster ? this.#cluster.termsOf(this.#parts.partitionOf(space), space) : this.#ownTermsOf(space);
   }
 
   #ownTermsOf(space: SpaceId): SpaceTerms {
     const summary = this.#parts.store.space(space);
-    return { policy: summary?.policy.partitionPolicy, dimension: summary?.dimension };
+    const generation = this.#parts.store.deletedSpaces?.get(space)?.generation;
+    return { policy: summary?.policy.partitionPolicy, dimension: summary?.dimension, generation };
   }
 
   #check(space: SpaceId): void {

@@ -22,7 +22,7 @@ export interface EarlierPatterns {
 
 export interface ConsolidatorParts {
   readonly nodeId: NodeId;
-  readonly store: Pick<MemoryStore, 'patternBasis' | 'patterns' | 'space'>;
+  readonly store: Pick<MemoryStore, 'generationOf' | 'patternBasis' | 'patterns' | 'space'>;
   readonly directory: string;
   readonly files: LogFileSystem;
   readonly clock: Clock;
@@ -50,6 +50,8 @@ type Found = Pick<Consolidation, 'atMs' | 'digest' | 'patterns'>;
 interface Progress {
   /** The number of tombstones that the space had when the record was last scrubbed. */
   forgotten: number;
+  /** Its generation at that time. */
+  generation: number;
   /** Whether this process has consolidated it since it became its primary. */
   isTakenOver: boolean;
   writtenAtMs: number;
@@ -98,6 +100,7 @@ export class Consolidator {
     this.records = new RecordTable({
       isForgotten,
       accepts: (space) => nowMs(parts.clock) >= this.#refusesForeignUntilMs || !this.#isForeign(space),
+      generationOf: (space) => this.#generationOf(space),
       wallClockMs,
       onChanged: (space) => this.#changed(space),
       onScrubbed: () => (this.#hasForgotten = true),
@@ -178,9 +181,9 @@ export class Consolidator {
 
   /** Saves the records. Must be called after the last write, and before the store is closed. */
   async finish(): Promise<void> {
-    for (const [space, { unwritten }] of this.#progress) {
+    for (const [space, progress] of this.#progress) {
       this.#scrub(space);
-      if (unwritten) this.#write(space, unwritten);
+      if (progress.unwritten) this.#write(space, progress.unwritten);
     }
     await this.#files.save();
   }
@@ -206,8 +209,9 @@ export class Consolidator {
   async #compute(space: SpaceId): Promise<readonly Pattern[]> {
     const { store, wallClockMs, clock } = this.#parts;
     const [atMs, digest] = [wallClockMs(), this.#basis.digest(space)];
+    const generation = this.#generationOf(space);
     const patterns = await store.patterns(space);
-    if (this.#state !== 'open' || !this.#mayWrite(space)) return patterns;
+    if (this.#state !== 'open' || !this.#mayWrite(space) || generation !== this.#generationOf(space)) return patterns;
     const found = { atMs, digest: digest === this.#basis.digest(space) ? digest : -1, patterns };
     const progress = this.#progress.get(space);
     if (progress !== undefined && nowMs(clock) - progress.writtenAtMs < writeEveryMs) progress.unwritten = found;
@@ -256,6 +260,7 @@ export class Consolidator {
     else if (!this.#progress.has(space))
       this.#progress.set(space, {
         forgotten: this.#forgottenIn(space),
+        generation: this.#generationOf(space),
         isTakenOver: false,
         writtenAtMs: -Infinity,
         failedAtMs: -Infinity,
@@ -270,12 +275,19 @@ export class Consolidator {
     return this.#parts.store.space(space)?.forgotten ?? 0;
   }
 
+  #generationOf(space: SpaceId): number {
+    return this.#parts.store.generationOf?.(space) ?? 0;
+  }
+
   /** Returns whether memories of the space were forgotten since the last time. */
   #scrub(space: SpaceId): boolean {
     const [progress, forgotten] = [this.#progress.get(space), this.#forgottenIn(space)];
-    if (progress === undefined || progress.forgotten === forgotten) return false;
+    const generation = this.#generationOf(space);
+    if (progress === undefined || (progress.forgotten === forgotten && progress.generation === generation))
+      return false;
     this.records.scrub(space);
     progress.forgotten = forgotten;
+    progress.generation = generation;
     progress.unwritten = undefined;
     // Even if this record has lost nothing: a peer may have an older one.
     this.#hasForgotten = true;

@@ -8,6 +8,8 @@ export interface SpaceTerms {
   readonly policy?: PartitionPolicy | undefined;
   /** Absent until the space has a vector. */
   readonly dimension?: number | undefined;
+  /** How often the space was deleted. Absent if never. */
+  readonly generation?: number | undefined;
 }
 
 /** The spaces of one partition whose terms differ from those of a new space. */
@@ -70,10 +72,14 @@ export function isPartitionPolicy(value: unknown): value is PartitionPolicy {
 
 function parseEntry(entry: unknown): [SpaceId, SpaceTerms] {
   const [space, terms] = entry as [unknown, Record<string, unknown>];
-  const { policy, dimension } = terms;
-  if ((policy !== undefined && !isPartitionPolicy(policy)) || !isCountOrAbsent(dimension))
+  const { policy, dimension, generation } = terms;
+  if (
+    (policy !== undefined && !isPartitionPolicy(policy)) ||
+    !isCountOrAbsent(dimension) ||
+    !isCountOrAbsent(generation)
+  )
     throw new TypeError('these are not the terms of a space');
-  return [parseSpaceId(space as string), { policy, dimension }];
+  return [parseSpaceId(space as string), { policy, dimension, generation }];
 }
 
 function isCountOrAbsent(value: unknown): value is number | undefined {

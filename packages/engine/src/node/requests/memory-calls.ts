@@ -15,6 +15,7 @@ import {
   type RecallRequest,
   type CompleteHandlers,
 } from '@engram/rpc';
+import { erasureOf } from '../erasure/erasure-operations.js';
 import { cueOf, draftOf, filterOf, policyOf, spaceOf, spacesOf, writeOptionsOf } from '../messages/from-message.js';
 import { conflictMessage, strategyOf } from '../messages/conflicts.js';
 import {
@@ -96,6 +97,36 @@ export function memoryCalls({
       );
       tellSession(call, operations);
       return { durability: durabilityMessage(durability) };
+    },
+
+    async forgetMatching({ memorySpace, tag, whenAfter, whenBefore, metadata, confirm, cursor }, call) {
+      await turn?.();
+      const operations = operationsFor(call);
+      const { matched, next, durability, missingNodes } = await erasureOf(operations).forgetMatching(
+        spaceOf(memorySpace),
+        {
+          ...filterOf({ after: whenAfter, before: whenBefore, metadata }),
+          ...(tag !== undefined && { tag }),
+          ...(cursor !== undefined && { cursor: parseMemoryId(cursor) }),
+          confirm,
+        },
+      );
+      tellSession(call, operations);
+      return {
+        matched,
+        next,
+        durability: durability && durabilityMessage(durability),
+        missingNodes: [...missingNodes],
+      };
+    },
+
+    async deleteSpace({ memorySpace, dryRun, generation }, call) {
+      const operations = operationsFor(call);
+      const space = spaceOf(required(memorySpace || undefined, 'memory_space'));
+      const request = { dryRun, ...(generation !== undefined && { generation }) };
+      const { durability, ...deleted } = await erasureOf(operations).deleteSpace(space, request);
+      tellSession(call, operations);
+      return { ...deleted, durability: durability && durabilityMessage(durability) };
     },
 
     async list(request, call) {

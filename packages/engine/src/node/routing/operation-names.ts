@@ -10,6 +10,8 @@ export const operationNames = [
   'patterns',
   'set_space_policy',
   'conflicts',
+  'forget_matching',
+  'delete_space',
 ] as const;
 /** One of `operationNames`. */
 export type OperationName = (typeof operationNames)[number];

@@ -15,6 +15,7 @@ import type {
   StoreResult,
   WriteOptions,
 } from '../engine/index.js';
+import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import type { PatternsOptions } from '../patterns/consolidator.js';
 import type { Consistency } from './route.js';
 
@@ -70,6 +71,8 @@ export interface MemoryOperations {
    * spaces report this in their answers instead.
    */
   readonly staleReason?: string | undefined;
+  /** Deletes spaces, and forgets by filter. All operations of this package have it. */
+  readonly erasure?: ErasureOperations | undefined;
   /** Stores one memory. */
   store(draft: MemoryDraft, options?: WriteOptions): Promise<StoreResult>;
   /** Stores many memories. Each has its own result. */

@@ -36,6 +36,7 @@ export type LocalEngine = Pick<
   | 'newMemoryId'
   | 'withoutPrimary'
 > &
+  Partial<Pick<Engine, 'erasure'>> &
   Partial<Pick<Engine, 'catalog'>>;
 
 export interface OperationsParts {

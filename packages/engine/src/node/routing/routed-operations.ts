@@ -22,6 +22,7 @@ import type {
   StoreResult,
   WriteOptions,
 } from '../engine/index.js';
+import { RoutedErasure } from '../erasure/routed-erasure.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { conflictOf, resolutionMessage } from '../messages/conflicts.js';
 import { durabilityOf, memoryOf, spaceSummaryOf } from '../messages/from-message.js';
@@ -37,6 +38,10 @@ import { store, storeBatch, write } from './routed-writes.js';
 
 /** Each operation states how it is answered on this node, and how by another. */
 export class RoutedOperations extends RequestContext implements MemoryOperations {
+  get erasure(): RoutedErasure {
+    return new RoutedErasure(this);
+  }
+
   store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
     return store(this, 'store', draft, options, this.budgetMs());
   }

@@ -531,6 +531,76 @@ export interface SetSpacePolicyResponse {
   durability: Durability | undefined;
 }
 
+/** ForgetMatchingRequest asks for one step. At least one filter is required, and all that are given apply together. */
+export interface ForgetMatchingRequest {
+  /** Name of the space. Empty means `default`. */
+  memorySpace: string;
+  /** Only memories that have this tag. */
+  tag?:
+    | string
+    | undefined;
+  /** Only memories whose `when` is at or after this time. */
+  whenAfter:
+    | Timestamp
+    | undefined;
+  /** Only memories whose `when` is before this time. */
+  whenBefore:
+    | Timestamp
+    | undefined;
+  /** Only memories whose metadata has these values at its top level, compared as texts. At most 16. */
+  metadata: Map<string, string>;
+  /** Forgets them. Without it, they are only counted. */
+  confirm: boolean;
+  /** The `next` of the step before. Absent means the first step. */
+  cursor?: string | undefined;
+}
+
+export interface ForgetMatchingRequest_MetadataEntry {
+  key: string;
+  value: string;
+}
+
+/** ForgetMatchingResponse says what one step has found. */
+export interface ForgetMatchingResponse {
+  /** Number of memories that matched in this step. */
+  matched: number;
+  /** Where the next step begins: pass it as `cursor`. Absent when this step is the last. */
+  next?:
+    | string
+    | undefined;
+  /** What the write was promised and what it reached. Absent without `confirm`. */
+  durability:
+    | Durability
+    | undefined;
+  /** Nodes that cannot be reached. A memory that only such a node has was not seen, and arrives when the node returns. */
+  missingNodes: string[];
+}
+
+/** DeleteSpaceRequest names the space to delete. */
+export interface DeleteSpaceRequest {
+  /** Name of the space. Required, so that a request without it does not empty `default`. */
+  memorySpace: string;
+  /** Only says what would be deleted. */
+  dryRun: boolean;
+  /**
+   * That of a dry run. With it, a call that is repeated or arrives late spares a new space of the same name. Absent
+   * means the present one.
+   */
+  generation?: number | undefined;
+}
+
+/** DeleteSpaceResponse says what was deleted, and how durably. */
+export interface DeleteSpaceResponse {
+  /** Number of memories that the space had. 0 if it had been deleted already. */
+  memories: number;
+  /** What the write was promised and what it reached. Absent after a dry run. */
+  durability:
+    | Durability
+    | undefined;
+  /** How often a space of this name had been deleted before. */
+  generation: number;
+}
+
 function createBaseStoreRequest(): StoreRequest {
   return { draft: undefined, idempotencyKey: undefined, ack: 0 };
 }
@@ -3783,6 +3853,476 @@ export const SetSpacePolicyResponse: MessageFns<SetSpacePolicyResponse> = {
   },
 };
 
+function createBaseForgetMatchingRequest(): ForgetMatchingRequest {
+  return {
+    memorySpace: "",
+    tag: undefined,
+    whenAfter: undefined,
+    whenBefore: undefined,
+    metadata: new Map(),
+    confirm: false,
+    cursor: undefined,
+  };
+}
+
+export const ForgetMatchingRequest: MessageFns<ForgetMatchingRequest> = {
+  encode(message: ForgetMatchingRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if ((message.memorySpace ?? "") !== "") {
+      writer.uint32(10).string(message.memorySpace);
+    }
+    if (message.tag !== undefined) {
+      writer.uint32(18).string(message.tag);
+    }
+    if (message.whenAfter !== undefined) {
+      Timestamp.encode(message.whenAfter, writer.uint32(26).fork()).join();
+    }
+    if (message.whenBefore !== undefined) {
+      Timestamp.encode(message.whenBefore, writer.uint32(34).fork()).join();
+    }
+    message.metadata?.forEach((value, key) => {
+      ForgetMatchingRequest_MetadataEntry.encode({ key: key as any, value }, writer.uint32(42).fork()).join();
+    });
+    if ((message.confirm ?? false) !== false) {
+      writer.uint32(48).bool(message.confirm);
+    }
+    if (message.cursor !== undefined) {
+      writer.uint32(58).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetMatchingRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetMatchingRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.memorySpace = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tag = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.whenAfter = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.whenBefore = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            const entry5 = ForgetMatchingRequest_MetadataEntry.decode(reader, reader.uint32());
+            if (entry5.value !== undefined) {
+              message.metadata.set(entry5.key, entry5.value);
+            }
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.confirm = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ForgetMatchingRequest>): ForgetMatchingRequest {
+    return ForgetMatchingRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ForgetMatchingRequest>): ForgetMatchingRequest {
+    const message = createBaseForgetMatchingRequest();
+    message.memorySpace = object.memorySpace ?? "";
+    message.tag = object.tag ?? undefined;
+    message.whenAfter = (object.whenAfter !== undefined && object.whenAfter !== null)
+      ? Timestamp.fromPartial(object.whenAfter)
+      : undefined;
+    message.whenBefore = (object.whenBefore !== undefined && object.whenBefore !== null)
+      ? Timestamp.fromPartial(object.whenBefore)
+      : undefined;
+    message.metadata = (() => {
+      const m = new Map();
+      (object.metadata as Map<string, string> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.String(value));
+        }
+      });
+      return m;
+    })();
+    message.confirm = object.confirm ?? false;
+    message.cursor = object.cursor ?? undefined;
+    return message;
+  },
+};
+
+function createBaseForgetMatchingRequest_MetadataEntry(): ForgetMatchingRequest_MetadataEntry {
+  return { key: "", value: "" };
+}
+
+export const ForgetMatchingRequest_MetadataEntry: MessageFns<ForgetMatchingRequest_MetadataEntry> = {
+  encode(message: ForgetMatchingRequest_MetadataEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if ((message.key ?? "") !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if ((message.value ?? "") !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetMatchingRequest_MetadataEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetMatchingRequest_MetadataEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ForgetMatchingRequest_MetadataEntry>): ForgetMatchingRequest_MetadataEntry {
+    return ForgetMatchingRequest_MetadataEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ForgetMatchingRequest_MetadataEntry>): ForgetMatchingRequest_MetadataEntry {
+    const message = createBaseForgetMatchingRequest_MetadataEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseForgetMatchingResponse(): ForgetMatchingResponse {
+  return { matched: 0, next: undefined, durability: undefined, missingNodes: [] };
+}
+
+export const ForgetMatchingResponse: MessageFns<ForgetMatchingResponse> = {
+  encode(message: ForgetMatchingResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if ((message.matched ?? 0) !== 0) {
+      writer.uint32(8).uint32(message.matched);
+    }
+    if (message.next !== undefined) {
+      writer.uint32(18).string(message.next);
+    }
+    if (message.durability !== undefined) {
+      Durability.encode(message.durability, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.missingNodes ?? []) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetMatchingResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetMatchingResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.matched = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.next = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.durability = Durability.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.missingNodes.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ForgetMatchingResponse>): ForgetMatchingResponse {
+    return ForgetMatchingResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ForgetMatchingResponse>): ForgetMatchingResponse {
+    const message = createBaseForgetMatchingResponse();
+    message.matched = object.matched ?? 0;
+    message.next = object.next ?? undefined;
+    message.durability = (object.durability !== undefined && object.durability !== null)
+      ? Durability.fromPartial(object.durability)
+      : undefined;
+    message.missingNodes = object.missingNodes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseDeleteSpaceRequest(): DeleteSpaceRequest {
+  return { memorySpace: "", dryRun: false, generation: undefined };
+}
+
+export const DeleteSpaceRequest: MessageFns<DeleteSpaceRequest> = {
+  encode(message: DeleteSpaceRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if ((message.memorySpace ?? "") !== "") {
+      writer.uint32(10).string(message.memorySpace);
+    }
+    if ((message.dryRun ?? false) !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.generation !== undefined) {
+      writer.uint32(24).uint32(message.generation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteSpaceRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteSpaceRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.memorySpace = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.generation = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DeleteSpaceRequest>): DeleteSpaceRequest {
+    return DeleteSpaceRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeleteSpaceRequest>): DeleteSpaceRequest {
+    const message = createBaseDeleteSpaceRequest();
+    message.memorySpace = object.memorySpace ?? "";
+    message.dryRun = object.dryRun ?? false;
+    message.generation = object.generation ?? undefined;
+    return message;
+  },
+};
+
+function createBaseDeleteSpaceResponse(): DeleteSpaceResponse {
+  return { memories: 0, durability: undefined, generation: 0 };
+}
+
+export const DeleteSpaceResponse: MessageFns<DeleteSpaceResponse> = {
+  encode(message: DeleteSpaceResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if ((message.memories ?? 0) !== 0) {
+      writer.uint32(8).uint32(message.memories);
+    }
+    if (message.durability !== undefined) {
+      Durability.encode(message.durability, writer.uint32(18).fork()).join();
+    }
+    if ((message.generation ?? 0) !== 0) {
+      writer.uint32(24).uint32(message.generation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteSpaceResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteSpaceResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.memories = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.durability = Durability.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.generation = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DeleteSpaceResponse>): DeleteSpaceResponse {
+    return DeleteSpaceResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeleteSpaceResponse>): DeleteSpaceResponse {
+    const message = createBaseDeleteSpaceResponse();
+    message.memories = object.memories ?? 0;
+    message.durability = (object.durability !== undefined && object.durability !== null)
+      ? Durability.fromPartial(object.durability)
+      : undefined;
+    message.generation = object.generation ?? 0;
+    return message;
+  },
+};
+
 /**
  * Memory stores, recalls and forgets. Every failed call carries an ErrorDetail in its trailing metadata.
  *
@@ -3843,6 +4383,27 @@ export const MemoryDefinition = {
       requestType: ForgetRequest as typeof ForgetRequest,
       requestStream: false,
       responseType: ForgetResponse as typeof ForgetResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * ForgetMatching counts or forgets the memories of a space that pass the filters of List, a bounded step per call. A
+     * step can be repeated, on any node.
+     */
+    forgetMatching: {
+      name: "ForgetMatching",
+      requestType: ForgetMatchingRequest as typeof ForgetMatchingRequest,
+      requestStream: false,
+      responseType: ForgetMatchingResponse as typeof ForgetMatchingResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** DeleteSpace removes a space with its memories and policy for good, and frees its name and ids. `default` is emptied. */
+    deleteSpace: {
+      name: "DeleteSpace",
+      requestType: DeleteSpaceRequest as typeof DeleteSpaceRequest,
+      requestStream: false,
+      responseType: DeleteSpaceResponse as typeof DeleteSpaceResponse,
       responseStream: false,
       options: {},
     },

@@ -1,0 +1,153 @@
+import { EngramError, type SpaceId } from '@engram/kernel';
+import { deletionOperation, type MemoryStore, type Operation } from '@engram/memory';
+import type { CommitLog } from '../engine/commit-log.js';
+import type { AckLevel, Durability } from '../engine/engine-types.js';
+import { idLock, policyLock, type KeyLocks } from '../engine/key-locks.js';
+import { indeterminate, spaceNotFound } from '../engine/refusals.js';
+import { newWrite, writeOf, type Write } from '../engine/store-planner.js';
+import {
+  checkForgetFilter,
+  type DeletedSpace,
+  type DeleteSpaceRequest,
+  type ErasureOperations,
+  type ForgetMatchingRequest,
+  type ForgottenStep,
+} from './erasure-operations.js';
+
+export interface ErasureParts {
+  readonly store: Pick<MemoryStore, 'deletedSpaces' | 'generationOf' | 'list' | 'space'>;
+  readonly locks: KeyLocks;
+  readonly commitLog: () => CommitLog;
+  readonly partitionOf: (space: SpaceId) => number;
+  /** @throws EngramError while this node takes no writes */
+  readonly checkOpen: () => void;
+  /** The level of an ordinary write to a space. */
+  readonly levelOf: (space: SpaceId) => AckLevel;
+  /** Resolves when the writes have reached the level. Without any, when all earlier ones of the partition have. */
+  readonly commit: (space: SpaceId, writes: readonly Write[], level: AckLevel) => Promise<Durability>;
+  readonly wallClockMs: () => number;
+}
+
+/** The format that came with the deletion of spaces. */
+export const deletionFormat = 2;
+/** Memories that one step forgets. All replicas apply them in one turn. */
+const stepMax = 500;
+
+/** Deletes spaces and forgets by filter, on the node that may write the space. */
+export class Erasure implements ErasureOperations {
+  readonly #parts: ErasureParts;
+
+  constructor(parts: ErasureParts) {
+    this.#parts = parts;
+  }
+
+  async forgetMatching(space: SpaceId, request: ForgetMatchingRequest): Promise<ForgottenStep> {
+    const { store, commit, levelOf, wallClockMs } = this.#parts;
+    const { confirm, cursor, ...filter } = request;
+    checkForgetFilter(filter);
+    this.#checkWritable(space);
+    if (store.space(space) === undefined) throw spaceNotFound(space);
+    const { memories, next } = store.list(space, {
+      ...filter,
+      limit: stepMax,
+      ...(cursor !== undefined && { after: cursor }),
+    });
+    const step = { matched: memories.length, ...(next !== undefined && { next }), missingNodes: [] };
+    if (confirm !== true) return step;
+    const [level, atMs] = [levelOf(space), wallClockMs()];
+    const writes = memories.map(({ id }) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
+    const locks = writes.flatMap((write) => write.locks);
+    // A step that is repeated finds nothing, but must still wait for the replicas to have the first attempt.
+    return { ...step, durability: await this.#locked(locks, () => commit(space, writes, level)) };
+  }
+
+  async deleteSpace(space: SpaceId, request: DeleteSpaceRequest = {}): Promise<DeletedSpace> {
+    const { store, commitLog, wallClockMs } = this.#parts;
+    return this.#locked([policyLock(space)], async () => {
+      this.#checkWritable(space);
+      if (commitLog().mayWrite?.(deletionFormat) !== true) throw notFinalized('Deleting a space');
+      const [summary, earlier] = [store.space(space), store.deletedSpaces?.get(space)];
+      if (summary === undefined && earlier === undefined) throw spaceNotFound(space);
+      const present = earlier?.generation ?? 0;
+      const { dryRun, generation = summary === undefined ? present - 1 : present } = request;
+      if (generation > present) throw unknownGeneration(space, generation);
+      const memories = (): number => (generation === present ? (store.space(space)?.memories ?? 0) : 0);
+      if (dryRun === true) return { memories: memories(), generation };
+      // The log of the partition may lack a deletion that this store has, so it is appended again.
+      if (earlier !== undefined && generation < present)
+        return { memories: 0, generation, durability: await this.#append(space, deletionOperation(space, earlier)) };
+      // A deletion that reaches no quorum takes effect when this node returns, perhaps long after the client gave up. So a primary that
+      // may be cut off first tries an entry that changes nothing.
+      if (commitLog().isReplicated)
+        await this.#append(space, { kind: 'set-space-policy', space, policy: summary?.policy ?? {}, generation }).catch(
+          nothingDeleted,
+        );
+      const deletion = deletionOperation(space, { generation: generation + 1, atMs: wallClockMs() });
+      return {
+        memories: memories(),
+        generation,
+        durability: await this.#append(space, deletion).catch(perhapsDeleted),
+      };
+    });
+  }
+
+  /** Whatever the level of the space is: a lower one could lose the deletion, and a higher one refuse it. */
+  #append(space: SpaceId, operation: Operation): Promise<Durability> {
+    const { commit, commitLog } = this.#parts;
+    return commit(space, [writeOf(space, operation, [])], commitLog().isReplicated ? 'quorum' : 'local');
+  }
+
+  #checkWritable(space: SpaceId): void {
+    const { checkOpen, commitLog, partitionOf } = this.#parts;
+    checkOpen();
+    commitLog().checkWritable(partitionOf(space));
+  }
+
+  async #locked<Result>(claims: readonly string[], work: () => Promise<Result>): Promise<Result> {
+    const { locks } = this.#parts;
+    for (let pending = locks.firstHeld(claims); pending; pending = locks.firstHeld(claims)) await pending;
+    const release = locks.acquire(claims);
+    try {
+      return await work();
+    } finally {
+      release();
+    }
+  }
+}
+
+/** @param what Begins the sentence. */
+export function notFinalized(what: string): EngramError {
+  return new EngramError(
+    'precondition_failed',
+    `${what} needs format ${deletionFormat}, and the upgrade to it is not finalized.`,
+    {
+      hint: 'Run `engram upgrade finalize` once every node is upgraded. No node can go back to the release before afterwards.',
+    },
+  );
+}
+
+function unknownGeneration(space: SpaceId, generation: number): EngramError {
+  return new EngramError('precondition_failed', `Space ${space} has no generation ${generation}.`, {
+    hint: 'Send the one that a dry run returns.',
+    details: { space, field: 'generation' },
+  });
+}
+
+function nothingDeleted(error: unknown): never {
+  if (!isIndeterminate(error)) throw error;
+  const { indeterminate: _, ...details } = error.details;
+  const hint = 'Nothing was deleted. Try again once most replicas of the space can be reached.';
+  throw new EngramError(error.code, error.message, { hint, details, cause: error });
+}
+
+function perhapsDeleted(error: unknown): never {
+  if (!isIndeterminate(error)) throw error;
+  throw indeterminate(
+    error,
+    'The space may still be deleted later. Repeat the request until it succeeds before you use the name again.',
+  );
+}
+
+function isIndeterminate(error: unknown): error is EngramError {
+  return error instanceof EngramError && error.details['indeterminate'] === true;
+}

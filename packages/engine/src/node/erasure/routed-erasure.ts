@@ -1,0 +1,79 @@
+import type { MemoryId, NodeId, SpaceId } from '@engram/kernel';
+import { durabilityOf } from '../messages/from-message.js';
+import { filterMessage } from '../messages/to-message.js';
+import type { RequestContext } from '../routing/request-context.js';
+import {
+  checkForgetFilter,
+  erasureOf,
+  type DeletedSpace,
+  type DeleteSpaceRequest,
+  type ErasureOperations,
+  type ForgetMatchingRequest,
+  type ForgottenStep,
+} from './erasure-operations.js';
+
+/** Sends both operations to the primary of the space, the dry run too: another replica could count too few. */
+export class RoutedErasure implements ErasureOperations {
+  readonly #context: RequestContext;
+
+  constructor(context: RequestContext) {
+    this.#context = context;
+  }
+
+  async forgetMatching(space: SpaceId, request: ForgetMatchingRequest): Promise<ForgottenStep> {
+    const context = this.#context;
+    const { engine, requests } = context.parts;
+    checkForgetFilter(request);
+    const step = await context.run<Omit<ForgottenStep, 'missingNodes'>>(
+      { operation: 'forget_matching', kind: 'write', space, idempotent: true },
+      {
+        local: async () => this.#noted(await erasureOf(engine).forgetMatching(space, request)),
+        remote: async (node, deadlineMs) => {
+          const { tag, cursor, confirm } = request;
+          const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
+          const { matched, next, durability } = await requests.forward(
+            node,
+            'forgetMatching',
+            { memorySpace: space, tag, whenAfter, whenBefore, metadata, confirm: confirm === true, cursor },
+            context.writing(deadlineMs, true),
+          );
+          return {
+            matched,
+            ...(next !== undefined && { next: next as MemoryId }),
+            ...(durability && { durability: durabilityOf(durability) }),
+          };
+        },
+      },
+    );
+    return { ...step, missingNodes: this.#missingNodes() };
+  }
+
+  deleteSpace(space: SpaceId, request: DeleteSpaceRequest = {}): Promise<DeletedSpace> {
+    const context = this.#context;
+    const { engine, requests } = context.parts;
+    return context.run(
+      { operation: 'delete_space', kind: 'write', space, idempotent: true },
+      {
+        local: async () => this.#noted(await erasureOf(engine).deleteSpace(space, request)),
+        remote: async (node, deadlineMs) => {
+          const call = context.writing(deadlineMs, true);
+          const message = { memorySpace: space, dryRun: request.dryRun === true, generation: request.generation };
+          const { memories, generation, durability } = await requests.forward(node, 'deleteSpace', message, call);
+          return { memories, generation, ...(durability && { durability: durabilityOf(durability) }) };
+        },
+      },
+    );
+  }
+
+  /** Adds the position of a write to the session. */
+  #noted<Result extends Pick<DeletedSpace, 'durability'>>(result: Result): Result {
+    if (result.durability) this.#context.wrote({ durability: result.durability });
+    return result;
+  }
+
+  #missingNodes(): readonly NodeId[] {
+    const { engine, router } = this.#context.parts;
+    const roster = router.cluster.map()?.roster ?? [];
+    return roster.flatMap(({ id }) => (id === engine.nodeId || router.cluster.isAlive(id) ? [] : [id]));
+  }
+}
