@@ -14,6 +14,7 @@ export const habits = {
   joiner: 'a node that ran alone joins the cluster',
   diary: 'clients write to a space that every side of a network partition may write',
   liar: 'one node claims what is not so, beside its ordinary work',
+  purges: 'a client forgets secrets, and an operator purges and then searches all disks for them',
 } as const;
 
 export type Habit = keyof typeof habits;

@@ -9,6 +9,7 @@ import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
 import { Clients } from './clients.js';
 import { MemoryCluster } from './cluster.js';
 import { plantLiar } from './liar.js';
+import { Purger } from './purger.js';
 import { faultsFromMs } from './scenarios.js';
 
 const formMs = 30_000;
@@ -16,6 +17,8 @@ const formMs = 30_000;
 const healMs = 90_000;
 /** After that, every node must accept writes within this time. */
 const serveMs = 15_000;
+/** And then a purge must end. It waits a minute for each replica that has moved away. */
+const purgeMs = 200_000;
 
 /** The checks that look into the nodes. `checkHistory` adds those of the answers to clients. */
 export const nodeChecks = {
@@ -23,6 +26,7 @@ export const nodeChecks = {
   'ready-is-ready': 'Once all nodes say that they are ready, each takes writes to every space.',
   recovers: `Within ${healMs / 1_000} s after the last fault the cluster is whole, and every node votes and takes writes.`,
   'needs-no-repair': 'Replication leaves no difference for the comparison of replicas to repair.',
+  'purged-is-gone': 'Once a purge is done, no file of any node has a text that was forgotten before it began.',
   'driver-contract': 'A driver keeps the votes of its core, and delivers nothing from a closed stream.',
   'no-crash': 'No node throws, or uses the clock of the real machine.',
 } as const;
@@ -39,6 +43,7 @@ export class MemoryRun {
   readonly #cluster: MemoryCluster;
   readonly #nemesis: Nemesis;
   readonly #clients: Clients;
+  readonly #purger: Purger | undefined;
   readonly #violations: { readonly check: string; readonly text: string }[] = [];
   readonly #facts: Record<string, number> = {};
   #formed: Pick<ClusterHistory, 'formedAtMs' | 'firstPrimaries'> | undefined;
@@ -61,6 +66,8 @@ export class MemoryRun {
     );
     this.#nemesis.supervise();
     this.#clients = new Clients({ cluster, settings, violation: this.#violation, count: this.#count });
+    if (settings.habits.includes('purges'))
+      this.#purger = new Purger({ cluster, settings, violation: this.#violation, count: this.#count });
     const random = cluster.world.random('disks');
     for (const machine of cluster.machines) {
       machine.diskSyncMs = random.pick([0.3, 1, 5, 30]);
@@ -107,13 +114,23 @@ export class MemoryRun {
     const laterMs = Math.max(0, Math.ceil(cluster.nowMs) - faultsFromMs);
     this.#quietAtMs = this.#plan.quietAtMs + laterMs;
     this.#nemesis.schedule(this.#plan.schedule, laterMs);
-    const working = early ?? work();
+    const working = Promise.all([early ?? work(), this.#purger?.work(() => cluster.nowMs >= this.#quietAtMs)]);
     await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#hasWrongAnswerShown(), 1_000);
     if (this.#hasWrongAnswerShown()) return;
     this.#nemesis.repair();
     // The last requests are answered or time out.
     await this.#finish(working);
     await this.#checkRecovery();
+    if (this.#purger) await this.#purgeAtLast(this.#purger);
+  }
+
+  async #purgeAtLast(purger: Purger): Promise<void> {
+    const endsAtMs = this.#cluster.nowMs + purgeMs;
+    const purged = purger.purge(() => this.#cluster.nowMs > endsAtMs);
+    await this.#finish(purged, 2 * purgeMs);
+    const report = await Promise.race([purged, undefined]);
+    if (report?.state !== 'done')
+      this.#violation('recovers', `a purge does not end after everything was repaired: ${JSON.stringify(report)}`);
   }
 
   /** Every replica must contain the acknowledged writes, and every node must accept writes again. */

@@ -54,6 +54,11 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
     return this.#node.alive;
   }
 
+  /** @internal */
+  get disk(): SimulatedFileSystem {
+    return this.#files;
+  }
+
   get diskIsFull(): boolean {
     return this.#files.isFull;
   }

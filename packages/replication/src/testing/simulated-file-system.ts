@@ -66,6 +66,13 @@ export class SimulatedFileSystem implements LogFileSystem {
     return Object.assign(after, { isFull: this.isFull, fails: this.fails, copiesOnWrite: this.copiesOnWrite });
   }
 
+  /** Every file with its bytes, also those whose removal a power cut could undo. @internal */
+  *contents(): Iterable<readonly [path: string, bytes: Uint8Array]> {
+    for (const [path, inode] of this.#names) yield [path, inode.cached.view()];
+    for (const [path, inode] of this.#durableNames)
+      if (this.#names.get(path) !== inode) yield [path, inode.cached.view()];
+  }
+
   async makeDirectory(): Promise<void> {
     await this.#step();
   }
