@@ -103,6 +103,22 @@ groups:
           summary: "the certificate that {{ $labels.instance }} shows to {{ $labels.certificate }} expires soon, or its new one cannot be used"
           runbook: docs/operations/tls.md
 
+      - alert: EngramRamLow
+        expr: engram_warning{name="ram"} == 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} is running out of RAM, and gets no further replicas"
+          runbook: docs/operations/capacity.md
+
+      - alert: EngramRamFull
+        expr: engram_ram_full == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} refuses stores, because its RAM is full"
+          runbook: docs/operations/capacity.md
+
       - alert: EngramDiskFills
         expr: |
           engram_disk_free_bytes / engram_disk_size_bytes < 0.1

@@ -10,7 +10,7 @@ import { version } from '@engram/api/version';
 import type { RunningServer } from '@engram/cli/commands';
 import { exposedKeys, type Config, type LoadedConfig } from '@engram/cli/config';
 import { machineHost, refuseToLeave } from '@engram/cluster/node';
-import { closeInTime, leaveCluster, openNode, type OpenedNode } from '@engram/engine/internal/open-node';
+import { closeInTime, leaveCluster, machineRam, openNode, type OpenedNode } from '@engram/engine/internal/open-node';
 import { SpacePartitions } from '@engram/engine/node';
 import { formatAddress, type SpaceId } from '@engram/kernel';
 import { CloseStack } from '@engram/kernel/node';
@@ -53,7 +53,7 @@ export function startServer(
     stack.use(keysFile);
 
     // Node.
-    const host = machineHost();
+    const host = { ...machineHost(), ram: machineRam(config.node.ram_limit) };
     const node = await openNode(
       host,
       nodeOptions(config, { host, metrics, log, keyring, tls: certificates.nodes, tracing }),
@@ -103,6 +103,7 @@ export function startServer(
     metrics.observe({
       certificates: () => certificates.states(Date.now()),
       disk: () => statfs(dataDirectory),
+      ram: () => node.ram?.status(),
       backups: () => backup.counters(),
       spans: () => tracing?.counts,
       models: models.status,

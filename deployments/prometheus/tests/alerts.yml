@@ -165,6 +165,25 @@ tests:
         eval_time: 35m
         exp_samples: []
 
+  - name: RAM runs low, and then full
+    interval: 1m
+    input_series:
+      - { series: 'engram_warning{instance="a", name="ram"}', values: "0x4 1x24 0x10" }
+      - { series: 'engram_ram_full{instance="a"}', values: "0x19 1x9 0x10" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{alertname="EngramRamLow"}', value: 1 }
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="EngramRamLow"}', value: 1 }
+          - { labels: '{alertname="EngramRamFull"}', value: 1 }
+      - expr: *firing
+        eval_time: 35m
+        exp_samples: []
+
   - name: a disk is almost full
     interval: 1m
     input_series:

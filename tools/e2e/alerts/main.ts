@@ -60,6 +60,8 @@ async function observe(...command: readonly string[]): Promise<string> {
   return (await promisify(execFile)(first, rest)).stdout;
 }
 
+let ramLimit = '64TiB';
+
 function start(...numbers: readonly number[]): void {
   for (const number of numbers)
     logs.push(
@@ -69,12 +71,19 @@ function start(...numbers: readonly number[]): void {
         ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: `${nodes.length}`,
         ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: nodes.map((each) => `${hosts.address(each)}:7946`).join(),
         ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '64',
+        ENGRAM_NODE_RAM_LIMIT: ramLimit,
       })),
     );
 }
 
 function kill(number: number): void {
   for (const pid of hosts.processes(number)) process.kill(pid, 'SIGKILL');
+}
+
+function restartWithRam(number: number, limit: string): void {
+  ramLimit = limit;
+  kill(number);
+  start(number);
 }
 
 /** Stores through a node until it is ended. The memories are large enough to fill what is left of a full disk at once. */
@@ -113,6 +122,12 @@ const troubles: readonly Trouble[] = [
       writer = writeTo(2);
     },
     end: () => disk.empty(),
+  },
+  {
+    what: 'a node has too little RAM',
+    alerts: ['EngramRamFull'],
+    begin: () => restartWithRam(3, '64MiB'),
+    end: () => restartWithRam(3, '64TiB'),
   },
   {
     what: 'the disk of a node reports an error',

@@ -149,6 +149,15 @@ export const metricDefinitions = {
     help: 'Applied log entries that the store has not synced yet.',
   },
 
+  engram_ram_limit_bytes: {
+    type: 'gauge',
+    help: 'Each limit on the RAM of the process.',
+    labels: { limit: 'such as cgroup or heap' },
+  },
+  engram_ram_used_bytes: { type: 'gauge', help: 'What counts against it.', labels: { limit: 'the same' } },
+  engram_ram_full: { type: 'gauge', help: '1 while stores are refused for lack of RAM.' },
+  engram_spaces_without_index: { type: 'gauge', help: 'Spaces whose recall index does not fit.' },
+
   engram_disk_free_bytes: {
     type: 'gauge',
     help: 'Available space on the file system of the data directory.',

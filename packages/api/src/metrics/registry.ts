@@ -1,4 +1,5 @@
 import type { StatsFs } from 'node:fs';
+import type { RamStatus } from '@engram/engine/internal/open-node';
 import type { ErrorCode, NodeId } from '@engram/kernel';
 import { within } from '@engram/kernel/node';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
@@ -58,6 +59,7 @@ export interface MetricSources {
   readonly hasLeft: (node: NodeId) => boolean;
   /** The file system of the data directory. */
   readonly disk: () => Promise<Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'>>;
+  readonly ram: () => RamStatus | undefined;
   readonly backups: () => BackupCounters;
   /** Undefined where nothing is traced. */
   readonly spans: () => SpanCounts | undefined;
@@ -189,10 +191,24 @@ export class ServerMetrics {
   /** All metrics in the Prometheus text format. */
   async render(): Promise<string> {
     this.#read();
+    this.#readRam();
     this.#lag.publish();
     // A disk that does not answer must not hide the other metrics.
     await within(diskAnswerMs, this.#readDisk()).catch(() => false);
     return this.#registry.metrics();
+  }
+
+  #readRam(): void {
+    const { level, readings = [], unindexed = 0 } = this.#sources.ram?.() ?? {};
+    const { engram_ram_limit_bytes: limits, engram_ram_used_bytes: used } = this.#gauges;
+    // The kind of the least limit changes when a container is resized.
+    for (const gauge of [limits, used]) gauge.reset();
+    for (const { kind: limit, limitBytes, usedBytes } of readings) {
+      limits.set({ limit }, limitBytes);
+      used.set({ limit }, usedBytes);
+    }
+    this.#gauges.engram_ram_full.set(level === 'full' ? 1 : 0);
+    this.#gauges.engram_spaces_without_index.set(unindexed);
   }
 
   async #readDisk(): Promise<void> {

@@ -21,6 +21,7 @@ import {
   optionalFile,
   optionalNodeId,
   optionalShare,
+  optionalSize,
   optionalText,
   optionalUrl,
   optionalWholeNumber,
@@ -38,6 +39,11 @@ const node = z.object({
   data_dir: directory({
     default: './data',
     description: 'Directory of the log and the store. Created if missing; one running node at a time.',
+  }),
+  ram_limit: optionalSize({
+    min: '64MiB',
+    max: '64TiB',
+    description: 'RAM that the node may use, if less than its cgroup, rlimits and machine allow.',
   }),
 });
 

@@ -104,6 +104,21 @@ export function size(options: Common & { readonly default: string; readonly min:
   return described(schema.prefault(options.default), 'size', rule, options);
 }
 
+/** A size that may be left out. */
+export function optionalSize(options: Common & { readonly min: string; readonly max: string }) {
+  const rule = `must be a size from ${options.min} to ${options.max}, such as "2GiB" or a number of bytes`;
+  const schema = z.preprocess(
+    (written) => (typeof written === 'string' ? (parseSize(written) ?? written) : written),
+    z
+      .number({ error: rule })
+      .int(rule)
+      .min(parseSize(options.min)!, rule)
+      .max(parseSize(options.max)!, rule)
+      .optional(),
+  );
+  return described(schema, 'size', rule, options);
+}
+
 export function choice<const T extends string>(
   options: Common & { readonly default: T; readonly of: readonly T[]; readonly because?: string },
 ) {
