@@ -11,6 +11,7 @@ import {
   type Voter,
 } from '@engram/placement/core';
 import type { Position } from '@engram/replication/core';
+import { RenewedLeases } from './renewed-leases.js';
 
 /** What failovers need from the cluster node. */
 export interface FailoverPorts {
@@ -58,6 +59,7 @@ const retryMs = 500;
 export class Failovers {
   readonly #ports: FailoverPorts;
   readonly #underWay = new Map<NodeId, Failover>();
+  readonly #renewed = new RenewedLeases();
   readonly #notBefore = new Map<NodeId, Instant>();
   /**
    * By failed node, how many partitions were waiting in the last report. Undefined before the first round has ended.
@@ -114,7 +116,9 @@ export class Failovers {
       if (!primaries.has(node) && promotion.phase !== 'changing') this.#underWay.delete(node);
   }
 
-  leaseAnswered(from: Voter, reply: LeaseReply, now: Instant): void {
+  leaseAnswered(from: Voter, answer: LeaseReply, now: Instant): void {
+    if (answer.kind !== 'state' || !this.#underWay.has(answer.node)) return;
+    const reply = this.#renewed.weigh(from.id, answer, now);
     for (const [node, { promotion }] of this.#underWay)
       this.#perform(node, promotion.handle({ kind: 'lease-answered', from, reply }, now), now);
   }
