@@ -277,7 +277,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       queue: this.#commands,
       coordinator: this.#coordinator,
       isAlive: (node) => this.#neighbours.isAlive(node),
-      declines: (node) => this.#signs.declines(node),
+      declines: (node) => this.#signs.declines(node) || this.#room.cannotWrite(node),
       newestFormatOf: (node) => this.#newestFormatOf(node),
       handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
       planMoves: (now) => this.#askForPlan(now),
@@ -717,6 +717,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Plans moves at once, as if membership had been stable for long. */
   #planNow(now: Instant): void {
     this.#duties.skipWait();
+    this.#targets.endBackOffs();
     this.#ticks.dueAt(now);
   }
 

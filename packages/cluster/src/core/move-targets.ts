@@ -25,7 +25,8 @@ interface Doubt {
   readonly generation: number | undefined;
   /** 0 for a node that is only slow. */
   readonly failures: number;
-  readonly at: Instant;
+  /** When the back-off began. Undefined if there is none. */
+  at: Instant | undefined;
 }
 
 /**
@@ -74,11 +75,17 @@ export class MoveTargets {
   standingOf(node: NodeId, now: Instant): TargetStanding | undefined {
     if (this.#room.lackOf(node)) return 'full';
     // The doubt outlasts the moves. Otherwise two slow nodes could take the same repair from each other for ever.
-    if (!this.#doubtOf(node) && msBetween(this.#waiting.get(node) ?? now, now) > slowMs) this.#doubt(node, 0, now);
+    if (!this.#doubtOf(node) && msBetween(this.#waiting.get(node) ?? now, now) > slowMs)
+      this.#doubt(node, 0, undefined);
     const doubt = this.#doubtOf(node);
-    if (doubt && doubt.failures > 0 && msBetween(doubt.at, now) < repairBackOffMs) return 'paused';
+    if (doubt?.at !== undefined && msBetween(doubt.at, now) < repairBackOffMs) return 'paused';
     if (this.#retryInMs(node, now) > 0 || this.#room.isRecovering(node, now)) return 'repairs-only';
     return doubt && 'doubtful';
+  }
+
+  /** An operator who asks for moves may have cured their targets. */
+  endBackOffs(): void {
+    for (const doubt of this.#doubts.values()) doubt.at = undefined;
   }
 
   stalled(now: Instant): ReadonlyMap<NodeId, StalledTarget> {
@@ -90,7 +97,7 @@ export class MoveTargets {
     );
   }
 
-  #doubt(node: NodeId, failures: number, at: Instant): void {
+  #doubt(node: NodeId, failures: number, at: Instant | undefined): void {
     this.#doubts.set(node, { generation: this.#neighbours.generationOf(node), failures, at });
   }
 
@@ -100,8 +107,8 @@ export class MoveTargets {
   }
 
   #retryInMs(node: NodeId, now: Instant): number {
-    const { failures = 0, at = now } = this.#doubtOf(node) ?? {};
-    if (failures === 0) return 0;
+    const { failures = 0, at } = this.#doubtOf(node) ?? {};
+    if (at === undefined) return 0;
     return Math.max(0, Math.min(backOffMs * 2 ** (failures - 1), backOffMsMax) - msBetween(at, now));
   }
 }

@@ -211,6 +211,9 @@ function resolve(options: BalanceOptions): Resolved {
   const resolved = { ...defaults, ...options };
   if (!(resolved.tolerance >= 0 && resolved.tolerance <= 1))
     throw new OptionsError('tolerance', `must lie from 0 to 1, got ${resolved.tolerance}`);
+  for (const name of ['full', 'avoided'] as const)
+    if (!Array.isArray(resolved[name]))
+      throw new OptionsError(name, `must be a list of node ids, got ${describeValue(resolved[name])}`);
   return resolved;
 }
 

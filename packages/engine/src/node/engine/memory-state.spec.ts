@@ -171,6 +171,23 @@ describe('the log', () => {
     ]);
   });
 
+  test('merges no chunk of a snapshot into a store that cannot commit', async () => {
+    const stalled = {
+      ...store,
+      status: () => ({ state: 'stalled', reason: 'no room' }),
+      flush: () => Promise.reject(new EngramError('disk_full', 'the store cannot grow')),
+    } as MemoryStore;
+    new ReplicationPerformer(
+      { nodeId: here, log, state: stateOf({ store: stalled }) },
+      {} as StateStore,
+      { openStream: () => {}, send: () => {}, closeStream: () => {} },
+      (event) => void events.push(event),
+      { onReport: () => {} },
+    ).perform({ kind: 'merge-snapshot', id: 1, partition: 7, bytes: new Uint8Array() });
+    await until(() => events.length === 1);
+    expect(events).toEqual([{ kind: 'snapshot-merge-failed', id: 1, message: 'the store cannot grow' }]);
+  });
+
   test('passes on the error of a refusal, with its code for the caller', async () => {
     await log.close();
     expect(await performed({ kind: 'append-log', id: 1, entries: [entry(1, epochOpenPayload)] })).toMatchObject({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CoreCluster, entryOf, messageIn } from '../../../test/core-cluster.js';
+import { CoreCluster, entryOf, id, messageIn } from '../../../test/core-cluster.js';
 import { lsn } from '../lsn.js';
 import { encodeMessage } from './codec.js';
 import type { WireMessage } from './wire.js';
@@ -53,6 +53,20 @@ test('a read that waits for a write is answered when a snapshot contains it', ()
   cluster.advance(2_000);
   expect(cluster.takeEffects('c', 'position-reached')).toEqual([{ kind: 'position-reached', request: 5 }]);
   expect(cluster.members.get('c')!.core.hasApplied(token)).toBe(true);
+});
+
+test('the chunks of a snapshot that was given up are removed', () => {
+  const cluster = trimmed();
+  let chunks = 0;
+  cluster.onWire = (_from, _to, bytes) =>
+    messageIn(bytes).kind === 'snapshot-chunk' && ++chunks > 7 ? undefined : bytes;
+  cluster.release();
+  cluster.advance(500);
+  expect(cluster.members.get('c')!.applied).toHaveLength(7);
+  expect(cluster.members.get('a')!.core.progressOf(7, id('c'))).toBe(7);
+  cluster.lead(entryOf(2, 'a', ['a', 'b']));
+  cluster.advance(62_000);
+  expect(cluster.members.get('c')!.applied).toEqual([]);
 });
 
 test('an interrupted snapshot continues where it stopped, without sending received chunks again', () => {
