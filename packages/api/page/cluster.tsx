@@ -9,6 +9,7 @@ import { useLoaded } from './state.js';
 
 const stateEveryMs = 2_000;
 const spacesEveryMs = 10_000;
+const spacesRead = 1_000;
 
 export function Cluster() {
   const state = useLoaded(readCluster, [], stateEveryMs);
@@ -64,9 +65,9 @@ export function Cluster() {
   );
 }
 
-/** The spaces that each node leads, the largest first. */
+/** The spaces that each node leads, the largest first. Of very many, only the first page. */
 async function readLeaders(signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>> {
-  const { spaces } = await ask<Wire<'SpacesAnswer'>>('/api/v1/spaces', { signal });
+  const { spaces } = await ask<Wire<'SpacesAnswer'>>(`/api/v1/spaces?limit=${spacesRead}`, { signal });
   const led = new Map<string, string[]>();
   for (const { space, primary } of [...spaces].sort((a, b) => b.memories - a.memories))
     led.set(primary, [...(led.get(primary) ?? []), space]);
@@ -157,5 +158,5 @@ const namedSpaces = 4;
 
 function ledSpaces(spaces: readonly string[]): string {
   const more = spaces.length - namedSpaces;
-  return `Takes the writes of ${spaces.slice(0, namedSpaces).join(', ')}${more > 0 ? ` and ${more} more` : ''}.`;
+  return `Takes the writes of ${spaces.slice(0, namedSpaces).join(', ')}${more > 0 ? ' and more' : ''}.`;
 }

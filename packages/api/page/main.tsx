@@ -11,7 +11,7 @@ function Page() {
   const [changes, setChanges] = useState(0);
   const changeKey = (key?: string): void => (storeKey(key), setChanges(changes + 1));
   // A valid key may ask for this, or is told that it may not.
-  const greeting = useLoaded((signal) => ask('/api/v1/spaces', { signal }), [changes]);
+  const greeting = useLoaded((signal) => ask('/api/v1/spaces?limit=1', { signal }), [changes]);
   const needsKey = greeting.error?.code === 'unauthenticated';
   const isCluster = useHash() === '#cluster';
   return (

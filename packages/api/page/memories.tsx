@@ -5,6 +5,7 @@ import { counted, Moment, Problem } from './common.js';
 import { Content } from './content.js';
 import { memory as node } from './node.js';
 import { EarlierVersions, Origin } from './origin.js';
+import { Spaces, useSpacePages } from './spaces.js';
 import { errorOf, useLoaded } from './state.js';
 import { Why } from './why.js';
 
@@ -24,7 +25,7 @@ export function Memories() {
   const search = useRef<HTMLInputElement>(null);
   const summary = useRef<HTMLParagraphElement>(null);
 
-  const spaces = useLoaded((signal) => node.spaces({ signal }), [], 10_000);
+  const spaces = useSpacePages();
   const found = useLoaded(
     async (signal) => {
       const filter = tag === undefined ? {} : { tags: [tag] };
@@ -62,7 +63,7 @@ export function Memories() {
   const isEmpty = answer?.memories.length === 0 && cue === '' && tag === undefined;
   return (
     <div class="memories">
-      <Spaces spaces={spaces.answer?.spaces ?? []} chosen={space} onChoose={setSpace} />
+      <Spaces pages={spaces} chosen={space} onChoose={setSpace} />
       <section aria-label="Memories">
         <form class="search" role="search" onSubmit={(event) => (event.preventDefault(), setCue(typed.trim()))}>
           <input
@@ -146,34 +147,6 @@ function summaryOf(count: number, cue: string, limit: number): string {
     count === limit ? `The first ${counted(count, 'memory', 'memories')}` : counted(count, 'memory', 'memories');
   if (cue !== '') return count === 0 ? 'No memory answers this.' : `${memories}, best first`;
   return count === 0 ? 'No memories.' : `${memories}, latest first`;
-}
-
-function Spaces({
-  spaces,
-  chosen,
-  onChoose,
-}: {
-  readonly spaces: readonly Space[];
-  readonly chosen: string;
-  readonly onChoose: (space: string) => void;
-}) {
-  const all = spaces.reduce((sum, { memories }) => sum + memories, 0);
-  const entries = [{ space: '*', memories: all }, ...spaces.filter(({ memories }) => memories > 0)];
-  return (
-    <nav class="spaces" aria-label="Spaces">
-      <h2>Spaces</h2>
-      <ul>
-        {entries.map(({ space, memories }) => (
-          <li key={space}>
-            <button type="button" aria-pressed={space === chosen} onClick={() => onChoose(space)}>
-              <span>{space === '*' ? 'All' : space}</span>
-              <span class="count">{memories.toLocaleString('en')}</span>
-            </button>
-          </li>
-        ))}
-      </ul>
-    </nav>
-  );
 }
 
 function Hit({

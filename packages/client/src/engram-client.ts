@@ -17,6 +17,7 @@ import type {
   RecallFrom,
   Space,
   SpaceList,
+  SpacesFrom,
   StoredMemory,
   WithinTime,
 } from './memories.js';
@@ -227,10 +228,14 @@ export class EngramClient {
     }
   }
 
-  /** Lists the spaces of the cluster. */
-  async spaces(within: WithinTime = {}): Promise<SpaceList> {
-    const { body } = await this.#requests.send({ method: 'GET', path: '/api/v1/spaces', ...within });
-    const { spaces, partial } = body as SpaceList;
+  /** Lists the spaces of the cluster by name: all of them, or a page. */
+  async spaces({ limit, after, ...within }: SpacesFrom & WithinTime = {}): Promise<SpaceList> {
+    const { body } = await this.#requests.send({
+      method: 'GET',
+      path: `/api/v1/spaces${query({ limit, after })}`,
+      ...within,
+    });
+    const { spaces, partial, next } = body as SpaceList;
     return {
       spaces: spaces.map(
         ({ space, memories, bytes, dimension }): Space => ({
@@ -241,6 +246,7 @@ export class EngramClient {
         }),
       ),
       partial,
+      ...(next !== undefined && { next }),
     };
   }
 

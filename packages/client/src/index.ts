@@ -28,6 +28,7 @@ export type {
   ScoreParts,
   Space,
   SpaceList,
+  SpacesFrom,
   StoredMemory,
   WithinTime,
 } from './memories.js';

@@ -212,6 +212,16 @@ export interface SpaceList {
   readonly spaces: readonly Space[];
   /** True if nodes could not be asked, and spaces may be missing. */
   readonly partial: boolean;
+  /** The `after` of the next page. Absent on the last one. */
+  readonly next?: string;
+}
+
+/** Selects a page of the spaces. */
+export interface SpacesFrom {
+  /** At most this many, up to 10 000. @default all */
+  readonly limit?: number;
+  /** Only names that sort behind this one. */
+  readonly after?: string;
 }
 
 /** How `rememberMany` is getting on, and in the end its result. */

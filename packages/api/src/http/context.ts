@@ -54,6 +54,7 @@ export type HttpEngine = Pick<
   | 'finalizeUpgrade'
   | 'recall'
   | 'spaces'
+  | 'spaceDirectory'
   | 'listSpaces'
   | 'space'
   | 'patterns'

@@ -197,8 +197,8 @@ export class ApiClient {
   }
 
   /** The spaces of the whole cluster. The list is partial when nodes cannot be reached. */
-  spaces(): Promise<Wire<'SpacesAnswer'>> {
-    return this.#json('GET', '/api/v1/spaces');
+  spaces({ limit, after }: { readonly limit?: number; readonly after?: string } = {}): Promise<Wire<'SpacesAnswer'>> {
+    return this.#json('GET', `/api/v1/spaces${query({ limit: limit?.toString(), after })}`);
   }
 
   patterns({ space, limit }: { readonly space?: string; readonly limit?: number }): Promise<Wire<'PatternsAnswer'>> {

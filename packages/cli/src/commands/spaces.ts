@@ -6,8 +6,14 @@ import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { defaultCommand } from './default-command.js';
 import { describeMissing } from './missing.js';
+import { readCount } from './remote.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { readableBytes, renderTable } from './tables.js';
+
+interface ListOptions extends RemoteOptions {
+  readonly limit?: number;
+  readonly after?: string;
+}
 
 interface PolicyOptions extends RemoteOptions {
   readonly ack?: string;
@@ -19,7 +25,9 @@ export function spacesCommand(program: Command, cli: Cli, exit: (code: number) =
   const command = program.command('spaces').description('list the spaces of the cluster, or set how one is kept');
   withRemoteOptions(defaultCommand(command, 'list'))
     .description('list the spaces of the cluster with what they hold')
-    .action((options: RemoteOptions) =>
+    .option('-n, --limit <count>', 'at most this many (default: all)', readCount)
+    .option('--after <space>', 'only names that sort behind this one')
+    .action((options: ListOptions) =>
       withClient(cli, options, async (client) => exit(await spaces(cli, client, options))),
     );
   withRemoteOptions(command.command('set'))
@@ -78,8 +86,8 @@ function describePolicy({ policy }: Pick<Wire<'SpaceAnswer'>, 'policy'>): string
 }
 
 /** @returns the exit code */
-export async function spaces(cli: Cli, client: ApiClient, options: RemoteOptions): Promise<number> {
-  const list = await client.spaces();
+export async function spaces(cli: Cli, client: ApiClient, options: ListOptions): Promise<number> {
+  const list = await client.spaces(options);
   const code = list.partial ? exitCodes.partial : exitCodes.ok;
   if (options.json === true) {
     print(cli.stdout, jsonText(list));
@@ -95,6 +103,7 @@ export async function spaces(cli: Cli, client: ApiClient, options: RemoteOptions
     primary,
   ]);
   print(cli.stdout, renderTable(['space', 'memories', 'forgotten', 'bytes', 'dimension', 'policy', 'primary'], rows));
+  if (list.next !== undefined) print(cli.stderr, `there are more: add --after ${list.next}`);
   if (list.partial) print(cli.stderr, `partial: there may be more spaces; not asked: ${describeMissing(list.missing)}`);
   return code;
 }

@@ -158,7 +158,7 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
         const { snapshot_id: backup, to, parts_done: partsDone, done = false } = request.body;
         return restoreFields(
           partsDone === undefined
-            ? await restores().begin(backup, to, () => context.memoryFor(request).listSpaces())
+            ? await restores().begin(backup, to, () => context.memoryFor(request).listSpaces({}))
             : await restores().advance(backup, partsDone, done),
         );
       },

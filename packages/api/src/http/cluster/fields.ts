@@ -8,6 +8,7 @@ import type { Static } from 'typebox';
 import { nodeRolesOf, rosterStateOf, type RosterState } from '../../health/cluster-admin.js';
 import { clusterSummaryOf } from '../../health/node-health.js';
 import { nodesWithoutRoom } from '../../health/room.js';
+import { filterInTurns } from '../long-lists.js';
 import { formatTimestamp } from '../rfc3339.js';
 import type { ClusterSummary } from './schemas.js';
 import type * as schemas from './schemas.js';
@@ -53,16 +54,16 @@ function nodeFields(
 }
 
 /** A node with its replicas and spaces, as far as the answering node knows the map and could list the spaces. */
-export function nodeDetailFields(
+export async function nodeDetailFields(
   node: MemberView,
   placement: PlacementView,
   { spaces, missing }: SpaceList,
-): Static<typeof schemas.ClusterNodeDetail> {
+): Promise<Static<typeof schemas.ClusterNodeDetail>> {
   const map = placement.map();
   const { state, primaries, copies } = map ? nodeRolesOf(map, node.id) : { state: undefined, primaries: 0, copies: 0 };
   const leads = ({ space }: SpaceSummary): boolean =>
     map ? placementOf(placement, space)?.primary === node.id : node.self;
-  const led = spaces.filter(leads);
+  const led = await filterInTurns(spaces, leads);
   return {
     ...nodeFields(node, state),
     ...(state !== undefined && { primaries, copies }),

@@ -104,8 +104,11 @@ export function routes(
       const maySee = client?.may('describe') ?? true;
       const list =
         !maySee || placement.map() === undefined
-          ? { spaces: engine.spaces().filter(({ space }) => maySee && (client?.sees(space) ?? true)), missing: [] }
-          : await memoryFor(request).listSpaces();
+          ? {
+              ...(await engine.listSpaces({ within: (space) => maySee && (client?.sees(space) ?? true) })),
+              missing: [],
+            }
+          : await memoryFor(request).listSpaces({});
       return nodeDetailFields(node, placement, list);
     },
   );

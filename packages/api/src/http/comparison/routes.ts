@@ -66,8 +66,8 @@ export function routes(server: HttpServer, { operator, placement, engine }: Rout
         return [...reports].flatMap(([primary, report]) =>
           (report?.different ?? []).flatMap(({ partition, node }) => {
             const copy = { partition, node_a: primary, node_b: node, divergence_type: 'records' as const };
-            const spaces = engine.spaces().filter(({ space }) => placement.partitionOf(space) === partition);
-            return spaces.length === 0 ? [copy] : spaces.map(({ space }) => ({ ...copy, space_id: space }));
+            const spaces = engine.spaceDirectory.spacesOf(partition);
+            return spaces.length === 0 ? [copy] : spaces.map((space) => ({ ...copy, space_id: space }));
           }),
         );
       },

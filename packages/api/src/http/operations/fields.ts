@@ -15,6 +15,7 @@ import {
   type MovesLeft,
 } from '../../health/cluster-admin.js';
 import { canWriteIn, fullPrimaryBlockers } from '../../health/room.js';
+import { filterInTurns } from '../long-lists.js';
 import type * as schemas from './schemas.js';
 
 /** Moves that make no progress for this long are reported as stuck. */
@@ -152,17 +153,17 @@ export function rebalanceStartedFields(
   };
 }
 
-export function repairFields(
+export async function repairFields(
   { membership, placement, operator }: AdminViews,
   map: ClusterMap,
   spaces: readonly { readonly space: Parameters<PlacementView['partitionOf']>[0] }[],
-): Static<typeof schemas.RepairStarted> {
+): Promise<Static<typeof schemas.RepairStarted>> {
   // A node that came back with another disk is alive, and its copies are gone.
   const short = new Set(balanceOf(map, (node) => placement.isAlive(node)).underReplicated);
   return {
     status: short.size === 0 ? 'nothing_to_repair' : 'repairing',
     partitions_affected: short.size,
-    spaces_affected: spaces.filter(({ space }) => short.has(placement.partitionOf(space))).length,
+    spaces_affected: (await filterInTurns(spaces, ({ space }) => short.has(placement.partitionOf(space)))).length,
     blocked_by:
       short.size === 0
         ? []

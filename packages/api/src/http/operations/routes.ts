@@ -372,7 +372,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
         const map = mapOf(context);
         await operator.execute({ kind: 'plan-moves' });
         reply.code(202);
-        return repairFields(context, map, (await context.memoryFor(request).listSpaces()).spaces);
+        return repairFields(context, map, (await context.memoryFor(request).listSpaces({})).spaces);
       },
     );
   }

@@ -1,5 +1,6 @@
-import type { FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { spacesAnswer } from '../long-lists.js';
 import { routesOf } from '../route-helpers.js';
 import { ref } from '../schemas.js';
 import { missingFields } from '../spaces/fields.js';
@@ -23,18 +24,20 @@ export function routes(server: HttpServer, { engine, memoryFor, membership, plac
     operationId: string,
     summary: string,
     schema: object,
-    answer: (request: FastifyRequest) => unknown,
+    answer: (request: FastifyRequest, reply: FastifyReply) => unknown,
   ): void => {
     for (const [url, id] of routesOf(name, operationId)) {
       server.get(url, { schema: { operationId: id, tags, summary, response: { 200: schema } } }, answer as never);
     }
   };
-  get('spaces', 'clusterSpaces', 'Where the spaces live', ref(schemas.PlacedSpaces), async (request) => {
-    const list = await memoryFor(request).listSpaces();
-    return {
-      spaces: list.spaces.map((summary) => placedSpaceFields(placement, engine.nodeId, summary)),
-      ...missingFields(list),
-    };
+  get('spaces', 'clusterSpaces', 'Where the spaces live', ref(schemas.PlacedSpaces), async (request, reply) => {
+    const list = await memoryFor(request).listSpaces({});
+    return spacesAnswer(
+      reply,
+      list.spaces,
+      (summary) => placedSpaceFields(placement, engine.nodeId, summary),
+      missingFields(list),
+    );
   });
   get('partitions', 'clusterPartitions', 'Where every partition lives', ref(schemas.Partitions), () =>
     (placement.map()?.table ?? []).map(partitionFields),

@@ -4,6 +4,7 @@ import { Type } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { spaceOf } from '../fields.js';
+import { spacesAnswer } from '../long-lists.js';
 import { durabilityFields } from '../memories/fields.js';
 import { measured, refuseBody, tellDoubt, tellSession } from '../route-helpers.js';
 import { ReadHeaders, ref, SessionHeader, SpaceParams, SpaceQuery, tellsPartial, tellsSession } from '../schemas.js';
@@ -33,13 +34,19 @@ export function routes(server: HttpServer, context: RouteContext): void {
         summary: 'List the spaces',
         description:
           'Those of the whole cluster, whichever node is asked. When nodes cannot be reached and nobody else has a copy, the answer is `partial` and says in `missing` what it lacks.',
+        querystring: schemas.SpacesQuery,
         response: { 200: ref(schemas.SpacesAnswer) },
       },
     },
-    (request) =>
+    (request, reply) =>
       measured(context, 'spaces', async () => {
-        const list = await memoryFor(request).listSpaces();
-        return { spaces: list.spaces.map(fieldsOf), ...missingFields(list) };
+        const { after = '', limit = Infinity } = request.query;
+        // One more shows whether the list goes on.
+        const list = await memoryFor(request).listSpaces({ after, limit: limit + 1 });
+        const rest = list.spaces.filter(({ space }) => space > after);
+        const spaces = rest.slice(0, limit);
+        const next = rest.length > limit && { next: spaces.at(-1)!.space };
+        return spacesAnswer(reply, spaces, fieldsOf, { ...missingFields(list), ...next });
       }),
   );
 

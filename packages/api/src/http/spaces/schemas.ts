@@ -102,8 +102,24 @@ export const missingSpaces = {
   ),
 };
 
+export const SpacesQuery = Type.Object({
+  limit: Type.Optional(
+    Type.Integer({ minimum: 1, maximum: 10_000, description: 'At most this many spaces. Without it, all.' }),
+  ),
+  after: Type.Optional(
+    Type.String({
+      maxLength: 64,
+      description: 'Only names that sort behind this one, such as the `next` of the page before.',
+    }),
+  ),
+});
+
 export const SpacesAnswer = Type.Object(
-  { spaces: Type.Array(ref(SpaceAnswer)), ...missingSpaces },
+  {
+    spaces: Type.Array(ref(SpaceAnswer)),
+    ...missingSpaces,
+    next: Type.Optional(Type.String({ description: 'The `after` of the next page. Absent on the last one.' })),
+  },
   { $id: 'Spaces', description: 'The spaces of the cluster, by id, and whether these are all.' },
 );
 

@@ -14,9 +14,6 @@ export function splitFields(context: RouteContext): Static<typeof schemas.Partit
     mayBeProvisional: provisionalPartitions(context),
   });
   const listed = exceptions.slice(0, listedMax);
-  const spaces = new Map<number, string[]>(listed.map(({ partition }) => [partition, []]));
-  for (const { space } of listed.length === 0 ? [] : engine.spaces())
-    spaces.get(placement.partitionOf(space))?.push(space);
   return {
     node: engine.nodeId,
     partitioned: isPartitioned,
@@ -28,7 +25,7 @@ export function splitFields(context: RouteContext): Static<typeof schemas.Partit
     provisional_writes: engine.status().provisional,
     partitions: listed.map(({ partition, primary, mode: its, obstacle }) => ({
       partition,
-      spaces: spaces.get(partition)!.slice(0, spacesMax),
+      spaces: engine.spaceDirectory.spacesOf(partition).slice(0, spacesMax),
       primary,
       mode: its,
       ...(obstacle !== undefined && { reason: obstacle }),
@@ -43,10 +40,9 @@ function provisionalPartitions({ engine, placement }: RouteContext): SplitFacts[
   const cluster = engine.withoutPrimary?.cluster;
   if (cluster) return (partition) => cluster.hasAvailableSpaces(partition);
   const inCluster = placement.map()?.policies.partitionPolicy;
-  const known = new Map<number, boolean>();
-  for (const { space, policy } of engine.spaces()) {
-    const partition = placement.partitionOf(space);
-    known.set(partition, known.get(partition) === true || (policy.partitionPolicy ?? inCluster) === 'available');
-  }
-  return (partition) => known.get(partition) ?? inCluster === 'available';
+  return (partition) => {
+    const spaces = engine.spaceDirectory.spacesOf(partition);
+    if (spaces.length === 0) return inCluster === 'available';
+    return spaces.some((space) => (engine.space(space).policy.partitionPolicy ?? inCluster) === 'available');
+  };
 }
