@@ -23,6 +23,7 @@ import { measureLongestTurn } from './figures/longest-turn.js';
 import { measureRecall } from './figures/recall.js';
 import { measureRest } from './figures/rest.js';
 import { measureScatter } from './figures/scatter.js';
+import { measureSpaces } from './figures/spaces.js';
 import { measureStart } from './figures/start.js';
 import { measureStore } from './figures/store.js';
 import { measureStream } from './figures/stream.js';
@@ -57,6 +58,7 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   comparison: measureComparison,
   vectors: measureVectors,
   scatter: measureScatter,
+  spaces: measureSpaces,
   'swim-requests': measureSwimRequests,
   peers: measurePeers,
 };

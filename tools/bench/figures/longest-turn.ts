@@ -165,7 +165,7 @@ function summaryOf(turns: readonly number[]): ReturnType<LatencyHistogram['summa
 }
 
 /** The longest turn since the previous call, in milliseconds. */
-async function longestTurn({ pid, output }: ServerProcess): Promise<number> {
+export async function longestTurn({ pid, output }: ServerProcess): Promise<number> {
   const said = (): readonly string[] => output().match(/longest turn [\d.]+/g) ?? [];
   const before = said().length;
   process.kill(pid, 'SIGUSR2');
