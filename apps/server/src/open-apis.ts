@@ -20,6 +20,8 @@ import type { OpenedBackups } from './open-backups.js';
 export interface ApiParts {
   readonly node: OpenedNode;
   readonly access: Access | undefined;
+  /** Throws while no client may be answered. */
+  readonly admitClient: (() => void) | undefined;
   readonly models: Models;
   readonly backup: OpenedBackups;
   readonly certificates: NodeCertificates;
@@ -40,7 +42,7 @@ export interface Apis {
 
 export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: CloseStack): Promise<Apis> {
   const { config } = loaded;
-  const { node, access, models, backup, certificates, metrics, tracing, log } = parts;
+  const { node, access, admitClient, models, backup, certificates, metrics, tracing, log } = parts;
   const { engine, membership, replicated, routed } = node;
 
   // A request passes the keys, the models and tracing, and then reaches the router or the engine.
@@ -77,13 +79,14 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     purges: node.purges,
     onShutdownRequested: parts.onShutdownRequested,
   });
+  if (admitClient) http.addHook('onRequest', async ({ url }) => (url === '/livez' ? undefined : admitClient()));
   stack.use(http);
   const httpAddress = await listenHttp(http, config.server.http_bind);
 
   const grpc = await startGrpcServer({
     ...shared,
     bind: formatAddress(config.server.grpc_bind),
-    authorize: access && ((path, authorization) => access.authorizeCall(path, authorization)),
+    authorize: access ? (path, authorization) => access.authorizeCall(path, authorization) : admitClient,
     isReady: () => readinessOf(engine.ready(), membership, replicated ?? unplaced).ready,
     forwardedFor: forNodes(traced, access),
     limits: {

@@ -1,7 +1,7 @@
 /** The composition root: configuration, node, APIs, stop. What is opened goes on one stack, and closes in the reverse order. */
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { openAccess, withdrawLocalAccess, type OpenedAccess } from '@engram/api/access';
+import { guardKeysLeftOff, openAccess, withdrawLocalAccess, type OpenedAccess } from '@engram/api/access';
 import { ServerMetrics } from '@engram/api/metrics';
 import { openModels } from '@engram/api/models';
 import { NodeCertificates } from '@engram/api/tls';
@@ -68,6 +68,8 @@ export function startServer(
     const { engine, membership, replicated } = node;
     const { nodeId, dataDirectory } = engine;
     tracing?.start(nodeId, version);
+    const isModeUnset = provenance.get('server.auth_mode')?.kind === 'default';
+    const admitClient = isModeUnset ? await guardKeysLeftOff(dataDirectory, replicated) : undefined;
     const backup = stack.use(openBackups(config, node, log));
     const keys = stack.use(await openKeys(config, node, metrics));
     const partitions = new SpacePartitions(config.cluster.placement.partitions);
@@ -81,6 +83,7 @@ export function startServer(
       {
         node,
         access: keys?.access,
+        admitClient,
         models,
         backup,
         certificates,

@@ -110,6 +110,11 @@ export class ClusterKeys implements KeyStore {
   }
 }
 
+/** Whether the values of a cluster contain a key. */
+export function hasKeysIn(values: Readonly<Record<string, string>>): boolean {
+  return Object.keys(values).some((name) => name.startsWith(prefix));
+}
+
 function keysIn(values: Readonly<Record<string, string>>): ReadonlyMap<string, ApiKey> {
   const keys = new Map<string, ApiKey>();
   for (const [name, text] of Object.entries(values)) {
