@@ -20,6 +20,7 @@ import { measureComparison } from './figures/comparison.js';
 import { measurePatterns } from './figures/patterns.js';
 import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
+import { measurePurge } from './figures/purge.js';
 import { measureRecall } from './figures/recall.js';
 import { measureRest } from './figures/rest.js';
 import { measureScatter } from './figures/scatter.js';
@@ -53,6 +54,7 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   nodes: measureNodes,
   rest: measureRest,
   'longest-turn': measureLongestTurn,
+  purge: measurePurge,
   patterns: measurePatterns,
   'patterns-restart': measurePatternsRestart,
   comparison: measureComparison,
