@@ -67,12 +67,17 @@ export class EngramProcess {
   async request<Result>(
     budgetMs: number,
     ask: (operations: MemoryOperations) => Result | Promise<Result>,
+    headers: Readonly<Record<string, string>> = {},
   ): Promise<Result> {
     const { clock } = this.#env;
     await new Promise<void>((arrived) => clock.soon(arrived));
     if (this.node === undefined) throw new EngramError('unavailable', 'the connection was refused');
     const endsAtMs = nowMs(clock) + budgetMs;
-    const caller: Caller = { header: () => undefined, remainingMs: () => endsAtMs - nowMs(clock), requestId: '' };
+    const caller: Caller = {
+      header: (name) => headers[name],
+      remainingMs: () => endsAtMs - nowMs(clock),
+      requestId: '',
+    };
     const { routed, engine } = this.node;
     const answer = Promise.resolve(ask(routed?.for(caller) ?? engine));
     this.#requests.add(answer);
@@ -90,7 +95,9 @@ export class EngramProcess {
   /** What the local store has under an id, regardless of the answer to a client. Works for a killed node as well. */
   copyOf(space: SpaceId, id: MemoryId): Copy {
     try {
-      return { kind: 'content', content: this.#serving!.node.engine.get(space, id).content };
+      const { engine } = this.#serving!.node;
+      if (engine.unconfirmed.hides(space, id)) return { kind: 'unknown' };
+      return { kind: 'content', content: engine.get(space, id).content };
     } catch (error) {
       const { code } = error as EngramError;
       if (code === 'memory_not_found' || code === 'space_not_found') return { kind: 'nothing' };

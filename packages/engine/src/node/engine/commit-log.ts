@@ -3,6 +3,7 @@ import type { Hlc, NodeId } from '@engram/kernel';
 import type { Primaries } from '@engram/cluster/node';
 import type { Operation, Position } from '@engram/memory';
 import type { WriteAheadLog } from '@engram/replication';
+import type { ReplicaProgress } from '@engram/replication/core';
 import type { AckLevel, Durability } from './engine-types.js';
 import type { MemoryState } from './memory-state.js';
 
@@ -47,6 +48,8 @@ export interface CommitLog {
    * set.
    */
   write(writes: readonly LogWrite[], level: AckLevel): Promise<Durability>;
+  /** How far the entries of a partition are known to have got. @default reads show every entry that is applied */
+  progress?(partition: number): ReplicaProgress | undefined;
   /** The same for a write that is already stored, which may not have reached the requested level yet. */
   confirm(partition: number, level: AckLevel): Promise<Durability>;
   /**

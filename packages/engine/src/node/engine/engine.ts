@@ -74,6 +74,8 @@ import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
+import { UnconfirmedFile } from './unconfirmed-file.js';
+import { UnconfirmedWrites } from './unconfirmed-writes.js';
 import { Upkeep } from './upkeep.js';
 import { catalogOf, type LocalSpaces, type SpaceCatalog, type SpaceRange } from './space-catalog.js';
 import { spaceLimitWarning } from './space-limit.js';
@@ -111,6 +113,8 @@ export class Engine {
   readonly warnings = new Warnings();
   /** For requests about many spaces. */
   readonly catalog: SpaceCatalog;
+  /** The writes that readers do not see yet. There are none on a node that runs alone. @internal */
+  readonly unconfirmed: UnconfirmedWrites;
   /** Takes writes while no primary can be reached. Undefined on a node that runs alone. */
   withoutPrimary: WithoutPrimary | undefined;
 
@@ -134,6 +138,8 @@ export class Engine {
   readonly #upkeep: Upkeep;
   readonly #state: MemoryState;
   #commitLog!: CommitLog;
+  /** Undefined if the commit log hides nothing. */
+  #unconfirmedFile: UnconfirmedFile | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(
@@ -164,7 +170,14 @@ export class Engine {
     const stored = store.applied.hlc as Hlc;
     const logged = log.recovery.hlcHighWater;
     this.#clock = new HybridClock({ highWater: logged > stored ? logged : stored });
+    this.unconfirmed = new UnconfirmedWrites({
+      held: store.held!,
+      generationOf: (space) => store.generationOf?.(space) ?? 0,
+      partitionOf: (space) => this.#partitions.of(space),
+      progress: (partition) => this.#commitLog.progress?.(partition),
+    });
     this.#planner = new StorePlanner({
+      hides: (space, id) => this.unconfirmed.hides(space, id),
       store,
       locks: this.#locks,
       commitLog: () => this.#commitLog,
@@ -217,6 +230,7 @@ export class Engine {
       commitLog: () => this.#commitLog,
       leads: (space) => this.#commitLog.leads?.(this.#partitions.of(space)) ?? true,
       forget: (space, id) => this.forget(space, id),
+      recordConfirmed: () => this.#unconfirmedFile?.save(),
     });
     this.consolidator = new Consolidator({
       nodeId: this.nodeId,
@@ -251,6 +265,13 @@ export class Engine {
   /** Must be called once, before any other method. */
   async openCommitLog(factory: CommitLogFactory): Promise<void> {
     this.#commitLog = await factory({ nodeId: this.nodeId, log: this.#log, state: this.#state });
+    if (this.#commitLog.progress) {
+      const [files, writes] = [this.#provisionalLog.fileSystem ?? nodeFileSystem, this.unconfirmed];
+      const parts = { directory: this.dataDirectory, log: this.#log, store: this.#store, logger: this.#logger };
+      const file = new UnconfirmedFile({ ...parts, files, writes });
+      await file.restore();
+      this.#unconfirmedFile = file;
+    }
     const { primaries } = this.#commitLog;
     this.withoutPrimary =
       primaries &&
@@ -265,6 +286,7 @@ export class Engine {
         primaries,
         defaultLevel: () => this.#commitLog.defaultLevel,
         plan: (draft, idempotencyKey, terms = {}) => this.#plan(draft, idempotencyKey, terms),
+        unconfirmed: this.unconfirmed,
         checkOpen: () => this.#checkOpen(),
         wallClockMs: this.#wallClockMs,
         clock: this.#time,
@@ -391,7 +413,8 @@ export class Engine {
   get(space: SpaceId, id: MemoryId): Memory {
     this.#checkReadable();
     this.#checkSpace(space);
-    const found = this.#store.lookup(space, id);
+    this.unconfirmed.refresh(space);
+    const found = this.#store.held!.lookup(space, id);
     if (found.kind === 'damaged') throw memoryDamaged(space, id);
     if (found.kind !== 'memory') throw memoryNotFound(space, id);
     return found.memory;
@@ -401,6 +424,7 @@ export class Engine {
   list(space: SpaceId, request: ListRequest): ListPage {
     this.#checkReadable();
     this.#checkSpace(space);
+    this.unconfirmed.refresh(space);
     return this.#store.list(space, request);
   }
 
@@ -410,6 +434,7 @@ export class Engine {
     if (request.spaces !== '*') for (const space of request.spaces) this.#checkSpace(space);
     // Recalls arrive from clients and from other nodes, many at a time.
     if (!this.#isSimulated) await turnForShortWork();
+    this.unconfirmed.refresh(request.spaces !== '*' && request.spaces.length === 1 ? request.spaces[0] : undefined);
     const { timeoutMs = this.recallTimeoutMs } = request;
     const answer = await gatherRecall(this.#store, { ...request, timeoutMs }, this.catalog.pace(), () =>
       nowMs(this.#time),
@@ -637,10 +662,12 @@ export class Engine {
   /** Appends writes of one partition. Resolves once they are visible and have reached the requested level. */
   async #commit(writes: readonly Write[], level: AckLevel, release: () => void): Promise<Durability> {
     try {
+      if (this.#unconfirmedFile) this.unconfirmed.sending(writes, level);
       const durability = await this.#commitLog.write(
         writes.map((write) => this.#logWriteOf(write)),
         level,
       );
+      this.unconfirmed.refresh(writes[0]!.space);
       while (this.#acknowledgements.opened) await this.#acknowledgements.opened;
       return durability;
     } finally {
@@ -697,7 +724,8 @@ export class Engine {
         first: first?.lsn,
         applied: this.#store.applied.lsn,
       });
-      this.#store.apply(entries);
+      if (this.#unconfirmedFile) this.unconfirmed.applying(entries, () => this.#store.apply(entries));
+      else this.#store.apply(entries);
       this.withoutPrimary?.applied(entries);
     } catch (error) {
       // An entry that is durable but not applied would be missing from every answer. The node stops writing, and a

@@ -65,6 +65,18 @@ export function checkDimension(space: SpaceId, actual: number, expected: number 
   );
 }
 
+/** Instead of a refusal that would rest on a write which may still vanish. */
+export function earlierWriteUnconfirmed(space: SpaceId, id: MemoryId): EngramError {
+  return new EngramError(
+    'unavailable',
+    `An earlier write of ${id} in space ${space} has not reached its ack level yet.`,
+    {
+      hint: 'Nothing was changed. Try again in a moment; `engram status` shows which replicas are missing.',
+      details: { space, id, retryAfterMs: 500 },
+    },
+  );
+}
+
 export function idempotencyConflict(): EngramError {
   return new EngramError(
     'idempotency_conflict',

@@ -55,7 +55,7 @@ export async function replay(log: WriteAheadLog, store: MemoryStore, logger: Eng
 }
 
 /** Undefined for entries that replication wrote for its own use. */
-function operationOf({ payload }: LogEntry): Operation | undefined {
+export function operationOf({ payload }: LogEntry): Operation | undefined {
   const read = readPayload(payload);
   return read.kind === 'epoch-open' ? undefined : decodeOperation(read.operation);
 }

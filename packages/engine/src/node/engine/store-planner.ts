@@ -19,7 +19,7 @@ import {
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { CommitLog } from './commit-log.js';
 import { dimensionLock, idempotencyLock, idLock, type KeyLocks } from './key-locks.js';
-import { checkDimension, idempotencyConflict } from './refusals.js';
+import { checkDimension, earlierWriteUnconfirmed, idempotencyConflict } from './refusals.js';
 import { idOfRequest } from './request-id.js';
 
 /** A write that passed every check. */
@@ -44,6 +44,8 @@ export interface StorePlannerParts {
   /** Opened after the planner. */
   readonly commitLog: () => CommitLog;
   readonly partitionOf: (space: SpaceId) => number;
+  /** Whether readers do not see yet what the store has under an id. */
+  readonly hides: (space: SpaceId, id: MemoryId) => boolean;
   readonly clock: HybridClock;
   readonly wallClockMs: () => number;
   readonly random: Random;
@@ -91,11 +93,11 @@ export class StorePlanner {
       const pending = this.#parts.locks.whenReleased(idLock(id));
       if (pending) return { kind: 'wait', until: pending };
       const found = this.#parts.store.lookup(draft.space, id);
-      if (found.kind === 'forgotten') throw idForgotten(draft.space, id);
+      if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, id);
       if (found.kind === 'damaged') throw memoryDamaged(draft.space, id);
       if (found.kind === 'memory') {
         if (sameMemory(found.memory, draft)) return this.#again(found.memory, locks, idempotency);
-        throw idConflict(draft.space, id);
+        throw this.#refusal(idConflict, draft.space, id);
       }
     }
     locks.push(idLock(memory.id));
@@ -128,16 +130,22 @@ export class StorePlanner {
     return this.#ulids.next(Math.max(nowMs, hlcPhysicalMs(this.#parts.clock.highWater())));
   }
 
+  /** A refusal tells what an id holds, so like a read it must not rest on a write that may still vanish. */
+  #refusal(final: (space: SpaceId, id: MemoryId) => Error, space: SpaceId, id: MemoryId): Error {
+    return (this.#parts.hides(space, id) ? earlierWriteUnconfirmed : final)(space, id);
+  }
+
   /** Handles an idempotency key that was used before: the same draft gets the same answer, another one is refused. */
   #storedBefore(draft: MemoryDraft, fingerprint: string, earlier: IdempotencyRecord): Memory | undefined {
     const [result] = earlier.results;
-    if (earlier.fingerprint !== fingerprint || !result) throw idempotencyConflict();
+    if (!result) throw idempotencyConflict();
+    if (earlier.fingerprint !== fingerprint) throw this.#refusal(idempotencyConflict, draft.space, result.id);
     const found = this.#parts.store.lookup(draft.space, result.id);
-    if (found.kind === 'forgotten') throw idForgotten(draft.space, result.id);
+    if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, result.id);
     if (found.kind === 'damaged') throw memoryDamaged(draft.space, result.id);
     if (found.kind === 'absent') return undefined;
     // Another memory took the id while only one node knew of this request.
-    if (!sameMemory(found.memory, draft)) throw idConflict(draft.space, result.id);
+    if (!sameMemory(found.memory, draft)) throw this.#refusal(idConflict, draft.space, result.id);
     return found.memory;
   }
 

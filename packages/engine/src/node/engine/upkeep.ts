@@ -12,6 +12,8 @@ interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget'> {
   readonly clock: Clock;
   /** Undefined until it is open. Nobody knows before then which entries the cluster still needs. */
   readonly commitLog: () => CommitLog | undefined;
+  /** Entries may be confirmed while none is applied. Never rejects. */
+  readonly recordConfirmed: () => Promise<void> | undefined;
 }
 
 /** The periodic work of an engine: checkpoints, consolidation and expiry. At most one run of each is in progress. */
@@ -71,6 +73,7 @@ export class Upkeep {
   async #runCheckpoint(): Promise<void> {
     const { store, log, backup } = this.#parts;
     const commitLog = this.#parts.commitLog();
+    if (commitLog !== undefined) await this.#parts.recordConfirmed();
     if (commitLog === undefined || store.applied.lsn === this.#checkpointed) return;
     try {
       await store.flush();

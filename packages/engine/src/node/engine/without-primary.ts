@@ -10,6 +10,7 @@ import { nameOf, type ProvisionalOperation, type ProvisionalWrites } from './pro
 import { indeterminate, needsPrimary } from './refusals.js';
 import { encodeChunk } from './snapshot-chunk.js';
 import { newWrite, type StorePlan, type Write } from './store-planner.js';
+import type { UnconfirmedWrites } from './unconfirmed-writes.js';
 
 /** What a `WithoutPrimary` works with. */
 export interface WithoutPrimaryParts {
@@ -22,6 +23,8 @@ export interface WithoutPrimaryParts {
   readonly defaultLevel: () => AckLevel;
   /** Decides about a store as the primary would, from what this node has. @throws EngramError as `Engine.store` */
   readonly plan: (draft: MemoryDraft, idempotencyKey: string | undefined, terms?: SpaceTerms) => StorePlan;
+  /** A provisional write has reached its level, even if the same write in the log has not. */
+  readonly unconfirmed: Pick<UnconfirmedWrites, 'hides' | 'show'>;
   /** @throws EngramError while this node takes no writes at all */
   readonly checkOpen: () => void;
   readonly wallClockMs: () => number;
@@ -139,7 +142,10 @@ export class WithoutPrimary {
       assert(write.operation.kind === 'store', 'only a store yields a memory');
       const { memory } = write.operation;
       // The log has a memory that is in the store and does not wait for its primary.
-      const isKnown = outcome === 'already-stored' && this.#parts.writes.get(memory.space, memory.id) === undefined;
+      const isKnown =
+        outcome === 'already-stored' &&
+        !this.#parts.unconfirmed.hides(memory.space, memory.id) &&
+        this.#parts.writes.get(memory.space, memory.id) === undefined;
       return { outcome, memory, durability: isKnown ? this.#durability() : await this.#keep(write) };
     }
   }
@@ -215,6 +221,7 @@ export class WithoutPrimary {
       await writes.add(operation);
       this.#planRound();
       store.merge([operation]);
+      this.#parts.unconfirmed.show(operation);
       await store.flush().catch((error: EngramError) => {
         throw indeterminate(error, waitsAnyway);
       });

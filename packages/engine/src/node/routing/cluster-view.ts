@@ -14,6 +14,8 @@ export function clusterViewOf(driver: ClusterDriver, clusterId: () => ClusterId 
     isInMinorityMode: () => driver.isInMinorityMode,
     hasKnownDisk: () => driver.hasKnownDisk,
     entriesLacking: (partition) => driver.missingEntries(partition),
+    primaryIn: (partition) => driver.progress(partition)?.primaryIn,
+    checkEpoch: (partition, epoch) => driver.checkEpoch(partition, epoch),
     hasApplied: (position) => driver.hasApplied(position),
     awaitPosition: (position, waitMs) => driver.awaitPosition(position, waitMs),
   };

@@ -4,6 +4,17 @@ import type { Durability, Engine } from '../engine/index.js';
 import type { EarlierPatterns } from '../patterns/consolidator.js';
 import { clientHeader, ownRequest, provisionalHeader, readForwarded } from '../requests/forwarded.js';
 import type { ForwardedCall, PeerRequests } from '../requests/peer-requests.js';
+import {
+  checkLinearizable,
+  doubtsOf,
+  isUnreadable,
+  notConfirmed,
+  outwaitDoubts,
+  readLinearizably,
+  unreadablePartitions,
+  writeLinearizably,
+  type ReadTarget,
+} from './confirmed-reads.js';
 import type { RecallSearch } from './recall-search.js';
 import { isWithoutPrimary } from './retry.js';
 import { ClientSession } from './session-token.js';
@@ -13,7 +24,7 @@ import type { Router, RoutedRequest } from './router.js';
 
 /** With the value 1, the client gets the address of the right node (421) instead of a forwarded answer. */
 export const noForwardHeader = 'x-engram-no-forward';
-/** Which replicas may answer a read: `primary` or `any`. */
+/** Which replicas may answer a read: `primary`, `any` or `linearizable`. */
 export const consistencyHeader = 'x-engram-consistency';
 
 /** The functions of the engine that the router uses. */
@@ -37,7 +48,7 @@ export type LocalEngine = Pick<
   | 'withoutPrimary'
 > &
   Partial<Pick<Engine, 'erasure'>> &
-  Partial<Pick<Engine, 'catalog'>>;
+  Partial<Pick<Engine, 'catalog' | 'unconfirmed' | 'mayWrite'>>;
 
 export interface OperationsParts {
   readonly engine: LocalEngine;
@@ -54,7 +65,8 @@ export interface OperationsParts {
 }
 
 export type Terms = Pick<RoutedRequest<unknown>, 'operation' | 'kind' | 'space'> &
-  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags' | 'bytes'>>;
+  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags' | 'bytes'>> &
+  Pick<ReadTarget, 'id'>;
 export type LocalAndRemote<Result> = Pick<RoutedRequest<Result>, 'local' | 'remote'>;
 
 /** Why a node without a replica answers a read. */
@@ -118,38 +130,65 @@ export class RequestContext {
       this.#staleReason ??= staleReason;
       return result;
     };
+    const consistency = this.consistencyFor(terms);
+    if (consistency === 'linearizable') checkLinearizable(this.parts);
     // The primary does not know the writes that wait for it.
-    if (this.parts.engine.withoutPrimary?.isWaiting(space) === true && this.parts.router.hasReplica(partition))
+    else if (this.parts.engine.withoutPrimary?.isWaiting(space) === true && this.parts.router.hasReplica(partition))
       return answered(notHandedOver, async () => given.local(notHandedOver));
+    const hasWritten = this.#session.covers(partition);
+    const needsProof = hasWritten || consistency === 'linearizable';
+    const hasDoubts = (): boolean => doubtsOf(this.parts, terms).length > 0;
+    // All attempts share one wait.
+    let waitUntilMs: number | undefined;
     const ways: LocalAndRemote<Result> = {
-      local: (staleReason) => answered(staleReason, async () => given.local(staleReason)),
+      local: async (routeReason) => {
+        if (!needsProof && !hasDoubts()) return answered(routeReason, async () => given.local(routeReason));
+        const untilMs = (waitUntilMs ??= this.#waitUntilMs(terms.budgetMs));
+        if (hasWritten && !(await this.#session.waitUntilCurrent(partition, untilMs - this.parts.router.nowMs())))
+          throw this.#session.behind(space, partition);
+        if (consistency === 'linearizable')
+          return readLinearizably(this.parts, terms, untilMs, () => given.local(undefined));
+        const staleReason = await this.#staleReasonAfterWait({ ...terms, consistency }, routeReason, untilMs);
+        return answered(staleReason, async () => given.local(staleReason));
+      },
       remote: (node, deadlineMs, staleReason) =>
         answered(staleReason, () => given.remote(node, deadlineMs, staleReason)),
     };
-    if (!this.#session.covers(partition))
-      return this.run(terms, ways).catch((error: unknown) => {
-        if (!this.#answersWithoutReplica(terms, error)) throw error;
-        return answered(noReplica, async () => given.local(noReplica));
-      });
-    const waitUntilMs = this.#waitUntilMs(terms.budgetMs);
     // A request that was forwarded to this node must be answered here, so this node can only wait.
-    const lags = this.mayForward ? () => this.#session.isBehind(partition) : undefined;
-    return this.run(
-      { ...terms, lags },
-      {
-        ...ways,
-        local: async (staleReason) => {
-          const { router } = this.parts;
-          if (!(await this.#session.waitUntilCurrent(partition, waitUntilMs - router.nowMs())))
-            throw this.#session.behind(space, partition);
-          // Another node may have become primary during the wait.
-          const route = router.chooseRoute(partition, 'read', terms.consistency ?? this.consistency);
-          return ways.local(
-            staleReason ?? (route.kind === 'local' ? route.staleReason : 'another node leads it by now'),
-          );
-        },
-      },
-    );
+    const lags =
+      this.mayForward && (hasWritten || terms.id !== undefined)
+        ? () => (hasWritten && this.#session.isBehind(partition)) || hasDoubts()
+        : undefined;
+    const answer = this.run({ ...terms, consistency, lags }, ways);
+    if (needsProof) return answer;
+    return answer.catch((error: unknown) => {
+      if (!this.#answersWithoutReplica(terms, error)) throw error;
+      return answered(noReplica, async () => given.local(noReplica));
+    });
+  }
+
+  /** Only reads of memories can be linearizable. */
+  consistencyFor({ operation, consistency = this.consistency }: Pick<Terms, 'operation' | 'consistency'>): Consistency {
+    return consistency !== 'linearizable' || ['get', 'list', 'recall'].includes(operation) ? consistency : 'primary';
+  }
+
+  /** Waits for writes that are in doubt, if the answer is to include them. Returns why the local replica may be stale then. */
+  async #staleReasonAfterWait(
+    terms: Terms & { readonly consistency: Consistency },
+    routeReason: string | undefined,
+    untilMs: number,
+  ): Promise<string | undefined> {
+    const { space, id, consistency } = terms;
+    const partition = this.parts.router.partitionOf(space);
+    const hasWritten = this.#session.covers(partition);
+    const doubts = doubtsOf(this.parts, terms);
+    const waits = hasWritten || isUnreadable(doubts) || (routeReason === undefined && consistency !== 'any');
+    const isSure = doubts.length === 0 || (waits && (await outwaitDoubts(this.parts, terms, untilMs)));
+    if (!isSure && hasWritten) throw this.#session.behind(space, partition);
+    // Another node may have become primary during a wait.
+    const route = this.parts.router.chooseRoute(partition, 'read', consistency);
+    const reason = routeReason ?? (route.kind === 'local' ? route.staleReason : 'another node leads it by now');
+    return reason ?? (isSure || (consistency === 'any' && id === undefined) ? undefined : notConfirmed);
   }
 
   /** A node without a replica has at most its own provisional writes. For a space that is `available`, those are better than nothing. */
@@ -164,16 +203,18 @@ export class RequestContext {
     );
   }
 
-  /** The partitions whose local replica still lacks writes of the client after the wait. */
+  /** The partitions whose local replica still lacks writes of the client after the wait, or cannot hide others. */
   async behind(partitions: readonly number[], timeoutMs: number | undefined): Promise<ReadonlySet<number>> {
-    const waitMs = this.#waitUntilMs(this.budgetMs(timeoutMs)) - this.parts.router.nowMs();
+    const untilMs = this.#waitUntilMs(this.budgetMs(timeoutMs));
+    const waitMs = untilMs - this.parts.router.nowMs();
     const lagging = partitions.filter(
       (partition) => this.#session.isBehind(partition) && this.parts.router.hasReplica(partition),
     );
     const late = await Promise.all(
       lagging.map(async (partition) => ((await this.#session.waitUntilCurrent(partition, waitMs)) ? [] : [partition])),
     );
-    return new Set(late.flat());
+    const mustKnow = (partition: number): boolean => this.#session.covers(partition);
+    return new Set([...late.flat(), ...(await unreadablePartitions(this.parts, partitions, mustKnow, untilMs))]);
   }
 
   /** The refusal of a read from a replica that lacks writes of the client. */
@@ -193,6 +234,8 @@ export class RequestContext {
   ): Promise<Result> {
     const { operation, kind, space, consistency = this.consistency, idempotent = true, lags, bytes } = terms;
     const [mayForward, caller] = [this.mayForward, this.caller];
+    const isLinearizableWrite = kind === 'write' && consistency === 'linearizable';
+    if (isLinearizableWrite) checkLinearizable(this.parts);
     return this.parts.router.run({
       operation,
       kind,
@@ -204,7 +247,7 @@ export class RequestContext {
       caller,
       lags,
       bytes,
-      local,
+      local: isLinearizableWrite ? () => writeLinearizably(this.parts, terms, () => local(undefined)) : local,
       remote,
     });
   }
@@ -232,7 +275,8 @@ export class RequestContext {
       idempotent,
       (name) => {
         if (name === provisionalHeader) return isProvisional ? '1' : undefined;
-        return name === consistencyHeader || name === sessionHeader ? undefined : this.caller.header(name);
+        if (name === consistencyHeader) return this.consistency === 'linearizable' ? this.consistency : undefined;
+        return name === sessionHeader ? undefined : this.caller.header(name);
       },
       (header) => this.#session.mergeToken(header(sessionHeader)),
     );
@@ -286,7 +330,7 @@ function consistencyOf(value: string | undefined): Consistency {
   if (known !== undefined) return known;
   throw new EngramError(
     'invalid_argument',
-    `${consistencyHeader} is ${describeValue(value)}; it must be ${consistencies.join(' or ')}.`,
+    `${consistencyHeader} is ${describeValue(value)}; it must be primary, any or linearizable.`,
     { details: { field: consistencyHeader } },
   );
 }

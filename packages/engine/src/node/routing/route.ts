@@ -2,8 +2,10 @@
 import type { NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 
-/** Which replicas may answer a read: only the primary, or any. */
-export const consistencies = ['primary', 'any'] as const;
+/**
+ * Which replicas may answer a read: the primary while it can be reached, any replica, or only a primary that a quorum confirms.
+ */
+export const consistencies = ['primary', 'any', 'linearizable'] as const;
 /** Which replicas may answer a read. */
 export type Consistency = (typeof consistencies)[number];
 
@@ -50,7 +52,7 @@ const local: Route = { kind: 'local' };
 const mapUnknown = 'this node does not know the map of its cluster yet';
 
 /**
- * Writes go only to the primary. Reads do too, unless the client accepts any replica. If the primary cannot be
+ * Writes and linearizable reads go only to the primary. Other reads do too, unless the client accepts any replica. If the primary cannot be
  * reached, another replica answers the read, here or on another node, and the answer says so. A local replica that
  * lacks writes of the client is the last choice, and answers only after it has received them.
  *
@@ -63,10 +65,12 @@ const mapUnknown = 'this node does not know the map of its cluster yet';
  */
 export function chooseRoute(question: RouteInput): Route {
   const { map, self, partition, operation, consistency, leads, hasReplica, lags = false } = question;
+  const needsPrimary = operation === 'write' || consistency === 'linearizable';
   if (map === undefined) {
     const isJoined = question.joined === true;
     // A node without a cluster refuses the write itself, with the reason.
     if (operation === 'write') return isJoined ? { kind: 'unavailable', reason: mapUnknown, retryAfterMs } : local;
+    if (needsPrimary) return { kind: 'unavailable', reason: mapUnknown, retryAfterMs };
     // Its data may be as old as its last stop. After the loss of its disk there may be no data at all, so this node
     // cannot even tell what is missing.
     return { kind: 'local', staleReason: isJoined ? mapUnknown : 'this node belongs to no cluster yet' };
@@ -75,7 +79,9 @@ export function chooseRoute(question: RouteInput): Route {
   if (placement === undefined)
     return { kind: 'unavailable', reason: `the cluster map has no partition ${partition}`, retryAfterMs };
   const { primary } = placement;
-  if (operation === 'write') {
+  if (consistency === 'linearizable' && operation === 'read' && primary === self && !leads)
+    return { kind: 'unavailable', reason: whyNotLeading(question), retryAfterMs };
+  if (needsPrimary) {
     // If the write is not possible now, the commit log reports the precise reason.
     if (primary === self) return local;
     return isReachable(primary, question)

@@ -71,7 +71,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
   get(space: SpaceId, id: MemoryId): Promise<Memory> {
     const { engine, requests } = this.parts;
     return this.read(
-      { operation: 'get', kind: 'read', space },
+      { operation: 'get', kind: 'read', space, id },
       {
         local: () => engine.get(space, id),
         remote: async (node, deadlineMs, staleReason) =>

@@ -25,7 +25,8 @@ export async function patterns(
     return earlier.patterns.slice(0, limit);
   };
   const partition = router.partitionOf(space);
-  const isUnavailable = router.chooseRoute(partition, 'read', context.consistency).kind === 'unavailable';
+  const isUnavailable =
+    router.chooseRoute(partition, 'read', context.consistencyFor({ operation: 'patterns' })).kind === 'unavailable';
   const isCutOff = router.cluster.hasQuorum?.() === false && !router.hasReplica(partition);
   const atHand = isUnavailable || isCutOff ? gossiped() : undefined;
   // The router would wait for a replica to return.

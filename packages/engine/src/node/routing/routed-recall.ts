@@ -7,6 +7,7 @@ import type { SpaceCatalog } from '../engine/space-catalog.js';
 import { recallAnswerOf } from '../messages/from-message.js';
 import { recallRequestMessage } from '../messages/to-message.js';
 import { catalogIn } from './every-space.js';
+import { notConfirmed, notOneSpace } from './confirmed-reads.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
 import type { Consistency } from './route.js';
@@ -25,8 +26,10 @@ export async function recall(context: RequestContext, request: RecallRequest & R
   const [first, ...others] = spaces;
   // A request for some partitions comes from another node, and this one answers from its replicas.
   const isPart = request.partitions !== undefined;
-  if (spaces === '*' || first === undefined || others.length > 0 || isPart)
+  if (spaces === '*' || first === undefined || others.length > 0 || isPart) {
+    if (consistency === 'linearizable') throw notOneSpace();
     return recallEverywhere(context, request, spaces, consistency, context.budgetMs(timeoutMs));
+  }
   const terms = {
     operation: 'recall',
     kind: 'read',
@@ -185,9 +188,12 @@ function staleness(
   consistency: Consistency,
 ): { readonly share: number; readonly reason: string } | undefined {
   const { cluster } = context.parts.router;
-  if (consistency === 'any' || cluster.leads(partition)) return undefined;
+  if (consistency === 'any') return undefined;
+  const doubts = context.parts.engine.unconfirmed?.doubtsIn(partition).length ?? 0;
+  if (cluster.leads(partition))
+    return doubts === 0 ? undefined : { share: missingShare(memories, doubts), reason: notConfirmed };
   const lacking = cluster.entriesLacking?.(partition);
-  if (lacking === 0) return undefined;
+  if (lacking === 0) return doubts === 0 ? undefined : { share: missingShare(memories, doubts), reason: notConfirmed };
   return {
     share: missingShare(memories, lacking),
     reason: lacking === undefined ? notHeard : `a copy was searched that lacks the latest ${lacking} entries`,

@@ -37,6 +37,10 @@ export interface ClusterView extends SessionView {
   hasQuorum?(): boolean;
   /** Whether an operator has turned the minority mode of this node on, so that it takes no writes itself. @default false */
   isInMinorityMode?(): boolean;
+  /** The epoch in which this node is the primary of a partition, with or without a lease. @default none */
+  primaryIn?(partition: number): number | undefined;
+  /** Whether a majority of the replicas confirms, after this call, that this node is the primary of `epoch`. @default false */
+  checkEpoch?(partition: number, epoch: number): Promise<boolean>;
   /** Number of entries that the local replica of a partition is known to lack. Undefined without a recent report. */
   entriesLacking?(partition: number): number | undefined;
 }
@@ -131,6 +135,11 @@ export class Router {
   /** Current time in milliseconds, on the clock that times the requests. */
   nowMs(): number {
     return nowMs(this.#clock);
+  }
+
+  /** Waits on that clock. */
+  pause(ms: number): Promise<void> {
+    return sleep(this.#clock, ms);
   }
 
   get cluster(): ClusterView {
@@ -288,9 +297,11 @@ export class Router {
         if (!work.mayForward) throw this.#elsewhere(route.node, work.space, partition);
         const leftMs = Math.max(0, endsAtMs - this.nowMs());
         if (work.kind === 'write') return { result: await work.remote(route.node, leftMs, undefined), route };
-        // The primary gets only half of the time if the local replica can answer the read after a timeout.
+        // The primary gets only half of the time if the local replica can answer the read after a timeout. A
+        // linearizable one is refused as unavailable then.
+        const hasOtherEnd = this.hasReplica(partition) || work.consistency === 'linearizable';
         const answer = work
-          .remote(route.node, this.hasReplica(partition) ? leftMs / 2 : leftMs, route.staleReason)
+          .remote(route.node, hasOtherEnd ? leftMs / 2 : leftMs, route.staleReason)
           .then((result): Answered<Result> => ({ result, route }));
         return this.#hanging.firstAnswer(route.node, answer, () => {
           const others = new Set([...failed, route.node]);

@@ -1,0 +1,269 @@
+/**
+ * Keeps a write from readers until it has reached its ack level. The store applies an entry as soon as it is on the local disk,
+ * so each id that such an entry changes is held in the store until then.
+ *
+ * The log does not record levels. Only the primary that took a write knows its level, and only for as long as its epoch lasts.
+ * Everywhere else the write is *in doubt*: it may have been acknowledged, and is shown once a quorum is known to have it.
+ */
+import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import {
+  spaceOfOperation,
+  type HeldMemories,
+  type LoggedOperation,
+  type Operation,
+  type Position,
+} from '@engram/memory';
+import { ackLevels, type ReplicaProgress } from '@engram/replication/core';
+import type { AckLevel } from './engine-types.js';
+
+/** An entry that is applied, and not known to have reached its level. */
+export interface UnconfirmedWrite {
+  readonly lsn: number;
+  position: Position;
+  /** Undefined unless this process took the write. */
+  level: AckLevel | undefined;
+  /** Undefined if it stands for entries of any space of the partition. */
+  readonly space: SpaceId | undefined;
+  /** Undefined if its effect cannot be hidden, so that its space cannot be read. */
+  readonly target: Target | undefined;
+  readonly bytes: number;
+  isOver: boolean;
+}
+
+interface Target {
+  readonly space: SpaceId;
+  readonly id: MemoryId;
+  readonly operation: Operation;
+}
+
+interface PartitionWrites {
+  /** In log order. */
+  writes: UnconfirmedWrite[];
+  bytes: number;
+  /** The progress at which they were last examined. */
+  examinedAt: string;
+  /** Those in doubt at that time. */
+  doubts: UnconfirmedWrite[];
+  /** The one without a space. */
+  unhidden: UnconfirmedWrite | undefined;
+}
+
+export interface UnconfirmedWritesParts {
+  readonly held: HeldMemories;
+  readonly generationOf: (space: SpaceId) => number;
+  readonly partitionOf: (space: SpaceId) => number;
+  readonly progress: (partition: number) => ReplicaProgress | undefined;
+  /** Above this weight, a partition refuses further writes that would wait. @default 32 MiB */
+  readonly partitionBytesMax?: number;
+  /** Above this weight of all partitions, further entries are not hidden one by one. @default 96 MiB */
+  readonly bytesMax?: number;
+}
+
+const none: readonly UnconfirmedWrite[] = [];
+
+export class UnconfirmedWrites {
+  readonly #parts: UnconfirmedWritesParts;
+  readonly #levels = new WeakMap<Operation, AckLevel>();
+  readonly #partitions = new Map<number, PartitionWrites>();
+  readonly #byId = new Map<string, UnconfirmedWrite[]>();
+  #bytes = 0;
+
+  constructor(parts: UnconfirmedWritesParts) {
+    this.#parts = parts;
+  }
+
+  /** If so, readers see all that the store has. */
+  get isEmpty(): boolean {
+    return this.#partitions.size === 0;
+  }
+
+  /**
+   * Notes the level of writes of one partition that this node is about to append.
+   *
+   * @throws EngramError `overloaded` if they would wait behind too many others
+   */
+  sending(writes: readonly { readonly space: SpaceId; readonly operation: Operation }[], level: AckLevel): void {
+    if (!this.isEmpty) this.#checkRoom(this.#parts.partitionOf(writes[0]!.space), level);
+    for (const { operation } of writes) this.#levels.set(operation, level);
+  }
+
+  #checkRoom(partition: number, level: AckLevel): void {
+    const { partitionBytesMax = 32 * 2 ** 20 } = this.#parts;
+    if (level === 'local' || (this.#partitions.get(partition)?.bytes ?? 0) < partitionBytesMax) return;
+    const { bytes = 0, writes = none } = this.#examined(partition) ?? {};
+    if (bytes < partitionBytesMax || ackLevels.indexOf(level) < ackLevels.indexOf(writes[0]!.level ?? 'quorum')) return;
+    throw new EngramError('overloaded', 'Too many writes of this space have not reached their ack level.', {
+      hint: 'Nothing was stored. `engram status` shows which replicas are missing or behind.',
+      details: { partition },
+    });
+  }
+
+  /** Holds what entries are about to change, lets `apply` hand them to the store, and shows those that have reached their level. */
+  applying(entries: readonly LoggedOperation[], apply: () => void): void {
+    const confirmed: LoggedOperation[] = [];
+    let [last, progress]: [number, ReplicaProgress | undefined] = [-1, undefined];
+    for (const entry of entries) {
+      const { partition, operation } = entry;
+      if (operation === undefined) continue;
+      if (partition !== last) {
+        [last, progress] = [partition, this.#parts.progress(partition)];
+        this.#examined(partition, progress);
+      }
+      const level = this.#levels.get(operation);
+      if (progress && hasReached(entry, level, progress)) confirmed.push(entry);
+      else this.#add(entry, operation, level, ({ space, id }) => this.#parts.held.hold(space, id));
+    }
+    apply();
+    if (this.#byId.size > 0) for (const { operation, lsn } of confirmed) this.show(operation!, lsn);
+  }
+
+  /** Hides an entry that was applied before this process started. What it has replaced is unknown. */
+  restore(entry: LoggedOperation): void {
+    if (entry.operation === undefined) return;
+    this.#add(entry, entry.operation, undefined, ({ space, id }) => (this.#parts.held.hide(space, id), true));
+  }
+
+  /** Shows an operation that is applied. Earlier ones that it makes irrelevant are no longer waited for. */
+  show(operation: Operation, lsn = Infinity): void {
+    const target = targetOf(operation);
+    const writes = target && this.#byId.get(keyOf(target));
+    if (!target || !writes) return;
+    const isForget = operation.kind === 'forget';
+    for (const write of writes)
+      if (isForget || write.lsn === lsn || (write.lsn < lsn && write.target!.operation.kind !== 'forget'))
+        write.isOver = true;
+    const left = writes.filter(({ isOver }) => !isOver);
+    const ofPartition = this.#partitions.get(this.#parts.partitionOf(target.space));
+    if (ofPartition) ofPartition.examinedAt = '';
+    if (left.length === 0) this.#byId.delete(keyOf(target));
+    else this.#byId.set(keyOf(target), left);
+    // The holds of a space end when it is deleted.
+    if ((operation.generation ?? 0) < this.#parts.generationOf(target.space)) return;
+    if (left.length === 0) this.#parts.held.release(target.space, target.id);
+    else if ('memory' in operation) this.#parts.held.show(operation.memory);
+  }
+
+  /** Shows the writes that have reached their level by now. Without a space, those of all spaces. */
+  refresh(space?: SpaceId): void {
+    if (this.isEmpty) return;
+    if (space !== undefined) this.#examined(this.#parts.partitionOf(space));
+    else for (const partition of this.#partitions.keys()) this.#examined(partition);
+  }
+
+  /** Whether the store has something under an id that readers do not see yet. */
+  hides(space: SpaceId, id: MemoryId): boolean {
+    if (this.isEmpty) return false;
+    this.refresh(space);
+    return this.#parts.held.differs(space, id);
+  }
+
+  /** The writes to a space, or to one id, that are hidden although they may have been acknowledged. */
+  doubts(space: SpaceId, id?: MemoryId): readonly UnconfirmedWrite[] {
+    const doubts = this.doubtsIn(this.isEmpty ? -1 : this.#parts.partitionOf(space));
+    if (doubts.length === 0) return none;
+    const matters = id === undefined || this.#parts.held.differs(space, id);
+    return doubts.filter(
+      ({ space: of = space, target }) => of === space && (!target || (matters && (id ?? target.id) === target.id)),
+    );
+  }
+
+  /** The same for a whole partition. */
+  doubtsIn(partition: number): readonly UnconfirmedWrite[] {
+    return this.#examined(partition)?.doubts ?? none;
+  }
+
+  /** By partition, the first entry of the log that is not confirmed. */
+  firstLsns(): readonly (readonly [partition: number, lsn: number])[] {
+    this.refresh();
+    return [...this.#partitions].map(([partition, { writes }]) => [partition, writes[0]!.lsn]);
+  }
+
+  #add(
+    entry: LoggedOperation,
+    operation: Operation,
+    level: AckLevel | undefined,
+    hold: (target: Target) => boolean,
+  ): void {
+    const { partition, lsn, epoch, seq } = entry;
+    const { bytesMax = 96 * 2 ** 20 } = this.#parts;
+    const [space, generation] = [spaceOfOperation(operation), operation.generation ?? 0];
+    const present = this.#parts.generationOf(space);
+    // The store drops an operation of a deleted space, and readers of memories do not see a policy.
+    if (generation < present || (generation === present && operation.kind === 'set-space-policy')) return;
+    const hasRoom = this.#bytes < bytesMax;
+    const target = hasRoom && generation === present ? targetOf(operation) : undefined;
+    if (target && !hold(target)) return;
+    const ofPartition = this.#partitions.get(partition) ?? {
+      writes: [],
+      bytes: 0,
+      examinedAt: '',
+      doubts: [],
+      unhidden: undefined,
+    };
+    this.#partitions.set(partition, ofPartition);
+    if (!hasRoom && ofPartition.unhidden) return void (ofPartition.unhidden.position = { epoch, seq });
+    const bytes = weightOf(operation);
+    const write = {
+      lsn,
+      position: { epoch, seq },
+      level: target && level,
+      space: hasRoom ? space : undefined,
+      target,
+      bytes,
+      isOver: false,
+    };
+    ofPartition.writes.push(write);
+    if (write.level === undefined) ofPartition.doubts.push(write);
+    ofPartition.bytes += bytes;
+    this.#bytes += bytes;
+    if (!hasRoom) ofPartition.unhidden = write;
+    if (target) this.#byId.set(keyOf(target), [...(this.#byId.get(keyOf(target)) ?? none), write]);
+  }
+
+  /** Brings a partition up to date. That costs nothing unless it has unconfirmed writes and has made progress. */
+  #examined(partition: number, known?: ReplicaProgress): PartitionWrites | undefined {
+    const ofPartition = this.#partitions.get(partition);
+    const progress = ofPartition && (known ?? this.#parts.progress(partition));
+    if (!ofPartition || !progress) return ofPartition;
+    const { position, primaryIn, reached, hasDiverged } = progress;
+    const at = `${position.epoch} ${primaryIn} ${reached.replica} ${reached.quorum} ${reached.all} ${hasDiverged}`;
+    if (at === ofPartition.examinedAt) return ofPartition;
+    for (const write of ofPartition.writes) {
+      if (write.isOver) continue;
+      if (write.position.epoch !== primaryIn) write.level = undefined;
+      // An entry that had diverged is in the log again, somewhere before its end.
+      if (!hasDiverged && !progress.has(write.position)) write.position = position;
+      if (!hasReached(write.position, write.level, progress) || (hasDiverged && !write.space)) continue;
+      write.isOver = true;
+      if (write.target) this.show(write.target.operation, write.lsn);
+      if (write === ofPartition.unhidden) ofPartition.unhidden = undefined;
+    }
+    const writes = ofPartition.writes.filter(({ isOver }) => !isOver);
+    const bytes = writes.reduce((sum, write) => sum + write.bytes, 0);
+    this.#bytes += bytes - ofPartition.bytes;
+    Object.assign(ofPartition, { writes, bytes, examinedAt: at, doubts: writes.filter(({ level }) => !level) });
+    if (writes.length > 0) return ofPartition;
+    this.#partitions.delete(partition);
+    return undefined;
+  }
+}
+
+function hasReached(position: Position, level: AckLevel | undefined, progress: ReplicaProgress): boolean {
+  if (level === 'local') return true;
+  const needed = level !== undefined && position.epoch === progress.primaryIn ? level : 'quorum';
+  return position.seq <= progress.reached[needed] && progress.has(position);
+}
+
+function targetOf(operation: Operation): Target | undefined {
+  if (operation.kind === 'forget') return { space: operation.space, id: operation.id, operation };
+  return 'memory' in operation ? { space: operation.memory.space, id: operation.memory.id, operation } : undefined;
+}
+
+const keyOf = ({ space, id, operation }: Target): string => `${space} ${id} ${operation.generation ?? 0}`;
+
+/** About the bytes of RAM that a write takes while it waits. */
+function weightOf(operation: Operation): number {
+  if (!('memory' in operation)) return 1_024;
+  const { content, embedding } = operation.memory;
+  return 512 + content.length + (embedding?.byteLength ?? 0);
+}
