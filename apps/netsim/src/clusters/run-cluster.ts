@@ -2,6 +2,7 @@ import { Ledger, Nemesis, type Cluster } from '@engram/cluster/internal/simulati
 import { simulateCluster, type History, type SimulatedEvent } from '@engram/cluster/testing';
 import { EngramError } from '@engram/kernel';
 import { SimFailure } from '@engram/kernel/sim';
+import { memoriesLinearizable, playLinearizable } from '../memories/linearizable.js';
 import { MemoryRun } from '../memories/play.js';
 import type { CheckResult, Verdict } from '../run-plan.js';
 import { clusterChecks } from './checks/index.js';
@@ -48,13 +49,19 @@ const acknowledgedLeast = 100;
 /** Forms a cluster, lets clients work through all its nodes, and causes the faults of the plan. */
 export async function runCluster(plan: ClusterPlan, options: RunClusterOptions = {}): Promise<ClusterRun> {
   const plant = () => (plan.flaw === undefined ? undefined : clusterFlawNamed(plan.flaw).plant());
-  const mend = plan.memories ? undefined : plant();
-  const { history, requests, ...result } = plan.memories
-    ? await new MemoryRun(plan, plan.memories, options).play(plant)
-    : await playLedger(plan, options).catch(crashed).finally(mend);
+  const { history, requests, ...result } = await play(plan, options, plant);
   const failed = result.checks.some(({ violations }) => violations.length > 0);
   const verdict = failed ? 'failed' : result.voidBecause.length > 0 ? 'void' : 'passed';
   return { report: { plan, verdict, ...result }, history, requests };
+}
+
+function play(plan: ClusterPlan, options: RunClusterOptions, plant: () => (() => void) | undefined): Promise<Played> {
+  const { memories, scenario } = plan;
+  if (memories && scenario !== memoriesLinearizable.name) return new MemoryRun(plan, memories, options).play(plant);
+  const mend = plant();
+  return (memories ? playLinearizable(plan, memories, options) : playLedger(plan, options))
+    .catch(crashed)
+    .finally(mend);
 }
 
 function crashed(error: unknown): Played {

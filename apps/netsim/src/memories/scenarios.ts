@@ -7,6 +7,7 @@ import { cleanSplit } from '../scenarios/clean-split.js';
 import { congestion } from '../scenarios/congestion.js';
 import { flapping } from '../scenarios/flapping.js';
 import { allHabits } from './habits.js';
+import { memoriesLinearizable } from './linearizable.js';
 
 /** A lease expires within two seconds, so a fifth of the time that membership needs is enough. */
 const pace = 5;
@@ -102,4 +103,5 @@ export const memoryScenarios: readonly ClusterScenario[] = [
   withMemories(cascading, 'Nodes die one after the other until two are left, and return; one may lose its disk.'),
   withMemories(congestion, 'The network becomes slow, narrow and lossy in three steps, and one node dies meanwhile.'),
   memoriesStorm,
+  memoriesLinearizable,
 ];

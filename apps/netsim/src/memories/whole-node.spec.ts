@@ -6,6 +6,7 @@ import { clusterCommandOf, clusterPlanOf, type ClusterChoices } from '../cluster
 import { runCluster, type ClusterReport } from '../clusters/run-cluster.js';
 import { storyOf } from '../clusters/story.js';
 import { memoryFlaws } from './flaws.js';
+import { memoriesLinearizable } from './linearizable.js';
 import { memoriesStorm, memoryScenarios } from './scenarios.js';
 
 const storm = (seed: number, choices?: Partial<ClusterChoices>) =>
@@ -43,7 +44,7 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
   });
 });
 
-test.each(memoryScenarios.filter((each) => each !== memoriesStorm))(
+test.each(memoryScenarios.filter((each) => each !== memoriesStorm && each !== memoriesLinearizable))(
   '$name keeps every promise, and is drawn on a timeline',
   async (scenario) => {
     const plan = clusterPlanOf(scenario, { seed: '1', nodes: scenario.nodesLeast });

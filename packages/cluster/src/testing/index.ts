@@ -15,6 +15,7 @@ export {
 export { checkStateMachine, type CheckStateMachineOptions } from './check-state-machine.js';
 export {
   checkHistory,
+  checkLinearizability,
   historyLines,
   HistoryRecorder,
   parseHistory,

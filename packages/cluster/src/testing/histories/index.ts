@@ -1,4 +1,5 @@
 export { checkHistory, type CheckResult, type HistoryVerdict } from './check-history.js';
+export { checkLinearizability } from './linearizability.js';
 export { historyLines, parseHistory } from './history-file.js';
 export {
   HistoryRecorder,

@@ -1,0 +1,131 @@
+/** Whole nodes whose clients contest a few ids. Only their answers are checked, so a run is short. */
+import { Nemesis, randomFaults } from '@engram/cluster/internal/simulation';
+import { checkLinearizability, HistoryRecorder, type Result } from '@engram/cluster/testing';
+import type { MemoryOperations } from '@engram/engine/node';
+import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { shortened } from '../checkers/checker.js';
+import { keysOf } from '../clusters/clients.js';
+import { isRepair } from '../clusters/fault.js';
+import type { ClusterPlan, MemorySettings } from '../clusters/plan.js';
+import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
+import type { ClusterScenario } from '../clusters/scenario.js';
+import { Contest, type Answer, type Move } from '../histories/contest.js';
+import { MemoryCluster } from './cluster.js';
+import type { EngramProcess } from './engram-process.js';
+
+const formMs = 30_000;
+const faultsFromMs = 500;
+const faultsUntilMs = 7_500;
+const budgetMs = 1_000;
+const otherKinds = [
+  'partition',
+  'power-cut',
+  'kill',
+  'stop',
+  'blackout',
+  'one-way',
+  'pause',
+  'slow-disk',
+  'drift',
+] as const;
+
+export const memoriesLinearizable: ClusterScenario = {
+  name: 'memories-linearizable',
+  summary: 'Clients store, forget and get the same ids through cuts, crashes, pauses and clock drift.',
+  afterwardsMs: 1_500,
+  // Each node leads a partition, so that every fault hits a primary.
+  memories: () => ({ nodes: 3, partitions: 3, clients: 24, pauseMsMax: 500, habits: [] }),
+  schedule(nodes, random, { faults } = {}) {
+    const [victim, ...others] = random.shuffle(nodes) as [string, ...string[]];
+    const atMs = faultsFromMs + random.below(1_000);
+    const healAtMs = atMs + 2_000 + random.below(2_500);
+    const kinds = faults ?? random.shuffle(otherKinds).slice(0, 3);
+    // Half of the runs leave the first failover undisturbed.
+    const fromMs = random.chance(0.5) ? atMs : healAtMs - 500;
+    return [
+      { atMs, kind: 'partition', groups: [[victim], others.sort()], of: 'partition' },
+      { atMs: healAtMs, kind: 'heal' },
+      ...randomFaults(random, { nodes, kinds, fromMs, untilMs: faultsUntilMs, everyMs: 1_200, lastsMsMax: 3_000 }),
+    ];
+  },
+};
+
+/** The times of the plan count from when the cluster has formed. */
+export async function playLinearizable(
+  plan: ClusterPlan,
+  { partitions, clients, pauseMsMax }: MemorySettings,
+  { transcript = 0 }: RunClusterOptions,
+): Promise<Played> {
+  const cluster = new MemoryCluster({ seed: plan.seed, nodes: plan.names.length, partitions, transcript });
+  const random = cluster.world.random('clients');
+  for (const machine of cluster.machines) machine.diskSyncMs = random.pick([0.3, 1, 5, 30]);
+  const nemesis = new Nemesis(
+    cluster.world,
+    () => cluster.machines,
+    () => undefined,
+  );
+  nemesis.supervise();
+  const facts: Record<string, number> = {};
+  const count = (what: string): void => void (facts[what] = (facts[what] ?? 0) + 1);
+  const nowMs = (): number => cluster.nowMs;
+  const history = new HistoryRecorder(nowMs);
+  const contest = new Contest({ history, spaces: keysOf(partitions), nowMs, count });
+
+  if (await cluster.run(formMs, () => cluster.isReady)) {
+    const formedAtMs = Math.ceil(cluster.nowMs);
+    nemesis.schedule(plan.schedule, formedAtMs);
+    const work = async (client: string): Promise<void> => {
+      for (;;) {
+        await cluster.sleep(2 + random.below(pauseMsMax));
+        if (cluster.nowMs >= formedAtMs + plan.quietAtMs) return;
+        const process = cluster.running.length > 0 ? random.pick(cluster.running) : undefined;
+        if (process) await contest.move(client, process.id, random, (move) => send(cluster, process, move));
+      }
+    };
+    await cluster.settle(Promise.all(Array.from({ length: clients }, (_, index) => work(`client${index + 1}`))));
+  }
+
+  for (const fault of nemesis.caused) if (!isRepair(fault)) count(fault.of ?? fault.kind);
+  const verdict = checkLinearizability(history);
+  return {
+    hash: cluster.world.hash(),
+    checks: verdict.checks.map(({ name, promise, violations }) => ({
+      checker: name,
+      promise,
+      violations: shortened(violations),
+    })),
+    voidBecause: verdict.void === undefined ? [] : [verdict.void],
+    facts,
+    lines: cluster.world.transcript.lines(),
+    requests: { operations: history.operations },
+    history: undefined,
+  };
+}
+
+/** A node that is killed never answers, so the client has a timeout of its own. */
+function send(cluster: MemoryCluster, process: EngramProcess, move: Move): Promise<Answer> {
+  const answered = process
+    .request(budgetMs, (operations) => perform(operations, move), { 'x-engram-consistency': move.consistency })
+    .then(
+      (result): Answer => ({ kind: 'done', result }),
+      (error: unknown): Answer => {
+        if (!(error instanceof EngramError)) throw error;
+        return { kind: error.details['indeterminate'] === true ? 'unknown' : 'refused', code: error.code };
+      },
+    );
+  return Promise.race([
+    answered,
+    cluster.sleep(2 * budgetMs).then((): Answer => ({ kind: 'unknown', code: 'silence' })),
+  ]);
+}
+
+async function perform(operations: MemoryOperations, move: Move): Promise<Result> {
+  const [space, id] = [move.space as SpaceId, move.id as MemoryId];
+  if (move.call === 'get') {
+    const { content } = await operations.get(space, id);
+    return { value: content, partial: operations.staleReason !== undefined };
+  }
+  if (move.call === 'forget') await operations.forget(space, id, { ack: move.ack });
+  else await operations.store({ space, id, content: move.content, tags: [] }, { ack: move.ack });
+  return {};
+}
