@@ -3,6 +3,7 @@ import type { Memory, RecalledMemory, Space, StoredMemory } from '@engram/client
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { counted, Moment, Problem } from './common.js';
 import { Content } from './content.js';
+import { Erase } from './erase.js';
 import { memory as node } from './node.js';
 import { EarlierVersions, Origin } from './origin.js';
 import { Spaces, useSpacePages } from './spaces.js';
@@ -105,6 +106,14 @@ export function Memories() {
             </button>
           )}
         </p>
+        {space !== '*' && cue === '' && (
+          <Erase
+            key={`${space} ${tag}`}
+            space={space}
+            tag={tag}
+            onErased={(what) => (tag === undefined ? setSpace('*') : setTag(undefined), changed(what))}
+          />
+        )}
         {found.error && <Problem error={found.error} />}
         {answer?.partial === true && (
           <p class="problem">

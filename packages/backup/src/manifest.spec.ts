@@ -30,8 +30,8 @@ test('a flipped bit at any place is found, and so is a missing end', () => {
 });
 
 test('one of a newer format names the release that can read it', () => {
-  const newer = manifestText({ ...manifest, format: 2, version: '0.9.0' });
-  expect(() => readManifest(newer, '/backups')).toThrow(/format 2, written by Engram 0\.9\.0/);
+  const newer = manifestText({ ...manifest, format: 3, version: '0.9.0' });
+  expect(() => readManifest(newer, '/backups')).toThrow(/format 3, written by Engram 0\.9\.0/);
 });
 
 test('ids begin with the time, and nothing else is one', () => {

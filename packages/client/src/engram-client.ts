@@ -1,4 +1,12 @@
 import { EngramError } from './engram-error.js';
+import {
+  deleteSpace,
+  forgetMatching,
+  type DeleteSpaceOptions,
+  type ForgetFilter,
+  type ForgetMatchingOptions,
+  type Forgotten,
+} from './erasure.js';
 import { readEvents } from './events.js';
 import { nextId } from './ids.js';
 import type {
@@ -174,6 +182,25 @@ export class EngramClient {
     const { ack, ...within } = options;
     const path = `/api/v1/memory/${encodeURIComponent(id)}${query({ space, ack })}`;
     return !((await this.#unlessAbsent({ method: 'DELETE', path, space, ...within })) instanceof EngramError);
+  }
+
+  /**
+   * Counts the memories of a space that match a filter, and with `confirm` forgets them, in steps. After a failure, call it again.
+   * Rejects with `space_not_found` for an unknown space.
+   */
+  forgetMatching(
+    filter: ForgetFilter,
+    { space = this.#space, ...options }: ForgetMatchingOptions = {},
+  ): Promise<Forgotten> {
+    return forgetMatching(this.#requests, filter, { ...options, space });
+  }
+
+  /**
+   * Deletes a space permanently, and resolves to the number of its memories. Its name and ids can be used again. Rejects with
+   * `space_not_found` if it never existed.
+   */
+  deleteSpace(space: string, options: DeleteSpaceOptions = {}): Promise<{ readonly memories: number }> {
+    return deleteSpace(this.#requests, space, options);
   }
 
   /** Returns one memory by its id. */

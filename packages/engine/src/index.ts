@@ -25,6 +25,13 @@ export {
   type WithinTime,
 } from './memory-node.js';
 export type {
+  DeleteSpaceOptions,
+  ErasesMemories,
+  ForgetFilter,
+  ForgetMatchingOptions,
+  Forgotten,
+} from './erasing-calls.js';
+export type {
   AckLevel,
   MissingPart,
   RecallAnswer,

@@ -36,6 +36,17 @@ import {
 import { MemoryDefinition, sessionHeader, SessionTracker, toCallHandler } from '@engram/rpc';
 import type { AgedPattern } from './core/patterns/consolidation-record.js';
 import {
+  deleteSpace,
+  forgetMatching,
+  type DeleteSpaceOptions,
+  type ErasesMemories,
+  type ForgetFilter,
+  type ForgetMatchingOptions,
+  type Forgotten,
+  type RunErasure,
+} from './erasing-calls.js';
+import {
+  erasureOf,
   memoryCalls,
   nothingRecalled,
   unlessAbsent,
@@ -161,7 +172,9 @@ export interface PurgesCluster {
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNode & PurgesCluster & ListsMembers> {
+export async function openMemoryNode(
+  options: MemoryNodeOptions,
+): Promise<MemoryNode & ErasesMemories & PurgesCluster & ListsMembers> {
   const { maxMemories, maxSpaces, maxRamBytes, ...cluster } = options ?? {};
   const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
   if (maxRamBytes !== undefined && !(typeof maxRamBytes === 'number' && maxRamBytes >= 2 ** 27))
@@ -209,12 +222,13 @@ const listLimitDefault = 100;
 const patternsLimitDefault = 20;
 const limitMax = 1_000;
 
-class ClusteredMemories extends NodeHandle implements PurgesCluster, MemoryNode {
+class ClusteredMemories extends NodeHandle implements ErasesMemories, PurgesCluster, MemoryNode {
   readonly #host: Host;
   readonly #opened: OpenedNode;
   readonly #routed: RoutedEngine;
   readonly #ids: UlidFactory;
   readonly #session = new SessionTracker();
+  readonly #erase: RunErasure = (terms, call) => this.#run(terms, (operations) => call(erasureOf(operations)));
 
   constructor(host: Host, opened: OpenedNode) {
     super(opened.cluster!);
@@ -275,6 +289,19 @@ class ClusteredMemories extends NodeHandle implements PurgesCluster, MemoryNode 
       operations.forget(spaceOf(space), parseMemoryId(id), levelOf(ack)),
     );
     return (await unlessAbsent(() => forgotten)) !== undefined;
+  }
+
+  forgetMatching(filter: ForgetFilter, options: ForgetMatchingOptions = {}): Promise<Forgotten> {
+    return forgetMatching(this.#erase, filter, options);
+  }
+
+  deleteSpace(space: string, options: DeleteSpaceOptions = {}): Promise<{ readonly memories: number }> {
+    return deleteSpace(this.#erase, space, options);
+  }
+
+  async finalizeUpgrade(): Promise<boolean> {
+    this.checkOpen();
+    return (await this.node.driver.execute({ kind: 'finalize-upgrade' })).changed;
   }
 
   async get(id: string, given: InSpace & WithinTime = {}): Promise<Memory | undefined> {

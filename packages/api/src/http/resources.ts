@@ -10,6 +10,8 @@ import { comparisonSchemas } from './comparison/schemas.js';
 import * as conflicts from './conflicts/routes.js';
 import { conflictSchemas } from './conflicts/schemas.js';
 import type { RoutePermissions } from './context.js';
+import * as erasure from './erasure/routes.js';
+import { erasureSchemas } from './erasure/schemas.js';
 import * as keys from './keys/routes.js';
 import { keySchemas } from './keys/schemas.js';
 import * as mcp from './mcp/routes.js';
@@ -37,6 +39,7 @@ export const resources = [
   batches,
   recall,
   spaces,
+  erasure,
   cluster,
   conflicts,
   placement,
@@ -58,6 +61,7 @@ export const allSchemas = [
   ...batchSchemas,
   ...recallSchemas,
   ...spaceSchemas,
+  ...erasureSchemas,
   ...systemSchemas,
   ...clusterSchemas,
   ...conflictSchemas,

@@ -6,6 +6,7 @@ import type * as batches from './batches/schemas.js';
 import type * as cluster from './cluster/schemas.js';
 import type * as comparison from './comparison/schemas.js';
 import type * as conflicts from './conflicts/schemas.js';
+import type * as erasure from './erasure/schemas.js';
 import type * as keys from './keys/schemas.js';
 import type * as memories from './memories/schemas.js';
 import type * as operations from './operations/schemas.js';
@@ -22,6 +23,7 @@ type Schemas = typeof shared &
   typeof cluster &
   typeof comparison &
   typeof conflicts &
+  typeof erasure &
   typeof keys &
   typeof memories &
   typeof operations &

@@ -19,6 +19,8 @@ export interface LocalPage {
 const files = /^GET \/(page\.css|page\.js)?$/;
 /** What the page asks. The key of the node could do more, such as making keys that outlast the token. */
 const calls = [
+  /^DELETE \/api\/v1\/spaces\/[^/]+$/,
+  /^POST \/api\/v1\/spaces\/[^/]+\/forget$/,
   /^GET \/api\/v1\/(spaces|memory\/[^/]+\/history|cluster\/(health|balance|replication\/status))$/,
   /^POST \/api\/v1\/(recall|memory)$/,
   /^DELETE \/api\/v1\/memory\/[^/]+$/,

@@ -213,6 +213,15 @@ export class ApiClient {
     return this.#json('PUT', `/api/v1/spaces/${encodeURIComponent(space)}`, { body: policy });
   }
 
+  forgetMatching(space: string, step: Wire<'ForgetMatching'>): Promise<Wire<'ForgottenStep'>> {
+    return this.#json('POST', `/api/v1/spaces/${encodeURIComponent(space)}/forget`, { body: step });
+  }
+
+  deleteSpace(space: string, { dry_run, generation }: Wire<'DeleteSpaceQuery'>): Promise<Wire<'DeletedSpace'>> {
+    const asked = query({ dry_run: dry_run?.toString(), generation: generation?.toString() });
+    return this.#json('DELETE', `/api/v1/spaces/${encodeURIComponent(space)}${asked}`);
+  }
+
   initializeCluster(): Promise<Wire<'ClusterInitialized'>> {
     return this.#json('POST', '/api/v1/cluster/initialize');
   }

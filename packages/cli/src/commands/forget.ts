@@ -1,7 +1,9 @@
-import type { Command } from 'commander';
+import { InvalidArgumentError, type Command } from 'commander';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
-import { reportFailure } from './failures.js';
+import type { ForgetMatchingOptions } from './erase.js';
+import { reportFailure, UsageError } from './failures.js';
+import { withFilterOptions } from './filters.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 
 interface ForgetOptions extends RemoteOptions {
@@ -9,13 +11,45 @@ interface ForgetOptions extends RemoteOptions {
 }
 
 export function forgetCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
-  withRemoteOptions(program.command('forget'))
-    .description('forget memories for good; their ids are never used again')
-    .argument('<id...>', 'which memories')
+  withFilterOptions(withRemoteOptions(program.command('forget')))
+    .description('forget memories for good, by id or by filter; their ids are never used again')
+    .argument('[id...]', 'which memories; leave them out to use the filters')
     .option('-s, --space <space>', 'where they are (default: default)')
-    .action((ids: string[], options: ForgetOptions) =>
-      withClient(cli, options, async (client) => exit(await forget(cli, client, ids, options))),
+    .option('-t, --tag <tag>', 'only memories with this tag', readOnlyTag)
+    .option('--dry-run', 'only count what the filters match')
+    .option('-y, --yes', 'do not ask before forgetting what the filters match')
+    .action((ids: string[], options: ForgetMatchingOptions) => {
+      checkSelection(ids, options);
+      return withClient(cli, options, async (client) =>
+        exit(
+          ids.length > 0
+            ? await forget(cli, client, ids, options)
+            : await (await import('./erase.js')).forgetMatching(cli, client, options),
+        ),
+      );
+    });
+}
+
+function checkSelection(
+  ids: readonly string[],
+  { tag, after, before, author, where, dryRun }: ForgetMatchingOptions,
+): void {
+  const hasFilter = (tag ?? after ?? before ?? author ?? where) !== undefined;
+  if (ids.length === 0 && !hasFilter)
+    throw new UsageError(
+      'name what to forget: ids, or --tag, --author, --where, --after or --before',
+      '`engram spaces delete` removes a whole space.',
     );
+  if (ids.length > 0 && (hasFilter || dryRun === true))
+    throw new UsageError(
+      'ids cannot be combined with filters or --dry-run',
+      'Nothing was changed. Leave out one or the other.',
+    );
+}
+
+function readOnlyTag(tag: string, before: string | undefined): string {
+  if (before !== undefined) throw new InvalidArgumentError('Forget one tag at a time.');
+  return tag;
 }
 
 /**

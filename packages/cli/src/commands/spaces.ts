@@ -5,6 +5,7 @@ import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { defaultCommand } from './default-command.js';
+import type { EraseOptions } from './erase.js';
 import { describeMissing } from './missing.js';
 import { readCount } from './remote.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
@@ -22,7 +23,9 @@ interface PolicyOptions extends RemoteOptions {
 }
 
 export function spacesCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
-  const command = program.command('spaces').description('list the spaces of the cluster, or set how one is kept');
+  const command = program
+    .command('spaces')
+    .description('list the spaces of the cluster, set how one is kept, or delete one');
   withRemoteOptions(defaultCommand(command, 'list'))
     .description('list the spaces of the cluster with what they hold')
     .option('-n, --limit <count>', 'at most this many (default: all)', readCount)
@@ -51,6 +54,16 @@ export function spacesCommand(program: Command, cli: Cli, exit: (code: number) =
     )
     .action((space: string, options: PolicyOptions) =>
       withClient(cli, options, (client) => setPolicy(cli, client, space, options)),
+    );
+  withRemoteOptions(command.command('delete'))
+    .description('delete a space with its memories and policy for good; its name and ids can be used again')
+    .argument('<space>', 'which space; `default` is emptied')
+    .option('--dry-run', 'only count its memories')
+    .option('-y, --yes', 'do not ask')
+    .action((space: string, options: EraseOptions) =>
+      withClient(cli, options, async (client) =>
+        exit(await (await import('./erase.js')).deleteSpace(cli, client, space, options)),
+      ),
     );
 }
 

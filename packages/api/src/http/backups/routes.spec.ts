@@ -164,7 +164,7 @@ test('a backup whose manifest is damaged, or of a newer release, is not removed 
   const file = (id: string): string => join(root, 'backups', id, 'manifest.json');
   writeFileSync(file(damaged), readFileSync(file(damaged)).subarray(1));
   const manifest = readManifest(readFileSync(file(newer), 'utf8'), newer);
-  writeFileSync(file(newer), manifestText({ ...manifest, format: 2, version: '0.9.0' }));
+  writeFileSync(file(newer), manifestText({ ...manifest, format: 3, version: '0.9.0' }));
   const next = await backUp(node);
   expect(readdirSync(join(root, 'backups'))).toEqual([damaged, newer, next]);
   expect((await ask(node, 'GET', `backup/snapshot/${newer}/status`)).body).toMatchObject({

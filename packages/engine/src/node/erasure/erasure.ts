@@ -69,19 +69,19 @@ export class Erasure implements ErasureOperations {
       const [summary, earlier] = [store.space(space), store.deletedSpaces?.get(space)];
       if (summary === undefined && earlier === undefined) throw spaceNotFound(space);
       const present = earlier?.generation ?? 0;
-      const { dryRun, generation = summary === undefined ? present - 1 : present } = request;
+      // A space that is gone here is deleted once more: a node that is away may have written to it since.
+      const { dryRun, generation = present } = request;
       if (generation > present) throw unknownGeneration(space, generation);
       const memories = (): number => (generation === present ? (store.space(space)?.memories ?? 0) : 0);
       if (dryRun === true) return { memories: memories(), generation };
+      const unchanged: Operation = earlier
+        ? deletionOperation(space, earlier)
+        : { kind: 'set-space-policy', space, policy: summary!.policy };
       // The log of the partition may lack a deletion that this store has, so it is appended again.
-      if (earlier !== undefined && generation < present)
-        return { memories: 0, generation, durability: await this.#append(space, deletionOperation(space, earlier)) };
+      if (generation < present) return { memories: 0, generation, durability: await this.#append(space, unchanged) };
       // A deletion that reaches no quorum takes effect when this node returns, perhaps long after the client gave up. So a primary that
       // may be cut off first tries an entry that changes nothing.
-      if (commitLog().isReplicated)
-        await this.#append(space, { kind: 'set-space-policy', space, policy: summary?.policy ?? {}, generation }).catch(
-          nothingDeleted,
-        );
+      if (commitLog().isReplicated) await this.#append(space, unchanged).catch(nothingDeleted);
       const deletion = deletionOperation(space, { generation: generation + 1, atMs: wallClockMs() });
       return {
         memories: memories(),

@@ -1,0 +1,104 @@
+import { EngramError } from './engram-error.js';
+import type { InSpace, MemoryFilter, WithinTime } from './memories.js';
+import type { Requests } from './requests.js';
+import { cueFields } from './wire.js';
+
+/** Which memories to forget: at least one field, and all that are given apply together. */
+export interface ForgetFilter extends MemoryFilter {
+  /** Only memories that have this tag. */
+  readonly tag?: string;
+}
+
+/** How to forget by a filter. `timeoutMs` applies to each step. */
+export interface ForgetMatchingOptions extends InSpace, WithinTime {
+  /** Forgets the memories. Without it, they are only counted. @default false */
+  readonly confirm?: boolean;
+  /** Called after each step, with the sums so far. */
+  readonly onProgress?: (progress: Forgotten) => void;
+}
+
+/** What a filter has matched. A step that had to be repeated counts only what its first attempt left. */
+export interface Forgotten {
+  readonly matched: number;
+  /** The same with `confirm`, otherwise 0. */
+  readonly forgotten: number;
+  /** Nodes that could not be reached. A memory that only such a node has was not seen: repeat the call when they are back. */
+  readonly missingNodes: readonly string[];
+}
+
+/** How to delete a space. */
+export interface DeleteSpaceOptions extends WithinTime {
+  /** Only counts its memories. @default false */
+  readonly dryRun?: boolean;
+}
+
+interface WireStep {
+  readonly matched: number;
+  readonly forgotten: number;
+  readonly next?: string;
+  readonly missing_nodes: readonly string[];
+}
+
+export async function forgetMatching(
+  requests: Requests,
+  filter: ForgetFilter,
+  { space, confirm, onProgress, timeoutMs, signal, ...unknown }: ForgetMatchingOptions & { readonly space: string },
+): Promise<Forgotten> {
+  const { tag: _tag, afterMs: _after, beforeMs: _before, metadata, ...others } = filter;
+  refuseUnknown('forgetMatching', { ...unknown, ...others });
+  // JSON would leave it out, and the rest of the filter would match the memories of others.
+  const [unset] =
+    [...Object.entries(filter), ...Object.entries(metadata ?? {})].find(([, value]) => value == null) ?? [];
+  if (unset !== undefined)
+    throw new EngramError('invalid_argument', `${unset} of the filter has no value`, {
+      hint: 'Give it one, or leave it out.',
+      details: { field: unset },
+    });
+  const path = `/api/v1/spaces/${encodeURIComponent(space)}/forget`;
+  let sums: Forgotten = { matched: 0, forgotten: 0, missingNodes: [] };
+  for (let cursor: string | undefined; ; ) {
+    const body = { ...cueFields(filter), confirm, cursor };
+    const step = (await requests.send({ method: 'POST', path, body, space, timeoutMs, signal })).body as WireStep;
+    sums = {
+      matched: sums.matched + step.matched,
+      forgotten: sums.forgotten + step.forgotten,
+      missingNodes: [...new Set([...sums.missingNodes, ...step.missing_nodes])],
+    };
+    onProgress?.(sums);
+    if (step.next === undefined) return sums;
+    if (cursor !== undefined && step.next <= cursor)
+      throw new EngramError('internal', `the server returned the step after ${cursor} again`, {
+        hint: 'Check that the URL is that of an Engram node.',
+      });
+    cursor = step.next;
+  }
+}
+
+export async function deleteSpace(
+  requests: Requests,
+  space: string,
+  { dryRun = false, timeoutMs, signal, ...unknown }: DeleteSpaceOptions,
+): Promise<{ readonly memories: number }> {
+  refuseUnknown('deleteSpace', unknown);
+  // Without this, `undefined` would be a valid name.
+  if (typeof space !== 'string')
+    throw new EngramError('invalid_argument', `the space is ${String(space)}`, { hint: 'Name the space to delete.' });
+  const send = async (query: string) => {
+    const path = `/api/v1/spaces/${encodeURIComponent(space)}?${query}`;
+    const { body } = await requests.send({ method: 'DELETE', path, space, timeoutMs, signal });
+    return body as { readonly memories: number; readonly generation: number };
+  };
+  const { memories, generation } = await send('dry_run=true');
+  // An attempt that was given up may still arrive after the name is in use again.
+  if (!dryRun) await send(`generation=${generation}`);
+  return { memories };
+}
+
+function refuseUnknown(call: string, unknown: object): void {
+  const [name] = Object.keys(unknown);
+  if (name === undefined) return;
+  throw new EngramError('invalid_options', `option ${name} is none of ${call}`, {
+    hint: 'Check its spelling. Nothing was changed.',
+    details: { option: name },
+  });
+}

@@ -1,0 +1,104 @@
+import { checkOptions, OptionsError, parseSpaceId, type MemoryId } from '@engram/kernel';
+import { defaultSpace, type InSpace, type MemoryFilter } from '@engram/memory';
+import type { WithinTime } from './memory-node.js';
+import type { ErasureOperations } from './node/index.js';
+
+/** Which memories to forget: at least one field, and all that are given apply together. */
+export interface ForgetFilter extends MemoryFilter {
+  /** Only memories that have this tag. */
+  readonly tag?: string;
+}
+
+/** How to forget by a filter. `timeoutMs` applies to each step. */
+export interface ForgetMatchingOptions extends InSpace, WithinTime {
+  /** Forgets the memories. Without it, they are only counted. @default false */
+  readonly confirm?: boolean;
+  /** Called after each step, with the sums so far. */
+  readonly onProgress?: (progress: Forgotten) => void;
+}
+
+/** What a filter has matched. A step that had to be repeated counts only what its first attempt left. */
+export interface Forgotten {
+  readonly matched: number;
+  /** The same with `confirm`, otherwise 0. */
+  readonly forgotten: number;
+  /** Nodes that could not be reached. A memory that only such a node has was not seen: repeat the call when they are back. */
+  readonly missingNodes: readonly string[];
+}
+
+/** How to delete a space. */
+export interface DeleteSpaceOptions extends WithinTime {
+  /** Only counts its memories. @default false */
+  readonly dryRun?: boolean;
+}
+
+/** The calls of a memory node that remove many memories at once. They reject with `space_not_found` if the space never existed. */
+export interface ErasesMemories {
+  /** Counts the memories of a space that match a filter, and with `confirm` forgets them, in steps. After a failure, call it again. */
+  forgetMatching(filter: ForgetFilter, options?: ForgetMatchingOptions): Promise<Forgotten>;
+  /** Deletes a space permanently, and resolves to the number of its memories. Its name and ids can be used again. */
+  deleteSpace(space: string, options?: DeleteSpaceOptions): Promise<{ readonly memories: number }>;
+  /**
+   * Lets a cluster that began with the release before delete spaces. No node can go back to that release afterwards. Resolves to
+   * whether anything changed, and rejects with `precondition_failed` while a node is not upgraded.
+   */
+  finalizeUpgrade(): Promise<boolean>;
+}
+
+/** Runs one request, with its retries. */
+export type RunErasure = <Result>(
+  terms: { readonly timeoutMs: number | undefined; readonly isWrite: boolean },
+  call: (erasure: ErasureOperations) => Promise<Result>,
+) => Promise<Result>;
+
+export async function forgetMatching(
+  run: RunErasure,
+  filter: ForgetFilter,
+  options: ForgetMatchingOptions,
+): Promise<Forgotten> {
+  checkOptions<ForgetMatchingOptions>('forgetMatching', options, {
+    space: true,
+    confirm: true,
+    onProgress: true,
+    timeoutMs: true,
+  });
+  // The rest of the filter would match the memories of others.
+  for (const [name, value] of Object.entries(filter ?? {}))
+    if (value === undefined || value === null)
+      throw new OptionsError(name, 'has no value; give it one, or leave it out');
+  checkOptions<ForgetFilter>('forgetMatching', filter, { tag: true, afterMs: true, beforeMs: true, metadata: true });
+  const space = options.space === undefined ? defaultSpace : parseSpaceId(options.space);
+  const confirm = options.confirm === true;
+  let sums: Forgotten = { matched: 0, forgotten: 0, missingNodes: [] };
+  let cursor: MemoryId | undefined;
+  do {
+    const request = { ...filter, confirm, ...(cursor !== undefined && { cursor }) };
+    const step = await run({ timeoutMs: options.timeoutMs, isWrite: confirm }, (erasure) =>
+      erasure.forgetMatching(space, request),
+    );
+    const matched = sums.matched + step.matched;
+    sums = {
+      matched,
+      forgotten: confirm ? matched : 0,
+      missingNodes: [...new Set([...sums.missingNodes, ...step.missingNodes])],
+    };
+    options.onProgress?.(sums);
+    cursor = step.next;
+  } while (cursor !== undefined);
+  return sums;
+}
+
+export async function deleteSpace(
+  run: RunErasure,
+  name: string,
+  options: DeleteSpaceOptions,
+): Promise<{ readonly memories: number }> {
+  checkOptions<DeleteSpaceOptions>('deleteSpace', options, { dryRun: true, timeoutMs: true });
+  const [space, { timeoutMs }] = [parseSpaceId(name), options];
+  const { memories, generation } = await run({ timeoutMs, isWrite: false }, (erasure) =>
+    erasure.deleteSpace(space, { dryRun: true }),
+  );
+  // An attempt that was given up may still arrive after the name is in use again.
+  if (!options.dryRun) await run({ timeoutMs, isWrite: true }, (erasure) => erasure.deleteSpace(space, { generation }));
+  return { memories };
+}
