@@ -10,6 +10,8 @@ import { noiseOf } from '../ratio.js';
 const SPACES = Array.from({ length: 101 }, (_, at) => `team-${at}`);
 const EVERY_MS = 25;
 const CALM_MS = 3_000;
+/** Between two nodes, as `minReadySeconds` in Kubernetes. */
+const SETTLE_MS = 2_000;
 const OUTAGE_MS = 25_000;
 const LIMIT_MS = 120_000;
 
@@ -113,8 +115,11 @@ async function restart(cluster: DrillCluster, node: DrillNode, drains: boolean):
   await cluster.kill(node, 'SIGTERM');
   await cluster.restart(node);
   await within(LIMIT_MS, `${node.name} is not healthy`, async () => {
-    return (await cluster.ask<{ status: string }>(node, '/health'))?.status === 'healthy';
+    const health = await Promise.all(cluster.nodes.map((each) => cluster.ask<{ status: string }>(each, '/health')));
+    await pause(200);
+    return health.every((each) => each?.status === 'healthy');
   });
+  await pause(SETTLE_MS);
   if (drains) await within(LIMIT_MS, 'no undrain', async () => !!(await cluster.ask(node, `${path}/undrain`, 'POST')));
 }
 

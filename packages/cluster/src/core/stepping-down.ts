@@ -13,6 +13,8 @@ const longestTickMs = 2_000;
 const logTrustedMs = 20_000;
 /** How long a node hands over all its partitions. The others fail over after its lease has expired. */
 const leaveMs = 1_800;
+/** How long a stopping node goes on while the voters answer. On a busy machine, a failover would take longer than the rest. */
+const leaveMaxMs = 4_000;
 /** How long such a node waits until all successors are known, so that one map change names all of them. */
 const gatherMs = 600;
 
@@ -92,17 +94,19 @@ export class SteppingDown {
   handAllOver(map: ClusterMap, now: Instant): void {
     const { lease, reconciler, writer, outbox } = this.#ports;
     if (this.#handOverUntil === undefined) return;
+    const latest = plusMs(this.#handOverUntil, this.#leaving ? leaveMaxMs - leaveMs : 0);
     if (!writer.isChanging) {
       const content =
         reconciler.isDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
           ? reconciler.reconcile(map, now)
           : undefined;
       if (content) return writer.change(content, undefined, now);
-      reconciler.handAllOver(map, this.#handOverUntil, now);
+      reconciler.handAllOver(map, latest, now);
     }
     // Without a lease there is nothing to hand over. A node that went on asking for one could get partitions back.
     const isPossible = this.#leaving || lease.isHeld(now);
-    if (isPossible && (writer.isChanging || reconciler.handingOver > 0) && now < this.#handOverUntil) return;
+    const isInTime = now < (lease.isHeld(now) ? latest : this.#handOverUntil);
+    if (isPossible && (writer.isChanging || reconciler.handingOver > 0) && isInTime) return;
     this.#handOverUntil = undefined;
     if (this.#leaving) lease.release(now);
     else lease.handle({ kind: 'declined' }, now);

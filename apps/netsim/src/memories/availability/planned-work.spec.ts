@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { trials } from './trials.js';
+import { MemoryCluster } from '../cluster.js';
+import { reach, trials } from './trials.js';
 
 test.each([
   ['restart', 2],
@@ -9,4 +10,15 @@ test.each([
   const counts = await trials[trial]!(seed);
   expect(counts).toMatchObject({ refused: [], lost: 0, doubled: 0, provisional: 0 });
   expect(counts.sent).toBeGreaterThan(100);
+});
+
+test('a stopping node finishes its handover although the others are slow', async () => {
+  const cluster = new MemoryCluster({ seed: 1, nodes: 3, partitions: 16 });
+  await reach(cluster, 'the cluster forms', () => cluster.isReady);
+  await cluster.run(2_000);
+  const [stopping, ...others] = cluster.machines;
+  for (const machine of others) machine.diskSyncMs = 700;
+  stopping!.stop();
+  await reach(cluster, 'it stops', () => !stopping!.isAlive);
+  expect(cluster.map!.table.map(({ primary }) => primary)).not.toContain(stopping!.id);
 });

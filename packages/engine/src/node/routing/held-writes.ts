@@ -22,7 +22,7 @@ interface Outage {
 }
 
 /** A held write asks at least this often, because a new primary waits for its lease after the map has named it. */
-export const holdPauseMaxMs = 200;
+export const holdPauseMaxMs = 400;
 /** The last attempt needs this share of the time limit for its answer. */
 const lastAttemptShare = 0.1;
 /** A shorter wait says nothing about the partition: a handover may take as long. */
