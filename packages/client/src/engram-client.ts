@@ -53,6 +53,11 @@ export interface EngramClientOptions {
   readonly space?: string;
   /** Milliseconds for all attempts of a call, a failover included. @default 10000 */
   readonly timeoutMs?: number;
+  /**
+   * Which replicas may answer a read. `linearizable` never answers with stale data, and recalls from one space at a time.
+   * @default 'primary'
+   */
+  readonly consistency?: 'primary' | 'any' | 'linearizable';
   /** Replaces the `fetch` of the runtime. */
   readonly fetch?: Fetch;
 }
@@ -62,6 +67,7 @@ const optionNames: readonly string[] = [
   'key',
   'space',
   'timeoutMs',
+  'consistency',
   'fetch',
 ] satisfies (keyof EngramClientOptions)[];
 
@@ -87,16 +93,18 @@ export class EngramClient {
     const given = typeof options === 'string' ? { url: options } : options;
     const unknown = Object.keys(given).find((name) => !optionNames.includes(name));
     if (unknown !== undefined) throw optionError(unknown, `does not exist; there are ${optionNames.join(', ')}`);
-    const { url = 'http://127.0.0.1:7432', key, space = 'default', timeoutMs = 10_000 } = given;
+    const { url = 'http://127.0.0.1:7432', key, space = 'default', timeoutMs = 10_000, consistency } = given;
     const urls = (typeof url === 'string' ? [url] : [...url]).map(nodeUrl);
     if (urls.length === 0) throw optionError('url', 'must name at least one node');
     if (!(timeoutMs >= 1 && timeoutMs < 2 ** 31))
       throw optionError('timeoutMs', `must be milliseconds, 1 or more, not ${String(timeoutMs)}`);
+    if (![undefined, 'primary', 'any', 'linearizable'].includes(consistency))
+      throw optionError('consistency', `must be primary, any or linearizable, not ${String(consistency)}`);
     this.#space = space;
     this.#timeoutMs = timeoutMs;
     // Browsers refuse a `fetch` that is called as a method of something else.
     const fetch: Fetch = given.fetch ?? ((to, init) => globalThis.fetch(to, init));
-    this.#requests = new Requests({ urls, key, timeoutMs, fetch });
+    this.#requests = new Requests({ urls, key, consistency, timeoutMs, fetch });
   }
 
   /** Stores a text, and resolves when it is durable. */

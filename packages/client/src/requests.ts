@@ -34,6 +34,7 @@ export interface RequestsOptions {
   /** Without a slash at the end. */
   readonly urls: readonly string[];
   readonly key: string | undefined;
+  readonly consistency?: string | undefined;
   readonly timeoutMs: number;
   readonly fetch: Fetch;
 }
@@ -133,7 +134,7 @@ export class Requests {
   }
 
   async #fetch(url: string, call: Call, signal: AbortSignal): Promise<Answer> {
-    const { fetch } = this.#options;
+    const { fetch, consistency } = this.#options;
     const { method, path, body } = call;
     const session = this.#session.header;
     const init: RequestInit = {
@@ -144,6 +145,7 @@ export class Requests {
         accept: 'application/json',
         ...(body !== undefined && { 'content-type': 'application/json' }),
         ...this.#headers(),
+        ...(consistency !== undefined && { 'x-engram-consistency': consistency }),
         ...(session !== '' && { [sessionHeader]: session }),
       },
       signal,

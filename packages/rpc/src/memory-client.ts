@@ -59,6 +59,8 @@ export interface MemoryClientOptions {
   readonly key?: string;
   /** The `session` of another client, whose writes this client must then see as well. @default nothing */
   readonly session?: string;
+  /** Which replicas may answer a read. It is sent as the metadata `x-engram-consistency`. @default 'primary' */
+  readonly consistency?: 'primary' | 'any' | 'linearizable';
 }
 
 /** Options of a single call. */
@@ -141,11 +143,17 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClient &
     credentials: true,
     key: true,
     session: true,
+    consistency: true,
   });
   const { address, deadlineMs = 10_000, messageBytesMax = defaultMessageBytesMax } = options;
   // Without a port gRPC would use 443, and it would resolve the scheme of a URL as a host name.
   if (typeof address !== 'string' || !/^[^/]+:\d+$/.test(address))
     throw new OptionsError('address', `must be like "127.0.0.1:50051", not ${describeValue(address)}`);
+  if (![undefined, 'primary', 'any', 'linearizable'].includes(options.consistency))
+    throw new OptionsError(
+      'consistency',
+      `must be primary, any or linearizable, not ${describeValue(options.consistency)}`,
+    );
   requirePositive('deadlineMs', deadlineMs);
   requirePositive('messageBytesMax', messageBytesMax);
   const client = new Client(address, options.credentials ?? credentials.createInsecure(), {
@@ -161,6 +169,7 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClient &
     const metadata = new Metadata();
     if (options.key !== undefined) metadata.set('authorization', `Bearer ${options.key}`);
     if (requestId !== undefined) metadata.set(requestIdHeader, requestId);
+    if (options.consistency !== undefined) metadata.set('x-engram-consistency', options.consistency);
     if (token !== undefined) metadata.set(sessionHeader, token);
     return metadata;
   };

@@ -110,7 +110,7 @@ export const ReadHeaders = {
   ...SpaceHeader,
   ...RoutingHeaders,
   'x-engram-consistency': Type.Optional(
-    Type.String({ description: '`primary` (the default) or `any`: which copies may answer.' }),
+    Type.String({ description: '`primary` (the default), `any` or `linearizable`: which replicas may answer.' }),
   ),
 };
 export const IdempotencyHeader = {

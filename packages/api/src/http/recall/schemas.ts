@@ -74,7 +74,9 @@ export const RecallBody = Type.Object(
     limit: Type.Optional(limitOf(10)),
     min_confidence: Type.Optional(MinConfidence),
     timeout_ms: Type.Optional(TimeoutMs),
-    consistency: Type.Optional(oneOf(['primary', 'any'], 'Which copies may answer. A single node has one copy.')),
+    consistency: Type.Optional(
+      oneOf(['primary', 'any', 'linearizable'], 'Which copies may answer. A single node has one copy.'),
+    ),
     explain: Type.Optional(
       Type.Boolean({
         description: 'Show the parts of each score, the words that matched, and which nodes were asked.',
@@ -219,7 +221,9 @@ export const RecallGetQuery = Type.Object(
     limit: Type.Optional(limitOf(10)),
     min_confidence: Type.Optional(MinConfidence),
     timeout_ms: Type.Optional(TimeoutMs),
-    consistency: Type.Optional(oneOf(['primary', 'any'], 'Which copies may answer. A single node has one copy.')),
+    consistency: Type.Optional(
+      oneOf(['primary', 'any', 'linearizable'], 'Which copies may answer. A single node has one copy.'),
+    ),
   },
   closed,
 );

@@ -15,6 +15,7 @@ import {
   type RecallRequest,
   type CompleteHandlers,
 } from '@engram/rpc';
+import type { Engine } from '../engine/index.js';
 import { erasureOf } from '../erasure/erasure-operations.js';
 import { cueOf, draftOf, filterOf, policyOf, spaceOf, spacesOf, writeOptionsOf } from '../messages/from-message.js';
 import { conflictMessage, strategyOf } from '../messages/conflicts.js';
@@ -188,8 +189,15 @@ export function memoryCalls({
 export function operationsAlone(engine: MemoryOperations): OperationsFor {
   return (caller: Caller) => {
     refuseTokens(caller.header(sessionHeader));
+    if (caller.header('x-engram-consistency') === 'linearizable') checkIsOnlyReplica(engine);
     return engine;
   };
+}
+
+/** A single node is linearizable by itself, unless its data belongs to a cluster that may have gone on without it. */
+function checkIsOnlyReplica(engine: MemoryOperations & Partial<Pick<Engine, 'ready'>>): void {
+  const { ready = true, reasons = [] } = engine.ready?.() ?? {};
+  if (!ready) throw new EngramError('unavailable', `This node cannot answer linearizably: ${reasons.join('; ')}.`);
 }
 
 /** Sends the session token in the metadata. With it, the client can read its own write on any node. */
