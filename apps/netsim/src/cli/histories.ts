@@ -1,18 +1,30 @@
 import { writeFileSync } from 'node:fs';
-import { checkHistory, historyLines, parseHistory, type History, type HistoryVerdict } from '@engram/cluster/testing';
+import {
+  checkHistory,
+  checkLinearizability,
+  historyLines,
+  parseHistory,
+  type History,
+  type HistoryVerdict,
+} from '@engram/cluster/testing';
+import { runContest } from '../histories/contest-workload.js';
 import { Workload, type WorkloadOptions } from '../histories/workload.js';
 import { exitCodes, print, type Cli } from './cli.js';
 import { checkWritable, textOf } from './files.js';
 import { verdictLine } from './show-report.js';
 
-/** Checks a recorded history, and prints each promise with what was judged. */
-export function check(cli: Cli, file: string): number {
-  const history = parseHistory(textOf(file, 'Give a history of at most 500 MB, such as `netsim record --out` writes.'));
-  if (history.source !== undefined) print(cli.stdout, history.source);
-  return showVerdict(cli, history);
+export interface CheckOptions {
+  readonly linearizable?: boolean;
 }
 
-export interface RecordOptions extends Omit<WorkloadOptions, 'urls' | 'forMs' | 'healWithinMs'> {
+/** Checks a recorded history, and prints each promise with what was judged. */
+export function check(cli: Cli, file: string, options: CheckOptions = {}): number {
+  const history = parseHistory(textOf(file, 'Give a history of at most 500 MB, such as `netsim record --out` writes.'));
+  if (history.source !== undefined) print(cli.stdout, history.source);
+  return showVerdict(cli, history, options);
+}
+
+export interface RecordOptions extends CheckOptions, Omit<WorkloadOptions, 'urls' | 'forMs' | 'healWithinMs'> {
   readonly for: number;
   readonly healWithin: number;
   readonly out?: string;
@@ -21,8 +33,10 @@ export interface RecordOptions extends Omit<WorkloadOptions, 'urls' | 'forMs' | 
 /** Lets clients use a running cluster, records what they are answered, and checks it. */
 export async function record(cli: Cli, urls: readonly string[], options: RecordOptions): Promise<number> {
   checkWritable(options.out);
-  const workload = new Workload({ ...options, urls, forMs: options.for, healWithinMs: options.healWithin });
+  const settings = { ...options, urls, forMs: options.for, healWithinMs: options.healWithin };
+  const workload = new Workload(settings);
   await workload.checkNodes();
+  if (options.linearizable === true) return recordContest(cli, settings);
   // What was recorded until then is not lost.
   const stop = (): void => workload.stop();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, stop);
@@ -50,12 +64,30 @@ export async function record(cli: Cli, urls: readonly string[], options: RecordO
         ? `The replicas were not equal within ${options.healWithin / 1_000} s.`
         : `All replicas were equal ${(afterMs / 1_000).toFixed(1)} s after the last request.`,
   );
-  return showVerdict(cli, history);
+  return showVerdict(cli, history, options);
 }
 
-function showVerdict(cli: Cli, { operations, ...history }: History): number {
+async function recordContest(cli: Cli, options: WorkloadOptions & RecordOptions): Promise<number> {
+  const stopped = new AbortController();
+  const stop = (): void => stopped.abort();
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, stop);
+  const { operations } = await runContest(options, stopped.signal).finally(() => {
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.removeListener(signal, stop);
+  });
+  const history = {
+    source: `netsim record ${options.urls.join(' ')} --linearizable, seed ${options.seed}`,
+    operations,
+  };
+  if (options.out !== undefined) writeFileSync(options.out, `${historyLines(history).join('\n')}\n`);
+  return showVerdict(cli, history, options);
+}
+
+function showVerdict(cli: Cli, { operations, ...history }: History, { linearizable }: CheckOptions): number {
   const count = (outcome: string): number => operations.filter((each) => each.outcome === outcome).length;
-  const { checks, void: reason } = checkHistory({ operations, ...history });
+  const { checks, void: reason } = (linearizable === true ? checkLinearizability : checkHistory)({
+    operations,
+    ...history,
+  });
   print(
     cli.stdout,
     `${operations.length} requests: ${count('ok')} ok, ${count('fail')} refused, ${count('info')} of unknown outcome\n`,

@@ -14,7 +14,7 @@ import { version } from '../version.js';
 import { work, workerCommand } from '../worker-pool.js';
 import { exitCodes, print, type Cli } from './cli.js';
 import { figures, type FiguresOptions } from './figures.js';
-import { check, record, type RecordOptions } from './histories.js';
+import { check, record, type CheckOptions, type RecordOptions } from './histories.js';
 import { maelstromNode, maelstromTimeoutMsDefault, type MaelstromNodeOptions } from './maelstrom-node.js';
 import { replay, run, shrinkAttemptsDefault, type RunOptions, type ShowOptions } from './run.js';
 import { shrinkFile, type ShrinkCommandOptions } from './shrink.js';
@@ -181,13 +181,15 @@ function programFor(cli: Cli, done: (code: number | undefined) => void): Command
         .argParser(parseMs)
         .default(60_000, '60s'),
     )
+    .option('--linearizable', 'let the clients contest a few ids, and check each id for linearizability')
     .option('--out <file>', 'write the history for `netsim check`', readPath)
     .action(async (urls: readonly string[], options: RecordOptions) => done(await record(cli, urls, options)));
   program
     .command('check')
     .argument('<file>', '', readPath)
     .description('check a history that `netsim record` or `netsim run --history` has written, or another program')
-    .action((file: string) => done(check(cli, file)));
+    .option('--linearizable', 'check each key for linearizability instead')
+    .action((file: string, options: CheckOptions) => done(check(cli, file, options)));
   program
     .command('maelstrom-node')
     .description('be one node of a Maelstrom test: the workload lin-kv on the register of a cluster')
