@@ -64,6 +64,7 @@ function engineOptions(config: Config, { metrics, log, tls, tracing }: NodeParts
     },
     memory: {
       maxMemories: memory.max_memories,
+      maxSpaces: memory.max_spaces,
       flushEveryMs: memory.flush_every_ms,
       flushAtOperations: memory.flush_at_operations,
       onStatusChange: (status) => log.warn({ status }, 'the store changed its state'),

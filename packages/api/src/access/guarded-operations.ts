@@ -112,10 +112,10 @@ export class GuardedOperations implements MemoryOperations {
     return this.#operations.recall({ ...request, within: (space) => this.#client.knows(space) });
   }
 
-  async listSpaces(): Promise<Awaited<Answer<'listSpaces'>>> {
+  async listSpaces(range: Parameters<MemoryOperations['listSpaces']>[0] = {}): Promise<Awaited<Answer<'listSpaces'>>> {
     this.#allowed('describe');
-    const { spaces, missing } = await this.#operations.listSpaces();
-    return { spaces: spaces.filter(({ space }) => this.#client.sees(space)), missing };
+    const within = (space: SpaceId): boolean => this.#client.sees(space) && range.within?.(space) !== false;
+    return this.#operations.listSpaces({ ...range, within });
   }
 
   space(space: SpaceId): Answer<'space'> {

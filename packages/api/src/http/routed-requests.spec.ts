@@ -646,6 +646,17 @@ test('a list of spaces names the nodes that do not answer, and includes their sp
   );
 });
 
+test('a range of spaces is merged from all nodes, and spaces that it leaves out do not count', async () => {
+  const { place, get } = bound(await start(['n1', 'n2', 'n3']));
+  for (const [at, node] of ['n2', 'n2', 'n2', 'n3', 'n1', 'n2', 'n3'].entries())
+    await get(node).engine.store(draft(place(`range-${at}`, node), 'x'));
+
+  const within = (space: SpaceId): boolean => space !== 'range-1' && space !== 'range-2';
+  const { spaces } = await get('n1').as().listSpaces({ after: 'range-0', limit: 3, within });
+
+  expect(spaces.map(({ space }) => space)).toEqual(['range-3', 'range-4', 'range-5']);
+});
+
 test('spaces do not disappear from the list if the node that is asked is no longer their primary', async () => {
   const { place, get } = bound(await start(['n1', 'n2', 'n3']));
   const moved = place('moved', 'n2');

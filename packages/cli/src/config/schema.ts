@@ -183,6 +183,13 @@ const memory = z.object({
     maxMs: 365 * 86_400_000,
     description: 'Time from a forget until the node purges its disk, which rewrites the store.',
   }),
+  max_spaces: wholeNumber({
+    default: 100_000,
+    min: 1,
+    max: 1_000_000,
+    description:
+      'Maximum spaces on this node. Health warns from 90 %. Beyond it, new spaces fail with `capacity_exhausted`.',
+  }),
   flush_every_ms: duration({
     default: '200ms',
     minMs: 1,

@@ -103,3 +103,22 @@ test('the patterns of a space name their memories and their reason', async () =>
   expect(await get('/api/v1/consolidations?space=nowhere')).toMatchObject({ status: 404 });
   expect(await get('/api/v1/consolidations?limit=0')).toMatchObject({ status: 400 });
 });
+
+test('pages of spaces add up to the whole list, which is long enough to be written in parts', async () => {
+  const payload = Array.from({ length: 600 }, (_, at) => ({ content: 'tea', memory_space: `tenant-${at}` }));
+  await node.server.inject({ method: 'POST', url: '/api/v1/memory/batch', payload });
+  type Page = { readonly spaces: readonly unknown[]; readonly next?: string };
+  const paged: unknown[] = [];
+  for (let after: string | undefined = ''; after !== undefined; ) {
+    const page = (await get(`/api/v1/spaces?limit=250&after=${after}`)).body as Page;
+    expect(page.spaces.length).toBeLessThanOrEqual(250);
+    paged.push(...page.spaces);
+    after = page.next;
+  }
+  expect(paged.length).toBeGreaterThan(600);
+  const whole = await node.server.inject('/api/v1/spaces');
+  expect(whole.headers['content-type']).toBe('application/json; charset=utf-8');
+  expect(whole.json()).toEqual({ spaces: paged, partial: false, missing: [] });
+  expect((await get(`/api/v1/spaces?limit=${paged.length}`)).body).not.toHaveProperty('next');
+  expect((await get('/api/v1/spaces?limit=0')).status).toBe(400);
+});
