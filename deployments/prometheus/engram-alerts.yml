@@ -103,6 +103,14 @@ groups:
           summary: "the certificate that {{ $labels.instance }} shows to {{ $labels.certificate }} expires soon, or its new one cannot be used"
           runbook: docs/operations/tls.md
 
+      - alert: EngramPurgeHeldUp
+        expr: engram_warning{name="purge"} == 1
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot take forgotten text off its disk"
+          runbook: docs/operations/troubleshooting.md
+
       - alert: EngramRamLow
         expr: engram_warning{name="ram"} == 1
         for: 10m

@@ -165,6 +165,19 @@ tests:
         eval_time: 35m
         exp_samples: []
 
+  - name: a purge is held up
+    interval: 1m
+    input_series:
+      - { series: 'engram_warning{instance="a", name="purge"}', values: "0x4 1x80" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="EngramPurgeHeldUp"}', value: 1 }
+
   - name: RAM runs low, and then full
     interval: 1m
     input_series:

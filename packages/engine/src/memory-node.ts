@@ -356,8 +356,6 @@ class ClusteredMemories extends NodeHandle implements ErasesMemories, PurgesClus
     const { id, timeoutMs = timeoutMsDefault } = given;
     this.checkOpen();
     checkTimeout(timeoutMs);
-    if (id !== undefined && (typeof id !== 'string' || !/^[0-9a-f]{24}$/.test(id)))
-      throw new OptionsError('id', `must be the id of an earlier report, not ${describeValue(id)}`);
     return this.#opened.purges.run(timeoutMs, id);
   }
 

@@ -12,6 +12,7 @@
  *   store/           the embedded store: the entries of the log that were applied
  *   cluster/         the identity of this disk and its votes in the cluster, in a log of its own
  *   provisional/     writes that wait for their primary, in a log of their own
+ *   purge.json       since when forgotten text waits for a purge
  *   damaged/         what a node of a cluster had before its store was damaged; can be deleted
  * ```
  */

@@ -1,6 +1,6 @@
 /** Leads all nodes through the steps of a purge. The nodes keep the progress, so any node can go on with one. */
 import { RequestStreams, type ClusterDriver } from '@engram/cluster/node';
-import { EngramError, nowMs, type Clock, type NodeId, type Random } from '@engram/kernel';
+import { describeValue, EngramError, nowMs, type Clock, type NodeId, type Random } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import type { PurgeReport, PurgedNode } from './purge-report.js';
 import {
@@ -44,10 +44,15 @@ export class Purges {
   /**
    * Begins a purge, or goes on with one. Resolves when it has ended, or after `waitMs` with the state `running`.
    *
-   * @throws EngramError `shutting_down`
+   * @throws EngramError `invalid_argument`, `shutting_down`
    */
   async run(waitMs: number, given?: string): Promise<PurgeReport> {
     const { clock, random } = this.#parts;
+    if (given !== undefined && (typeof given !== 'string' || !/^[0-9a-f]{24}$/.test(given)))
+      throw new EngramError('invalid_argument', `id must be that of an earlier purge, not ${describeValue(given)}.`, {
+        hint: 'Leave it out to begin a new one.',
+        details: { field: 'id' },
+      });
     const id = given ?? Buffer.from(random.bytes(12)).toString('hex');
     const endsAtMs = nowMs(clock) + waitMs;
     for (;;) {

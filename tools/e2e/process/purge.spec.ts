@@ -1,0 +1,101 @@
+/** `engram purge` on real files: under writes, with nodes that are killed in the middle of it, and when a node stops by itself. */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { ReplicatedSpace } from '../harness/replicated-space.js';
+import { engramCommand, startServerProcess } from '../harness/server-process.js';
+
+const secret = 'swordfish';
+
+const filesWithSecret = (directory: string): string[] =>
+  readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .filter((path) => {
+      try {
+        return readFileSync(path).includes(secret);
+      } catch {
+        // A temporary file was renamed, or Windows guards a lock.
+        return false;
+      }
+    });
+
+function engram(...argv: readonly string[]): Promise<{ code: unknown; out: string; err: string }> {
+  return new Promise((resolve) => {
+    execFile(process.execPath, [...engramCommand('build'), ...argv], (error, out, err) =>
+      resolve({ code: error?.code ?? 0, out, err }),
+    );
+  });
+}
+
+test('a cluster is purged under writes, names a node that was killed in the middle, and loses nothing', async () => {
+  const cluster = await ReplicatedSpace.start('notes');
+  onTestFinished(() => cluster.close());
+  await cluster.settle();
+  await cluster.store(cluster.nodes, 'the first');
+  const primary = await cluster.primary();
+  const [victim] = cluster.others(primary) as [typeof primary];
+  for (let at = 0; at < 20; at++) {
+    await cluster.store([primary], `${at} ${'kept '.repeat(20_000)}`);
+    const content = `${secret} `.repeat(1 + 200 * at);
+    const draft = { memory_space: 'notes', id: `s${at}`, content, tags: [secret], metadata: { note: secret } };
+    expect((await cluster.ask(primary, 'POST', '/api/v1/memory', draft)).status).toBe(201);
+  }
+  for (let at = 0; at < 20; at++)
+    expect((await cluster.ask(primary, 'DELETE', `/api/v1/memory/s${at}?space=notes`)).status).toBe(204);
+  for (const { dataDirectory } of cluster.nodes) expect(filesWithSecret(dataDirectory)).not.toEqual([]);
+
+  let isOver = false;
+  const writing = (async () => {
+    for (let at = 0; !isOver && at < 900; at++) await cluster.store([primary], `meanwhile ${at}`).then(() => pause(20));
+  })();
+  const interrupted = engram('purge', '--url', primary.process.url);
+  await expect
+    .poll(() => existsSync(join(victim.dataDirectory, 'store', 'rewrite')), { interval: 1, timeout: 60_000 })
+    .toBe(true);
+  await victim.process.kill('SIGKILL');
+  expect(await interrupted).toMatchObject({
+    code: 3,
+    out: expect.stringMatching(new RegExp(`${victim.name}\\W+missing`)),
+    err: expect.stringContaining(`on the disk of ${victim.name}`),
+  });
+
+  await cluster.settle();
+  expect(await engram('purge', '--url', victim.process.url)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('all 3 nodes'),
+  });
+  isOver = true;
+  await writing;
+  expect(cluster.nodes.flatMap(({ dataDirectory }) => filesWithSecret(dataDirectory))).toEqual([]);
+  for (const { process } of cluster.nodes) await process.kill('SIGKILL');
+  await cluster.settle();
+  await cluster.waitForReplicas(cluster.nodes);
+});
+
+test('a node that stops when nobody calls purges first what it had forgotten before it was killed', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-purge-'));
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true, force: true }));
+  const first = await startServerProcess({ dataDirectory, from: 'build' });
+  onTestFinished(async () => void (await first.kill('SIGKILL')));
+  const post = (path: string, body: object) =>
+    fetch(`${first.url}/api/v1/${path}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    });
+  for (const wrong of [{ id: 'mine' }, { wait_ms: -1 }, { wait_ms: 1e9 }, { wait: 1 }])
+    expect((await post('cluster/purge', wrong)).status).toBe(400);
+  expect((await post('memory', { id: 'gone', content: secret })).status).toBe(201);
+  expect((await fetch(`${first.url}/api/v1/memory/gone`, { method: 'DELETE' })).status).toBe(204);
+  await first.kill('SIGKILL');
+  expect(filesWithSecret(dataDirectory)).not.toEqual([]);
+
+  const second = await startServerProcess({ dataDirectory, from: 'build', arguments: ['--stop-when-idle', '1s'] });
+  onTestFinished(async () => void (await second.kill('SIGKILL')));
+  await expect.poll(second.hasEnded, { timeout: 60_000 }).toBe(true);
+  expect(filesWithSecret(dataDirectory)).toEqual([]);
+});
