@@ -29,6 +29,8 @@ export interface ServerOptions {
   readonly logFile?: string;
   /** Options of Node itself, such as `--cpu-prof`. */
   readonly nodeArguments?: readonly string[];
+  /** A command that replaces itself with Node, such as `prlimit` and its options. */
+  readonly launcher?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   /** The endpoint that must answer. A node without a cluster is live, but not ready. @default '/readyz' */
   readonly until?: '/readyz' | '/livez';
@@ -66,7 +68,8 @@ export async function startServerProcess(options: ServerOptions): Promise<Server
     `${grpcPort}`,
     ...(options.arguments ?? []),
   ];
-  const child = spawn(process.execPath, [...(options.nodeArguments ?? []), ...engramCommand(from), ...args], {
+  const [program, ...before] = [...(options.launcher ?? []), process.execPath];
+  const child = spawn(program, [...before, ...(options.nodeArguments ?? []), ...engramCommand(from), ...args], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...options.environment },
