@@ -14,7 +14,7 @@ import { encodeLogChunk, type BackedUpEntry } from './log-chunk.js';
 
 /** What a `BackupSource` reads and calls. */
 export interface BackupSourceParts {
-  readonly store: Pick<MemoryStore, 'deletedSpaces' | 'snapshotParts' | 'spaces'>;
+  readonly store: Pick<MemoryStore, 'deletedSpaces' | 'snapshotParts' | 'spaceDirectory' | 'spaces'>;
   readonly log: Pick<WriteAheadLog, 'read' | 'status'>;
   readonly gate: AcknowledgementGate;
   /** How memories that are damaged on the disk get into the backup. @default they do not */
@@ -187,10 +187,12 @@ export class BackupSource {
     const { store, leads, partitionOf, damage } = this.#parts;
     const led = new Set(partitions.filter((partition) => leads(partition)));
     const positions = [...led].map((partition) => this.#positionOf(partition));
-    const existing = store.spaces().flatMap(({ space }) => (led.has(partitionOf(space)) ? [space] : []));
+    const directory = store.spaceDirectory;
+    const names = directory?.names() ?? store.spaces().map(({ space }) => space);
+    const existing = names.filter((space) => led.has(directory?.partitionOf(space) ?? partitionOf(space)));
     // The log of the backup may have a late write to a deleted space, which only that deletion keeps out.
     const deleted = [...led].flatMap((partition) => store.deletedSpaces?.spacesOf(partition) ?? []);
-    const spaces = [...new Set([...existing, ...deleted])].sort();
+    const spaces = deleted.length === 0 ? existing : [...new Set([...existing, ...deleted])].sort();
     const leftOut = damage && new LeftOut(damage, (space) => led.has(partitionOf(space)));
     lease.scan = { spaces, spacesRead: 0, positions, parts: store.snapshotParts(spaces, bytesMax), leftOut };
     return positions;
