@@ -1,6 +1,7 @@
 /**
  * Upgrades a cluster node by node from the last release to this build and back, while clients write to every node.
- * Exits 1 if a replica lacks an acknowledged memory or has another content, or if writes were refused for too long.
+ * Then it upgrades once more, finalizes, and deletes a space. Exits 1 if a replica lacks an acknowledged memory or has another content,
+ * if writes were refused for too long, or if format 2 is written before it is finalized.
  *
  *     npm run durability:upgrade                                # builds the release from git, once
  *     npm run durability:upgrade -- --from ../engram-before     # the root of a checkout that was built
@@ -27,6 +28,7 @@ const gapMsMax = 10_000;
 const limitMs = 180_000;
 /** How long a replica may take to catch up. */
 const lagMsMax = 60_000;
+const preconditionFailed = 409;
 const names = ['n1', 'n2', 'n3'] as const;
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-upgrade-'));
@@ -161,6 +163,75 @@ async function checkPatterns(nodes: readonly ClusterNodeProcess[]): Promise<void
   if (refused + complaints.length > 0) process.exitCode = 1;
 }
 
+/** Sends a request until it has the expected status, because nodes learn of a change a moment apart. */
+async function expectAnswer(
+  what: string,
+  expected: number,
+  node: ClusterNodeProcess,
+  line: string,
+  body?: object,
+): Promise<void> {
+  const [method, path] = line.split(' ') as [string, string];
+  const json = body && { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } };
+  for (const since = performance.now(); ; await pause(200)) {
+    const response = await fetch(`${node.url}/api/v1/${path}`, { method, ...json });
+    const text = await response.text();
+    if (response.status === expected) return console.log(`${what}: ${expected}`);
+    // A request that has succeeded, and should not have, is not repeated.
+    if ((response.ok && method !== 'GET') || performance.now() - since > gapMsMax) {
+      process.exitCode = 1;
+      return console.log(`${what}: ${response.status} INSTEAD OF ${expected}: ${text}`);
+    }
+  }
+}
+
+/** Forgetting by filter writes format 1, which the rollback that follows must read. */
+async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProcess[]): Promise<void> {
+  for (const id of ['kept', 'tagged'])
+    await expectAnswer(`storing ${id}`, 201, first!, 'POST memory', {
+      id,
+      content: id,
+      tags: [id],
+      memory_space: 'doomed',
+    });
+  await expectAnswer('forgetting by filter', 200, second!, 'POST spaces/doomed/forget', {
+    tag: 'tagged',
+    confirm: true,
+  });
+  await expectAnswer('deleting a space before finalizing', preconditionFailed, second!, 'DELETE spaces/doomed');
+}
+
+async function checkFinalizing(nodes: ClusterNodeProcess[]): Promise<void> {
+  await expectAnswer('finalizing the mixed cluster', preconditionFailed, nodes[0]!, 'POST cluster/finalize-upgrade');
+  await expectAnswer('reading what the filter has forgotten', 404, nodes[1]!, 'GET memory/tagged?space=doomed');
+  isWriting = true;
+  lastMs = performance.now();
+  const writers = [6, 7, 8].map(write);
+  for (const at of [1, 2]) await change(nodes, at, 'build', 'upgraded again');
+  await expectAnswer('finalizing', 200, nodes[0]!, 'POST cluster/finalize-upgrade');
+  await expectAnswer('deleting a space', 200, nodes[1]!, 'DELETE spaces/doomed');
+  await expectAnswer('reading from it', 404, nodes[2]!, 'GET memory/kept?space=doomed');
+  await expectAnswer('using its ids again', 201, nodes[2]!, 'POST memory', {
+    id: 'tagged',
+    content: 'anew',
+    memory_space: 'doomed',
+  });
+  isWriting = false;
+  await Promise.all(writers);
+  acknowledged.push({ space: 'doomed', id: 'tagged', content: 'anew' });
+  await checkReplicas(nodes, 'after finalizing');
+  await nodes[2]!.kill('SIGTERM');
+  const outcome = await start(2, before).then(
+    () => 'it has started',
+    (error: Error) => error.message,
+  );
+  const isClear = outcome.includes('Install Engram 0.2.0 or newer');
+  console.log(
+    `going back after finalizing: ${isClear ? 'refused, with the release to install' : `NOT REFUSED CLEARLY: ${outcome}`}`,
+  );
+  if (!isClear) process.exitCode = 1;
+}
+
 try {
   const nodes = await Promise.all(names.map((_, at) => start(at, before)));
   await whenAll(nodes, joinedWith(3), limitMs);
@@ -169,6 +240,7 @@ try {
   await pause(5_000);
   for (const at of names.keys()) await change(nodes, at, 'build', 'upgraded');
   await checkReplicas(nodes, 'after the upgrade');
+  await checkBeforeFinalizing(nodes);
   for (const at of names.keys()) await change(nodes, at, before, 'rolled back');
   await checkReplicas(nodes, 'after the rollback');
   await change(nodes, 0, 'build', 'upgraded again');
@@ -176,6 +248,7 @@ try {
   await Promise.all(writers);
   await checkReplicas(nodes, 'in the mixed cluster');
   await checkPatterns(nodes);
+  await checkFinalizing(nodes);
   console.log(`${acknowledged.length} acknowledged of ${attempts} attempts`);
 } finally {
   isWriting = false;

@@ -15,6 +15,7 @@ export const habits = {
   diary: 'clients write to a space that every side of a network partition may write',
   liar: 'one node claims what is not so, beside its ordinary work',
   purges: 'a client forgets secrets, and an operator purges and then searches all disks for them',
+  deletes: 'clients forget by tag, delete spaces, and use their names and ids again',
 } as const;
 
 export type Habit = keyof typeof habits;

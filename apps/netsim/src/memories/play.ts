@@ -8,6 +8,7 @@ import type { ClusterPlan, MemorySettings } from '../clusters/plan.js';
 import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
 import { Clients } from './clients.js';
 import { MemoryCluster } from './cluster.js';
+import { Eraser } from './eraser.js';
 import { plantLiar } from './liar.js';
 import { Purger } from './purger.js';
 import { faultsFromMs } from './scenarios.js';
@@ -27,6 +28,8 @@ export const nodeChecks = {
   recovers: `Within ${healMs / 1_000} s after the last fault the cluster is whole, and every node votes and takes writes.`,
   'needs-no-repair': 'Replication leaves no difference for the comparison of replicas to repair.',
   'purged-is-gone': 'Once a purge is done, no file of any node has a text that was forgotten before it began.',
+  'erased-is-gone':
+    'No replica has a memory of a deleted space or of a forgotten tag, and each has what was stored afterwards.',
   'driver-contract': 'A driver keeps the votes of its core, and delivers nothing from a closed stream.',
   'no-crash': 'No node throws, or uses the clock of the real machine.',
 } as const;
@@ -44,6 +47,7 @@ export class MemoryRun {
   readonly #nemesis: Nemesis;
   readonly #clients: Clients;
   readonly #purger: Purger | undefined;
+  readonly #eraser: Eraser | undefined;
   readonly #violations: { readonly check: string; readonly text: string }[] = [];
   readonly #facts: Record<string, number> = {};
   #formed: Pick<ClusterHistory, 'formedAtMs' | 'firstPrimaries'> | undefined;
@@ -68,6 +72,8 @@ export class MemoryRun {
     this.#clients = new Clients({ cluster, settings, violation: this.#violation, count: this.#count });
     if (settings.habits.includes('purges'))
       this.#purger = new Purger({ cluster, settings, violation: this.#violation, count: this.#count });
+    if (settings.habits.includes('deletes'))
+      this.#eraser = new Eraser({ cluster, settings, violation: this.#violation, count: this.#count });
     const random = cluster.world.random('disks');
     for (const machine of cluster.machines) {
       machine.diskSyncMs = random.pick([0.3, 1, 5, 30]);
@@ -114,14 +120,27 @@ export class MemoryRun {
     const laterMs = Math.max(0, Math.ceil(cluster.nowMs) - faultsFromMs);
     this.#quietAtMs = this.#plan.quietAtMs + laterMs;
     this.#nemesis.schedule(this.#plan.schedule, laterMs);
-    const working = Promise.all([early ?? work(), this.#purger?.work(() => cluster.nowMs >= this.#quietAtMs)]);
+    const working = Promise.all([
+      early ?? work(),
+      this.#purger?.work(() => cluster.nowMs >= this.#quietAtMs),
+      this.#eraser?.work(() => cluster.nowMs >= this.#quietAtMs),
+    ]);
     await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#hasWrongAnswerShown(), 1_000);
     if (this.#hasWrongAnswerShown()) return;
     this.#nemesis.repair();
     // The last requests are answered or time out.
     await this.#finish(working);
     await this.#checkRecovery();
+    if (this.#eraser) await this.#checkErased(this.#eraser);
     if (this.#purger) await this.#purgeAtLast(this.#purger);
+  }
+
+  async #checkErased(eraser: Eraser): Promise<void> {
+    // What a node still has to hand over could bring something back.
+    const isHandedOver = (): boolean =>
+      this.#cluster.running.every(({ node }) => node!.engine.status().provisional === 0);
+    await this.#run(healMs, () => isHandedOver() && eraser.problems().length === 0, 1_000);
+    for (const problem of eraser.problems()) this.#violation('erased-is-gone', problem);
   }
 
   async #purgeAtLast(purger: Purger): Promise<void> {

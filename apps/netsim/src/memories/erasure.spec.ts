@@ -1,0 +1,137 @@
+/** What is erased stays erased, whatever a node that was away has, and what is stored afterwards stays. */
+import { erasureOf, type MemoryOperations } from '@engram/engine/node';
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { MemoryCluster } from './cluster.js';
+import type { EngramProcess } from './engram-process.js';
+
+const space = 'travel' as SpaceId;
+
+class Story extends MemoryCluster {
+  static async formed(seed: number, nodes: number): Promise<Story> {
+    const story = new Story({ seed, nodes, partitions: 4 });
+    await story.becomes(() => story.isReady);
+    await story.ask(story.running[0]!, (operations) =>
+      operations.setSpacePolicy(space, { partitionPolicy: 'available' }),
+    );
+    await story.run(3_000);
+    return story;
+  }
+
+  get primary(): EngramProcess {
+    return this.holders(space).find(({ node }) => node!.replicated!.leads(node!.replicated!.partitionOf(space)))!;
+  }
+
+  ask<Result>(
+    node: EngramProcess,
+    request: (operations: MemoryOperations) => Result | Promise<Result>,
+  ): Promise<Result> {
+    return this.settle(node.request(8_000, request));
+  }
+
+  store(node: EngramProcess, id: string, content: string, ack?: 'local') {
+    return this.ask(node, (operations) =>
+      operations.store({ space, id: id as MemoryId, content, tags: [] }, ack && { ack }),
+    );
+  }
+
+  delete(node: EngramProcess) {
+    return this.ask(node, (operations) => erasureOf(operations).deleteSpace(space));
+  }
+
+  /** Returns another node. */
+  cutOff(node: EngramProcess): EngramProcess {
+    const others = this.running.filter((other) => other !== node);
+    this.world.network.partition([[node.id], others.map(({ id }) => id)]);
+    return others[0]!;
+  }
+
+  async becomes(condition: () => boolean): Promise<void> {
+    expect(await this.run(60_000, condition)).toBe(true);
+  }
+
+  /** The contents of each replica, once the nodes have exchanged everything. */
+  async healed(): Promise<readonly (readonly string[])[]> {
+    this.world.network.heal();
+    await this.becomes(() => this.isReady && this.running.every(({ node }) => node!.engine.status().provisional === 0));
+    await this.run(12_000);
+    return this.holders(space).map(({ node }) =>
+      node!.engine.list(space, { limit: 1_000 }).memories.map(({ content }) => content),
+    );
+  }
+}
+
+const onEach = (...contents: string[]): string[][] => [contents, contents, contents];
+
+test('a primary that was away brings back neither its diverged nor its provisional writes', async () => {
+  const story = await Story.formed(1, 3);
+  const away = story.primary;
+  await story.store(away, 'a', 'replicated');
+  const other = story.cutOff(away);
+  await story.store(away, 'b', 'diverged', 'local');
+  await story.run(8_000);
+  expect((await story.store(away, 'c', 'provisional')).durability.reached).toBe('provisional');
+  expect(await story.delete(other)).toMatchObject({ memories: 1, durability: { reached: 'quorum' } });
+  await story.store(other, 'b', 'a new life');
+  expect(await story.healed()).toEqual(onEach('a new life'));
+  for (const { node } of story.running) expect(node!.engine.status().conflicts).toBe(0);
+});
+
+test('a primary that is cut off deletes nothing, also after it has returned', async () => {
+  const story = await Story.formed(2, 3);
+  const away = story.primary;
+  await story.store(away, 'a', 'before');
+  const other = story.cutOff(away);
+  await expect(story.delete(away)).rejects.toMatchObject({ retryable: true });
+  await story.run(5_000);
+  await story.store(other, 'b', 'after');
+  expect(await story.healed()).toEqual(onEach('before', 'after'));
+});
+
+test('a node without a replica loses the patterns of a deleted space, and its provisional writes to the new one stay', async () => {
+  const story = await Story.formed(3, 5);
+  const outsider = story.running.find((node) => !story.holders(space).includes(node))!;
+  const drafts = Array.from({ length: 100 }, (_, at) => ({
+    space,
+    id: `m${at}` as MemoryId,
+    content: at < 3 ? 'ferry harbour' : `filler${at}`,
+    tags: [],
+    whenMs: at * 86_400_000,
+  }));
+  await story.ask(outsider, (operations) => operations.storeBatch(drafts));
+  await story.ask(outsider, (operations) => operations.patterns(space, 10));
+  const knowsFerry = ({ node }: EngramProcess): boolean =>
+    /ferry/i.test(JSON.stringify(node!.engine.consolidator.records.get(space) ?? ''));
+  await story.becomes(() => story.running.every(knowsFerry));
+  await story.delete(outsider);
+  await story.becomes(() => !story.running.some(knowsFerry));
+
+  await story.ask(outsider, (operations) => operations.setSpacePolicy(space, { partitionPolicy: 'available' }));
+  await story.run(3_000);
+  story.cutOff(outsider);
+  await story.run(8_000);
+  expect((await story.store(outsider, 'm0', 'a new life')).durability.reached).toBe('provisional');
+  expect(await story.healed()).toEqual(onEach('a new life'));
+});
+
+test('forgetting by filter goes on from its cursor after a failover, and names the node that is away', async () => {
+  const story = await Story.formed(4, 3);
+  const away = story.primary;
+  const drafts = Array.from({ length: 601 }, (_, at) => ({
+    space,
+    id: `m${at}` as MemoryId,
+    content: `text ${at}`,
+    tags: [at === 7 ? 'bob' : 'ada'],
+  }));
+  await story.ask(away, (operations) => operations.storeBatch(drafts));
+  const step = (node: EngramProcess, cursor?: MemoryId) =>
+    story.ask(node, (operations) =>
+      erasureOf(operations).forgetMatching(space, { tag: 'ada', confirm: true, ...(cursor && { cursor }) }),
+    );
+  const first = await step(away);
+  const other = story.cutOff(away);
+  await story.run(15_000);
+  const second = await step(other, first.next);
+  expect([first.matched, second.matched, second.next, second.missingNodes]).toEqual([500, 100, undefined, [away.id]]);
+  expect(await story.healed()).toEqual(onEach('text 7'));
+});
