@@ -29,6 +29,7 @@ import { RamGuard, type RamHost } from './ram/ram-guard.js';
 import { PeerRequests } from './requests/index.js';
 import { clusterViewOf, RoutedEngine, type RoutedEngineOptions } from './routing/index.js';
 import { stopServing, type Serving } from './stop-serving.js';
+import { TimeExchange } from './time-exchange.js';
 
 export { machineRam } from './ram/machine-ram.js';
 export type { RamGuard, RamHost, RamStatus } from './ram/ram-guard.js';
@@ -133,6 +134,8 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     const { membership: formation } = cluster;
     const clusterId = () => formation.formation().clusterId;
     const requests = stack.use(new PeerRequests({ clusterId, dialer: driver.links.dialer, clock: host.clock }));
+
+    stack.use(new TimeExchange(driver, engine.wallClock, host.clock));
 
     const { consolidator } = engine;
     consolidator.join(

@@ -66,17 +66,21 @@ import type {
 } from './engine-types.js';
 import { checkLifetime } from './expiry.js';
 import { gatherRecall, type RecallAnswer, type RecallRequest } from './gather-recall.js';
+import { GuardedClock } from './guarded-clock.js';
 import { itemKey } from './idempotency-key.js';
 import { idLock, KeyLocks, lockOf, policyLock } from './key-locks.js';
 import { MemoryState } from './memory-state.js';
 import { memoryNotFound, refusal, shuttingDown, spaceNotFound } from './refusals.js';
+import { levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
 import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
+import { Repairs } from './repairs.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
+import { Scrub } from './scrub.js';
 import type { SpacePartitions } from './space-partitions.js';
 import { UnconfirmedFile } from './unconfirmed-file.js';
 import { UnconfirmedWrites } from './unconfirmed-writes.js';
-import { Upkeep } from './upkeep.js';
+import { expireEveryMs, Upkeep } from './upkeep.js';
 import { catalogOf, type LocalSpaces, type SpaceCatalog, type SpaceRange } from './space-catalog.js';
 import { spaceLimitWarning } from './space-limit.js';
 import { Warnings } from './warnings.js';
@@ -115,6 +119,12 @@ export class Engine {
   readonly catalog: SpaceCatalog;
   /** The writes that readers do not see yet. There are none on a node that runs alone. @internal */
   readonly unconfirmed: UnconfirmedWrites;
+  /** Replaces damaged memories by those of other replicas. @internal */
+  readonly repairs: Repairs;
+  /** Looks for damaged memories. @internal */
+  readonly scrub: Scrub;
+  /** The time of day, as far as it can be believed. @internal */
+  readonly wallClock: GuardedClock;
   /** Takes writes while no primary can be reached. Undefined on a node that runs alone. */
   withoutPrimary: WithoutPrimary | undefined;
 
@@ -149,7 +159,7 @@ export class Engine {
     store: MemoryStore,
     partitions: SpacePartitions,
   ) {
-    this.#wallClockMs = options.wallClockMs;
+    this.#wallClockMs = () => this.wallClock.nowMs();
     this.#isSimulated = options.clock !== undefined;
     this.catalog = catalogOf(store, options.clock);
     this.warnings.add('spaces', () => spaceLimitWarning(this.spaceDirectory.totals.spaces, options.memory?.maxSpaces));
@@ -183,11 +193,29 @@ export class Engine {
       commitLog: () => this.#commitLog,
       partitionOf: (space) => this.#partitions.of(space),
       clock: this.#clock,
-      wallClockMs: options.wallClockMs,
+      wallClockMs: this.#wallClockMs,
       random: options.random.fork('memory-ids'),
     });
     this.#time = options.clock ?? backgroundClock;
+    this.wallClock = new GuardedClock({
+      wallClockMs: options.wallClockMs,
+      clock: this.#time,
+      roundMs: options.expireEveryMs ?? expireEveryMs,
+      file: join(directory.path, 'clock'),
+      files: fileSystem,
+      log: options.log,
+    });
+    this.warnings.add('clock', () => this.wallClock.warning());
+    this.scrub = new Scrub(store.integrity, this.#time, options.log);
+    this.repairs = new Repairs({
+      store,
+      replicas: () => (this.#commitLog as CommitLog | undefined)?.primaries,
+      partitionOf: (space) => this.#partitions.of(space),
+      clock: this.#time,
+      log: options.log,
+    });
     this.#state = new MemoryState({
+      verify: () => this.scrub.now(),
       spacesOf: (partition) => this.spaceDirectory.spacesOf(partition),
       nodeId: this.nodeId,
       store: this.#store,
@@ -202,6 +230,7 @@ export class Engine {
       store: this.#store,
       log: this.#log,
       gate: this.#acknowledgements,
+      damage: { store, repair: (memories) => this.repairs.repair(memories) },
       clock: this.#time,
       partitions: this.#partitions.all().length,
       partitionOf: (space) => this.#partitions.of(space),
@@ -227,6 +256,7 @@ export class Engine {
       log,
       backup: this.backup,
       clock: this.#time,
+      believedMs: () => this.wallClock.expiryMs(),
       commitLog: () => this.#commitLog,
       leads: (space) => this.#commitLog.leads?.(this.#partitions.of(space)) ?? true,
       forget: (space, id) => this.forget(space, id),
@@ -264,6 +294,7 @@ export class Engine {
 
   /** Must be called once, before any other method. */
   async openCommitLog(factory: CommitLogFactory): Promise<void> {
+    await this.wallClock.open();
     this.#commitLog = await factory({ nodeId: this.nodeId, log: this.#log, state: this.#state });
     if (this.#commitLog.progress) {
       const [files, writes] = [this.#provisionalLog.fileSystem ?? nodeFileSystem, this.unconfirmed];
@@ -436,8 +467,8 @@ export class Engine {
     if (!this.#isSimulated) await turnForShortWork();
     this.unconfirmed.refresh(request.spaces !== '*' && request.spaces.length === 1 ? request.spaces[0] : undefined);
     const { timeoutMs = this.recallTimeoutMs } = request;
-    const answer = await gatherRecall(this.#store, { ...request, timeoutMs }, this.catalog.pace(), () =>
-      nowMs(this.#time),
+    const answer = await this.repairs.wholeRecall(timeoutMs, (leftMs) =>
+      gatherRecall(this.#store, { ...request, timeoutMs: leftMs }, this.catalog.pace(), () => nowMs(this.#time)),
     );
     if (request.patterns !== true) return answer;
     // The work goes on after the time limit, and the next recall uses it.
@@ -540,7 +571,11 @@ export class Engine {
     checkLifetime(policy.ttlMs);
     if (policy.ack !== undefined) this.#commitLog.checkLevel(policy.ack);
     this.#commitLog.checkWritable(this.#partitions.of(space));
-    const level = this.#levelOf(space, undefined);
+    const level = levelOfPolicyChange(
+      this.#commitLog,
+      this.#partitions.of(space),
+      this.#store.space(space)?.policy.ack,
+    );
     const write = newWrite(this.#store, { kind: 'set-space-policy', space, policy }, [policyLock(space)]);
     this.#store.checkCapacity(write.operation);
     for (
@@ -628,6 +663,8 @@ export class Engine {
 
   async #runClose(): Promise<void> {
     this.#upkeep.stop();
+    this.scrub.stop();
+    this.repairs.stop();
     this.consolidator.stop();
     await this.purge.close();
     await this.withoutPrimary?.close();
@@ -654,9 +691,11 @@ export class Engine {
 
   /** The level that the request names, else that of the space, else that of the commit log. */
   #levelOf(space: SpaceId, requested: AckLevel | undefined): AckLevel {
-    const named = requested ?? this.#store.space(space)?.policy.ack;
-    if (named !== undefined) this.#commitLog.checkLevel(named, this.#partitions.of(space));
-    return named ?? this.#commitLog.defaultLevel;
+    const partition = this.#partitions.of(space);
+    if (requested === undefined)
+      return levelOfPolicy(this.#commitLog, space, partition, this.#store.space(space)?.policy.ack);
+    this.#commitLog.checkLevel(requested, partition);
+    return requested;
   }
 
   /** Appends writes of one partition. Resolves once they are visible and have reached the requested level. */

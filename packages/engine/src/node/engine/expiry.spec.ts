@@ -95,7 +95,7 @@ function space(ttlMs: number) {
       if (state.refuses || space === state.broken) throw new Error('not now');
       memories.delete(id);
     },
-    wallClockMs: () => state.nowMs,
+    believedMs: async () => state.nowMs,
   });
   const store = (id: string): void => {
     const memory = { id: parseMemoryId(id), space: notes, content: id, tags: [], confidence: 1 };
@@ -145,6 +145,17 @@ test('a space that cannot be written holds up no other', async () => {
   state.nowMs = 100;
   await expect(expiry.round()).rejects.toThrow('not now');
   expect(memories.size).toBe(0);
+});
+
+test('a space is read again once a clock that was ahead has been set back', async () => {
+  const { state, expiry, store } = space(100);
+  state.nowMs = 1_000_000;
+  await expiry.round();
+  state.nowMs = 0;
+  store('one');
+  await expiry.round();
+  state.nowMs = 100;
+  expect(await expiry.round()).toBe(1);
 });
 
 test('a shorter time to live counts at once', async () => {

@@ -7,7 +7,8 @@ export interface ExpiryOptions {
   /** Whether this node takes the writes of a space. The others receive what it forgets. */
   readonly leads: (space: SpaceId) => boolean;
   readonly forget: (space: SpaceId, id: MemoryId) => Promise<unknown>;
-  readonly wallClockMs: () => number;
+  /** The time of day. Undefined while the clock is in doubt: nothing expires then. */
+  readonly believedMs: () => Promise<number | undefined>;
   /** Only in virtual time. */
   readonly clock?: Clock | undefined;
 }
@@ -27,6 +28,7 @@ const pageMax = 500;
 export class Expiry {
   readonly #options: ExpiryOptions;
   readonly #visits = new Map<SpaceId, Visit>();
+  #lastMs = -Infinity;
   #stopped = false;
 
   constructor(options: ExpiryOptions) {
@@ -43,7 +45,11 @@ export class Expiry {
    */
   async round(): Promise<number> {
     const { store, leads } = this.#options;
-    const nowMs = this.#options.wallClockMs();
+    const nowMs = await this.#options.believedMs();
+    if (nowMs === undefined || this.#stopped) return 0;
+    // Visits that were planned by a clock that was ahead would come too late.
+    if (nowMs < this.#lastMs) this.#visits.clear();
+    this.#lastMs = nowMs;
     let forgotten = 0;
     let failure: unknown;
     const pace = paceOn(this.#options.clock);
@@ -86,7 +92,11 @@ export class Expiry {
     let forgotten = 0;
     let nextMs = Infinity;
     for (let after: MemoryId | undefined; !this.#stopped; ) {
-      const page = this.#options.store.list(space, { limit: pageMax, ...(after !== undefined && { after }) });
+      const page = this.#options.store.list(space, {
+        limit: pageMax,
+        skipsDamaged: true,
+        ...(after !== undefined && { after }),
+      });
       const others = page.memories.filter(({ tags }) => !tags.includes(pinnedTag));
       const [due, later] = [others.filter(isDue), others.filter((memory) => !isDue(memory))];
       for (const { storedAtMs } of later) nextMs = Math.min(nextMs, storedAtMs);

@@ -4,6 +4,7 @@ import { matchedWords, type Matched } from '@engram/memory/core';
 import { nextTurn } from '@engram/kernel/node';
 import { eachInTurns, type Pace } from './pace.js';
 import type { RecalledPattern } from './recalled-patterns.js';
+import { damageOf } from './refusals.js';
 
 /** Number of characters after which a recall yields to other work. */
 const longText = 262_144;
@@ -158,7 +159,7 @@ export async function gatherRecall(
       ...damaged.map((space) => ({
         space,
         partition: partitionOf(space),
-        reason: `${store.damaged(space)} of its memories are damaged on the disk of this node`,
+        reason: damageOf(store, space)!,
       })),
       ...tooLarge.map(({ space, id }) => ({
         space,

@@ -46,6 +46,8 @@ export interface MemoryStateParts {
   review(operations: readonly Operation[]): Promise<ReviewedOperations>;
   /** Appends operations to the log as a write does. What they contradict becomes a conflict. */
   append(operations: readonly Operation[]): Promise<void>;
+  /** Reads all memories from the disk, to find those that are damaged. */
+  readonly verify?: () => Promise<void>;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */
   observe(hlc: Hlc): void;
 }
@@ -81,6 +83,7 @@ export class MemoryState implements ReplicatedState {
         })),
       read: (partition, keys) => encodeChunk(store.read(this.#recordsOf(partition, keys))),
       append: (partition, part) => parts.append(this.#decode(partition, part)),
+      ...(parts.verify && { verify: parts.verify }),
     };
   }
 

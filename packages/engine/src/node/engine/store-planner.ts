@@ -94,7 +94,8 @@ export class StorePlanner {
       if (pending) return { kind: 'wait', until: pending };
       const found = this.#parts.store.lookup(draft.space, id);
       if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, id);
-      if (found.kind === 'damaged') throw memoryDamaged(draft.space, id);
+      // Another replica may have it. On a node that runs alone, storing it again is the repair.
+      if (found.kind === 'damaged' && this.#parts.commitLog().isReplicated) throw memoryDamaged(draft.space, id);
       if (found.kind === 'memory') {
         if (sameMemory(found.memory, draft)) return this.#again(found.memory, locks, idempotency);
         throw this.#refusal(idConflict, draft.space, id);

@@ -5,7 +5,7 @@ import type { CommitLog } from './commit-log.js';
 import type { EngineOptions, EngineStatus } from './engine-types.js';
 import { Expiry, type ExpiryOptions } from './expiry.js';
 
-interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget'> {
+interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget' | 'believedMs'> {
   readonly store: MemoryStore;
   readonly log: WriteAheadLog;
   readonly backup: { readonly retainFrom: number | undefined };
@@ -15,6 +15,8 @@ interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget'> {
   /** Entries may be confirmed while none is applied. Never rejects. */
   readonly recordConfirmed: () => Promise<void> | undefined;
 }
+
+export const expireEveryMs = 30_000;
 
 /** The periodic work of an engine: checkpoints, consolidation and expiry. At most one run of each is in progress. */
 export class Upkeep {
@@ -32,13 +34,13 @@ export class Upkeep {
     this.#options = options;
     this.#parts = parts;
     const { store, leads, forget, clock } = parts;
-    this.#expiry = new Expiry({ clock: options.clock, store, leads, forget, wallClockMs: options.wallClockMs });
+    this.#expiry = new Expiry({ clock: options.clock, store, leads, forget, believedMs: parts.believedMs });
     this.#stopTimers = [
       every(clock, options.checkpointEveryMs ?? 5_000, () => void this.checkpoint()),
       every(clock, options.consolidateEveryMs ?? 300_000, () => {
         this.#consolidating ??= this.#consolidate().finally(() => (this.#consolidating = undefined));
       }),
-      every(clock, options.expireEveryMs ?? 30_000, () => {
+      every(clock, options.expireEveryMs ?? expireEveryMs, () => {
         this.#expiring ??= this.#expire().finally(() => (this.#expiring = undefined));
       }),
     ];

@@ -48,7 +48,10 @@ export type LocalEngine = Pick<
   | 'withoutPrimary'
 > &
   Partial<Pick<Engine, 'erasure'>> &
-  Partial<Pick<Engine, 'catalog' | 'unconfirmed' | 'mayWrite'>>;
+  Partial<Pick<Engine, 'catalog' | 'unconfirmed' | 'mayWrite'>> & {
+    /** Repeats a read that has met a damaged memory, once that is repaired. */
+    readonly repairs?: { whole<Result>(space: SpaceId, read: () => Result | Promise<Result>): Promise<Result> };
+  };
 
 export interface OperationsParts {
   readonly engine: LocalEngine;
@@ -159,7 +162,7 @@ export class RequestContext {
       this.mayForward && (hasWritten || terms.id !== undefined)
         ? () => (hasWritten && this.#session.isBehind(partition)) || hasDoubts()
         : undefined;
-    const answer = this.run({ ...terms, consistency, lags }, ways);
+    const answer = this.run({ ...terms, consistency, lags }, this.#repairing(space, ways));
     if (needsProof) return answer;
     return answer.catch((error: unknown) => {
       if (!this.#answersWithoutReplica(terms, error)) throw error;
@@ -201,6 +204,12 @@ export class RequestContext {
       engine.withoutPrimary?.isAvailable(space) === true &&
       (operation === 'recall' || (operation === 'get' && engine.withoutPrimary.isWaiting(space)))
     );
+  }
+
+  /** A local read that meets a damaged memory is repeated once another replica has supplied it. */
+  #repairing<Result>(space: SpaceId, ways: LocalAndRemote<Result>): LocalAndRemote<Result> {
+    const { repairs } = this.parts.engine;
+    return repairs ? { ...ways, local: (reason) => repairs.whole(space, () => ways.local(reason)) } : ways;
   }
 
   /** The partitions whose local replica still lacks writes of the client after the wait, or cannot hide others. */

@@ -1,0 +1,53 @@
+import { every, type Clock, type Log } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import type { StoreIntegrity, VerifiedUntil } from '@engram/memory';
+
+/** How often a round begins, unless the last one still runs. The start of a node has read everything. */
+const everyMs = 3_600_000;
+/** With 128 records or 128 KiB in each step, a round in the background reads about 1 MiB a second at most. */
+const pauseMs = 125;
+
+/** Verifies the checksums of all memories, so that damage is found while another replica is still intact. */
+export class Scrub {
+  readonly #integrity: Pick<StoreIntegrity, 'verify'> | undefined;
+  readonly #clock: Clock;
+  readonly #log: Log | undefined;
+  readonly #stopped = new AbortController();
+  readonly #stopTimer: () => void;
+  #slow: Promise<void> | undefined;
+  #fast: Promise<void> | undefined;
+
+  constructor(integrity: Pick<StoreIntegrity, 'verify'> | undefined, clock: Clock, log: Log | undefined) {
+    this.#integrity = integrity;
+    this.#clock = clock;
+    this.#log = log;
+    this.#stopTimer = every(clock, everyMs, () => {
+      const pause = (): Promise<void> => sleep(clock, pauseMs, this.#stopped.signal);
+      this.#slow ??= this.#round(pause).finally(() => (this.#slow = undefined));
+    });
+  }
+
+  /** Runs a round without pauses, or joins the one that does. Other work runs between its steps. */
+  now(): Promise<void> {
+    const turn = (): Promise<void> => new Promise((resolve) => this.#clock.soon(resolve));
+    return (this.#fast ??= this.#round(turn).finally(() => (this.#fast = undefined)));
+  }
+
+  stop(): void {
+    this.#stopTimer();
+    this.#stopped.abort();
+  }
+
+  async #round(pause: () => Promise<void>): Promise<void> {
+    let until: VerifiedUntil | undefined;
+    try {
+      do {
+        await pause();
+        if (this.#stopped.signal.aborted) return;
+        until = this.#integrity?.verify(until);
+      } while (until !== undefined);
+    } catch (error) {
+      this.#log?.error({ err: error }, 'the store cannot be read to its end; look at the disk');
+    }
+  }
+}
