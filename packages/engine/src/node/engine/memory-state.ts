@@ -34,8 +34,8 @@ export interface MemoryStateParts {
     | 'readSnapshot'
     | 'removeSpace'
     | 'spaces'
-    | 'status'
-  >;
+  > &
+    Partial<Pick<MemoryStore, 'status'>>;
   /** The partition of a space. */
   partitionOf(space: SpaceId): number;
   /** The spaces of a partition. @default found among all spaces of the store */
@@ -69,7 +69,7 @@ export class MemoryState implements ReplicatedState {
     this.storage = {
       isSaturated: () => store.backlog().saturated,
       flush: () => store.flush(),
-      problem: () => storeProblems[store.status().state],
+      problem: () => storeProblems[store.status?.().state ?? 'ok'],
       positions: () => store.applied.partitions,
     };
     this.contents = {
