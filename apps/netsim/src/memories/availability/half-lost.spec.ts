@@ -103,3 +103,42 @@ test('a node tells how many provisional writes it has, if it can be reached', as
   await heal(cluster);
   expect(await count()).toBe(0);
 });
+
+const createAgain = (cluster: MemoryCluster, node: EngramProcess): Promise<unknown> =>
+  ask(cluster, node, (memory) => memory.setSpacePolicy(space, { partitionPolicy: 'available' }));
+const deleteSpace = (cluster: MemoryCluster, node: EngramProcess): Promise<unknown> =>
+  ask(cluster, node, (memory) => memory.erasure!.deleteSpace(space));
+/** By replica. Undefined where the space does not exist. */
+const contentsOf = (cluster: MemoryCluster): readonly (readonly string[] | undefined)[] =>
+  cluster.holders(space).map(({ node }) => {
+    if (!node!.engine.spaces().some((summary) => summary.space === space)) return undefined;
+    return node!.engine.list(space, { limit: 10 }).memories.map(({ content }) => content);
+  });
+
+test('a node without a replica writes to the space that was created after a deletion', async () => {
+  const cluster = await sixAvailable(6);
+  await deleteSpace(cluster, cluster.running[0]!);
+  await createAgain(cluster, cluster.running[0]!);
+  await ask(cluster, await isolateStranger(cluster), (memory) => memory.store(draft));
+  await heal(cluster);
+  expect(contentsOf(cluster)).toEqual(Array(3).fill([draft.content]));
+});
+
+test.each([
+  { isCreatedAgain: false, aheadMs: 0, expected: undefined },
+  { isCreatedAgain: true, aheadMs: 0, expected: ['after'] },
+  { isCreatedAgain: true, aheadMs: 86_400_000, expected: [] },
+])('of the writes of a node that has missed a deletion, only those to a new space stay: %j', async (given) => {
+  const cluster = await sixAvailable(7);
+  const stranger = await isolateStranger(cluster);
+  cluster.machines.find(({ id }) => id === stranger.id)!.skew(given.aheadMs);
+  const [other] = cluster.holders(space) as [EngramProcess];
+  await ask(cluster, stranger, (memory) => memory.store({ ...draft, content: 'before' }));
+  await deleteSpace(cluster, other);
+  if (given.isCreatedAgain) await createAgain(cluster, other);
+  await cluster.run(2_000);
+  await ask(cluster, stranger, (memory) => memory.store({ ...draft, content: 'after' }));
+  await heal(cluster);
+  expect(contentsOf(cluster)).toEqual(Array(3).fill(given.expected));
+  expect(stranger.node!.engine.spaces().map((summary) => summary.space)).not.toContain(space);
+});

@@ -45,6 +45,7 @@ import { checkRestorable } from '../backup/backup-source.js';
 import { deletionFormat, Erasure, notFinalized } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
+import { inSpaceOfItsTime } from '../provisional/after-deletion.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import { LocalPurge } from '../purge/local-purge.js';
 import { splitBatches } from './batch-parts.js';
@@ -733,7 +734,8 @@ export class Engine {
   /** Appends operations that other replicas have and this store lacks. */
   async #append(operations: readonly Operation[]): Promise<void> {
     if (operations.length === 0) return;
-    const { operations: answers, release } = await this.#review(operations);
+    const dated = operations.map((operation) => inSpaceOfItsTime(operation, this.#store, this.#wallClockMs()));
+    const { operations: answers, release } = await this.#review(dated);
     const writes = answers
       .flatMap(({ operation, also }) => (also ? [operation, also] : [operation]))
       .map((operation) => writeOf(spaceOfOperation(operation), operation, []));
