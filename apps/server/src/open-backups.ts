@@ -2,6 +2,7 @@ import { version } from '@engram/api/version';
 import {
   agreedRecord,
   Backups,
+  copiesOf,
   LogArchive,
   NodesOfCluster,
   recordOfNode,
@@ -65,6 +66,7 @@ export function openBackups(
     nodes,
     record: replicated ? agreedRecord(replicated) : recordOfNode(engine.dataDirectory),
     partitionOf: (space) => partitions.of(space),
+    copies: () => copiesOf(replicated?.map()),
   });
   return {
     backups,

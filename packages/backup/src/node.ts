@@ -1,6 +1,7 @@
 export { NodesOfCluster } from './backup-nodes.js';
 export { Backups, type BackupCounters, type BackupsOptions, type BackupStatus } from './backups.js';
 export { LogArchive } from './log-archive.js';
+export { copiesOf } from './lowered-policy.js';
 export { manifestName } from './manifest.js';
 export { agreedRecord, recordOfNode, type RestoreState } from './restore-record.js';
 export { Restores } from './restores.js';

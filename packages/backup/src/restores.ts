@@ -4,6 +4,7 @@ import { spaceOfOperation, type Operation, type SpaceSummary } from '@engram/mem
 import { encodeChunk, operationsOfChunk, type SpaceList } from '@engram/engine/node';
 import type { BackupNodes } from './backup-nodes.js';
 import { framesOf } from './frames.js';
+import { lowered, type Copies, type LoweredPolicy } from './lowered-policy.js';
 import { isBackupId } from './manifest.js';
 import type { RestoreRecord, RestoreState } from './restore-record.js';
 
@@ -11,6 +12,8 @@ import type { RestoreRecord, RestoreState } from './restore-record.js';
 export interface RestoresOptions {
   readonly nodes: BackupNodes;
   readonly record: RestoreRecord;
+  /** Undefined for a node that runs alone. */
+  readonly copies?: () => Copies | undefined;
   readonly partitionOf: (space: SpaceSummary['space']) => number;
 }
 
@@ -100,11 +103,17 @@ export class Restores {
   /**
    * Writes the operations in some frames of a part. Resolves when they are as durable as any other write. Repeating it does
    * no harm.
+   *
+   * @returns The policies that these nodes are too few for. They are lowered, or their spaces would refuse every write.
    */
-  async apply(backup: string, frames: Buffer): Promise<void> {
+  async apply(backup: string, frames: Buffer): Promise<readonly LoweredPolicy[]> {
     await this.#running(backup);
     const byPartition = new Map<number, Operation[]>();
-    for (const operation of operationsIn(frames)) {
+    const copies = this.#options.copies?.();
+    const changes: LoweredPolicy[] = [];
+    for (const stored of operationsIn(frames)) {
+      const { operation = stored, change } = lowered(stored, copies) ?? {};
+      if (change) changes.push(change);
       const partition = this.#options.partitionOf(spaceOfOperation(operation));
       const operations = byPartition.get(partition);
       if (operations) operations.push(operation);
@@ -114,6 +123,7 @@ export class Restores {
       [...byPartition].map(([partition, operations]) => this.#write(partition, operations)),
     );
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    return changes;
   }
 
   /** The order within a partition matters, so its chunks are written one after another. */

@@ -278,11 +278,12 @@ export class ApiClient {
   }
 
   /** Writes whole frames of a part of a backup. */
-  async restoreOperations(id: string, frames: Buffer): Promise<void> {
-    await this.#request('POST', `/api/v1/cluster/restore/${id}/operations`, {
+  async restoreOperations(id: string, frames: Buffer): Promise<Wire<'Restored'>> {
+    const { text } = await this.#request('POST', `/api/v1/cluster/restore/${id}/operations`, {
       body: frames,
       headers: { 'content-type': 'application/octet-stream' },
     });
+    return parseJson(text, this.url) as Wire<'Restored'>;
   }
 
   /** Aborts the requests in flight and closes the connections. */

@@ -88,7 +88,7 @@ test('a restore that is interrupted continues after its last complete part', asy
   const target = await start();
   class Interrupted extends ApiClient {
     left = 3;
-    override restoreOperations(id: string, frames: Buffer): Promise<void> {
+    override restoreOperations(id: string, frames: Buffer): ReturnType<ApiClient['restoreOperations']> {
       if (this.left-- === 0) throw new Error('killed');
       return super.restoreOperations(id, frames);
     }

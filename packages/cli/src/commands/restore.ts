@@ -79,7 +79,13 @@ export async function restorePlan(cli: Cli, client: ApiClient, plan: RestorePlan
       if (index < done) continue;
       for await (const frames of readPart(files, part, pieceBytes)) {
         const needed = needs === undefined ? frames : neededFrames(frames, needs);
-        if (needed.length > 0) await retrying(cli, () => client.restoreOperations(plan.backup, needed));
+        const restored =
+          needed.length > 0 ? await retrying(cli, () => client.restoreOperations(plan.backup, needed)) : undefined;
+        for (const { space, from, to } of restored?.lowered ?? [])
+          print(
+            cli.stderr,
+            `warning: the nodes are too few for ack=${from}, so space ${space} has ack=${to}; with more, run: engram spaces set ${space} --ack ${from}`,
+          );
         bytes += frames.length;
         progress.update(bytes, readableBytes(bytes));
       }

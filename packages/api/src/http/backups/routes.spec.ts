@@ -125,6 +125,31 @@ test('a backup has everything: memories with their times, forgotten ids, policie
   });
 });
 
+test('a policy that needs more nodes is named when it refuses a write, can be changed, and is lowered by a restore', async () => {
+  const [node, other] = [await start(), await start()];
+  const draft = { space: travel, content: 'tea', tags: [] };
+  await node.engine.backup.restore([
+    { kind: 'set-space-policy', space: travel, policy: { ack: 'all', ttlMs: 60_000 } },
+  ]);
+  const id = await backUp(node);
+  await expect(node.engine.store(draft)).rejects.toMatchObject({
+    code: 'runs_alone',
+    message: expect.stringContaining('Space travel has the policy ack=all'),
+    hint: expect.stringContaining('engram spaces set travel --ack default'),
+  });
+  await node.engine.setSpacePolicy(travel, {});
+  expect(await node.engine.store(draft)).toMatchObject({ outcome: 'stored' });
+
+  await ask(other, 'POST', 'restore', { snapshot_id: id });
+  const part = readFileSync(join(root, 'backups', id, 'part-000001'));
+  expect((await ask(other, 'POST', `restore/${id}/operations`, part)).body).toEqual({
+    status: 'stored',
+    lowered: [{ space: travel, from: 'all', to: 'default' }],
+  });
+  expect(other.engine.space(travel).policy).toEqual({ ttlMs: 60_000 });
+  expect(await other.engine.store(draft)).toMatchObject({ outcome: 'stored' });
+});
+
 test('writes that go on while it is made are in it up to one moment', async () => {
   const node = await start(undefined, 128 * 1024);
   await fill(node);

@@ -194,8 +194,8 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
             throw new EngramError('unsupported_media_type', `The body must be ${binary}: whole frames of a part.`, {
               hint: `Send ${binary}.`,
             });
-          await restores().apply(request.params.id, request.body);
-          return { status: 'stored' as const };
+          const lowered = await restores().apply(request.params.id, request.body);
+          return { status: 'stored' as const, ...(lowered.length > 0 && { lowered: [...lowered] }) };
         },
       );
   });

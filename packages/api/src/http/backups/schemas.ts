@@ -76,7 +76,14 @@ export const Restore = Type.Object(
 );
 
 export const Restored = Type.Object(
-  { status: Type.Literal('stored') },
+  {
+    status: Type.Literal('stored'),
+    lowered: Type.Optional(
+      Type.Array(Type.Object({ space: Type.String(), from: Type.String(), to: Type.String() }), {
+        description: 'Spaces whose policy `ack` was lowered, because the nodes are too few for it.',
+      }),
+    ),
+  },
   { $id: 'Restored', description: 'The operations are as durable as any other write.' },
 );
 
