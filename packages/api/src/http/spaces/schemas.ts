@@ -22,7 +22,7 @@ export const SpacePolicy = Type.Object(
     partition_policy: Type.Optional(
       oneOf(
         partitionPolicies,
-        'What happens to writes while the primary cannot be reached and none can take over. `majority`: they are refused. `available`: any copy accepts them provisionally, unless they name an `ack`. Without it, the policy of the whole cluster applies (`replication/config`).',
+        'What happens to writes while the primary cannot be reached and none can take over. `majority`: they are refused. `available`: any node accepts them provisionally, unless they name an `ack`. Without it, the policy of the whole cluster applies (`replication/config`).',
       ),
     ),
     ttl: Type.Optional(

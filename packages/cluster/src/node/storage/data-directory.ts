@@ -13,6 +13,7 @@
  *   cluster/         the identity of this disk and its votes in the cluster, in a log of its own
  *   provisional/     writes that wait for their primary, in a log of their own
  *   purge.json       since when forgotten text waits for a purge
+ *   space-terms      the policies of spaces on other nodes, for provisional writes
  *   damaged/         what a node of a cluster had before its store was damaged; can be deleted
  * ```
  */
