@@ -25,7 +25,7 @@ export type CountedTerm = readonly [key: string, count: number];
 const reader = new MemoryTerms();
 /** Words remember their number in it, which makes reading several times as fast. It is replaced when it is large. */
 let vocabulary = new Vocabulary();
-const vocabularySizeMax = 16_384;
+const vocabularySizeMax = 65_536;
 
 export function analysed(memory: Memory): AnalysedMemory {
   const { id, whenMs, confidence, content, tags, metadata } = memory;

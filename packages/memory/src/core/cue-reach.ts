@@ -3,6 +3,8 @@ import { cueWordsMax } from './cue-words.js';
 import { namedRanges } from './dates.js';
 import { withLastResult } from './last-result.js';
 import { looksLike } from './look-alikes.js';
+import { keyOf, numberedMax } from './numbered-terms.js';
+import type { TermChoice } from './packed-memories.js';
 import { eachRelated, isEnglish } from './related-terms.js';
 import { kindOf } from './vocabulary.js';
 
@@ -14,13 +16,15 @@ const judgedMax = 65_536;
  * The terms that the text of a cue can reach in any space: at least those that `cueWords` looks up. A recall gives the
  * same result in an index that lacks all other words, as `lazy-index.laws.ts` checks.
  */
-export class CueReach {
+export class CueReach implements TermChoice {
   /** Whether a space without any of these words has no hit. Stop words and dates find memories in other ways. */
   readonly needsWord: boolean;
   readonly #named = new Set<string>();
   readonly #leading: readonly { readonly text: string; readonly likeness: 'beginning' | 'typo' }[];
   /** Spaces share most of their words, so each is compared with the cue once. */
   readonly #judged = new Map<string, boolean>();
+  /** 1, -1, or 0 until the term is met. */
+  readonly #judgedNumbers = new Int8Array(numberedMax);
 
   constructor(text: string) {
     const terms = cueTerms(text);
@@ -33,17 +37,26 @@ export class CueReach {
     this.needsWord = terms.length > 0 && namedRanges(text, 0, fourYearsMs).length === 0;
   }
 
-  /** True for all tags and fields, because other parts of the cue read them. */
-  readonly includes = (key: string): boolean => {
+  includes(key: string): boolean {
     let isReached = this.#judged.get(key);
     if (isReached !== undefined) return isReached;
-    isReached =
-      kindOf(key) !== 'word' ||
-      this.#named.has(key) ||
-      this.#leading.some(({ text, likeness }) => looksLike(text, key, likeness));
+    isReached = this.#reaches(key);
     if (this.#judged.size < judgedMax) this.#judged.set(key, isReached);
     return isReached;
-  };
+  }
+
+  includesNumbered(number: number): boolean {
+    return (this.#judgedNumbers[number] ||= this.#reaches(keyOf(number)) ? 1 : -1) === 1;
+  }
+
+  /** True for all tags and fields, because other parts of the cue read them. */
+  #reaches(key: string): boolean {
+    return (
+      kindOf(key) !== 'word' ||
+      this.#named.has(key) ||
+      this.#leading.some(({ text, likeness }) => looksLike(text, key, likeness))
+    );
+  }
 }
 
 export const reachOfCue = withLastResult((text) => new CueReach(text));

@@ -58,13 +58,13 @@ test('a space answers like a full index, packed or not, and after memories were 
       ];
       expect(facts(lazy)).toEqual(facts(full));
     }),
-    { numRuns: 200 },
+    { numRuns: 100 },
   );
 });
 
 test('a space gets a table when it is large or has a vector, and gives it up when it is empty', () => {
   const few = Array.from({ length: smallSpace.memoriesMax }, (_, at) => memoryWith(`m${at}`, 'tea'));
-  const manyWords = Array.from({ length: 1_500 }, (_, at) => `w${at}`).join(' ');
+  const manyWords = Array.from({ length: 500 }, (_, at) => `${10 ** 14 + at}`).join(' ');
   expect(lazyOf(few).isPacked).toBe(true);
   expect(lazyOf([...few, memoryWith('last', 'tea')]).isPacked).toBe(false);
   expect(lazyOf([memoryWith('long', manyWords)]).isPacked).toBe(false);

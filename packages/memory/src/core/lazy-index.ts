@@ -5,11 +5,11 @@ import { reachOfCue } from './cue-reach.js';
 import type { Memory } from './memory.js';
 import { MemoryTable } from './memory-table.js';
 import { defaultRecallTuning } from './options.js';
-import { PackedMemories } from './packed-memories.js';
+import { noTerms, PackedMemories } from './packed-memories.js';
 import { recall } from './recall.js';
 import { addVector, hasVector, idsWithoutVector, removeVectors } from './table-vectors.js';
 import type { UnreadTexts } from './unread-texts.js';
-import { kindOf } from './vocabulary.js';
+import { keyOfTerm, kindOf } from './vocabulary.js';
 
 /** Up to these limits, reading all terms of a space takes about as long as the rest of a recall. */
 export const smallSpace = { memoriesMax: 32, charactersMax: 8_192 } as const;
@@ -75,16 +75,16 @@ export class LazyIndex {
   idsWithoutVector(limit: number): MemoryId[] {
     const held = this.#held;
     if (held instanceof MemoryTable) return idsWithoutVector(held, limit);
-    return inSharedTable(held.unpacked(held.terms(() => false)), (table) => idsWithoutVector(table, limit));
+    return inSharedTable(held.unpacked(held.terms(noTerms)), (table) => idsWithoutVector(table, limit));
   }
 
   /** The caller has checked the cue and the options. */
   recall(cue: Cue, options: RecallOptions): RecallResult {
     const held = this.#held;
     if (held instanceof MemoryTable) return recall(held, defaultRecallTuning, cue, options);
-    if (cue.tags?.some((tag) => !held.mayContain(tag))) return noHits;
+    if (cue.tags?.some((tag) => !held.mayContain(keyOfTerm('tag', tag)))) return noHits;
     const reach = reachOfCue(cue.text ?? '');
-    const terms = held.terms(reach.includes);
+    const terms = held.terms(reach);
     if (reach.needsWord && !terms.some((own) => own.some(([key]) => kindOf(key) === 'word'))) return noHits;
     return inSharedTable(held.unpacked(terms), (table) => recall(table, defaultRecallTuning, cue, options));
   }

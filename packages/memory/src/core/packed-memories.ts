@@ -1,5 +1,17 @@
 import type { MemoryId } from '@engram/kernel';
 import type { AnalysedMemory, CountedTerm } from './analysed-memory.js';
+import { keyOf, numberFor, numberOf } from './numbered-terms.js';
+
+/** Chooses among terms, by their keys or by their numbers in `numbered-terms.ts`. */
+export interface TermChoice {
+  includes(key: string): boolean;
+  includesNumbered(number: number): boolean;
+}
+
+const allTerms: TermChoice = { includes: () => true, includesNumbered: () => true };
+export const noTerms: TermChoice = { includes: () => false, includesNumbered: () => false };
+
+const [end, repeated, spelled, firstNumbered] = [0, 1, 2, 3];
 
 type Head = [MemoryId, whenMs: number, confidence: number, words: number, traits: number, number[], MemoryId?];
 
@@ -10,7 +22,10 @@ type Head = [MemoryId, whenMs: number, confidence: number, words: number, traits
 export class PackedMemories {
   /** For each memory a line feed, and its `Head` as JSON. */
   #heads = '';
-  /** For each term its length and its count, one character each, and its key. A zero ends the terms of a memory. */
+  /**
+   * The terms of each memory, followed by `end`. A term is its number in two characters, or `spelled`, its length and its key.
+   * Before one that occurs several times are `repeated` and its count.
+   */
   #terms = '';
   #size = 0;
 
@@ -31,18 +46,16 @@ export class PackedMemories {
     return this.#heads.includes(`],"${id}"]`);
   }
 
-  /** False only if no memory has a term with this text. */
-  mayContain(text: string): boolean {
-    return this.#terms.includes(text);
+  /** False only if no memory has the term. */
+  mayContain(key: string): boolean {
+    const number = numberOf(key);
+    return this.#terms.includes(number === undefined ? key : String.fromCharCode(...codesOf(number)));
   }
 
   add({ id, whenMs, confidence, words, traits, stopWords, older, terms }: AnalysedMemory): void {
     const head = [id, whenMs, confidence, words, traits, stopWords, ...(older === undefined ? [] : [older])];
     this.#heads = [this.#heads, JSON.stringify(head)].join('\n');
-    const parts = [this.#terms];
-    for (const [key, count] of terms) parts.push(String.fromCharCode(key.length), String.fromCharCode(count), key);
-    parts.push('\0');
-    this.#terms = parts.join('');
+    this.#terms = [this.#terms, packed(terms)].join('');
     this.#size++;
   }
 
@@ -50,37 +63,63 @@ export class PackedMemories {
     if (!this.has(id)) return false;
     const heads = this.#heads.split('\n');
     const line = heads.findIndex((head) => head.startsWith(`["${id}",`));
-    let [from, to] = [0, 0];
-    for (let passed = 0; passed < line; passed++, to++) {
-      from = to;
-      while (this.#terms.charCodeAt(to) !== 0) to += 2 + this.#terms.charCodeAt(to);
-    }
     this.#heads = heads.toSpliced(line, 1).join('\n');
-    this.#terms = [this.#terms.slice(0, from), this.#terms.slice(to)].join('');
+    this.#terms = this.terms(allTerms)
+      .toSpliced(line - 1, 1)
+      .map(packed)
+      .join('');
     this.#size--;
     return true;
   }
 
   /** For each memory, those of its terms that are wanted. */
-  terms(isWanted: (key: string) => boolean): CountedTerm[][] {
-    const packed = this.#terms;
+  terms(wanted: TermChoice): CountedTerm[][] {
+    const text = this.#terms;
     const all: CountedTerm[][] = [];
-    for (let at = 0; at < packed.length; at++) {
-      const own: CountedTerm[] = [];
-      for (let length = packed.charCodeAt(at); length !== 0; length = packed.charCodeAt((at += 2 + length))) {
-        const key = packed.slice(at + 2, at + 2 + length);
-        if (isWanted(key)) own.push([key, packed.charCodeAt(at + 1)]);
+    let own: CountedTerm[] = [];
+    for (let at = 0, count = 1; at < text.length; ) {
+      const code = text.charCodeAt(at++);
+      if (code === end) {
+        all.push(own);
+        own = [];
+      } else if (code === repeated) {
+        count = text.charCodeAt(at++);
+        continue;
+      } else if (code === spelled) {
+        const length = text.charCodeAt(at++);
+        const key = text.slice(at, (at += length));
+        if (wanted.includes(key)) own.push([key, count]);
+      } else {
+        const number = ((code - firstNumbered) << 8) | text.charCodeAt(at++);
+        if (wanted.includesNumbered(number)) own.push([keyOf(number), count]);
       }
-      all.push(own);
+      count = 1;
     }
     return all;
   }
 
   /** The memories, with these of their terms. */
-  unpacked(terms = this.terms(() => true)): AnalysedMemory[] {
+  unpacked(terms = this.terms(allTerms)): AnalysedMemory[] {
     const heads = JSON.parse(`[${this.#heads.slice(1).replaceAll('\n', ',')}]`) as Head[];
     return heads.map(([id, whenMs, confidence, words, traits, stopWords, older], at) => {
       return { id, whenMs, confidence, older, words, traits, stopWords, terms: terms[at]! };
     });
   }
+}
+
+/** Characters below 256, so that a string takes one byte for each. */
+function codesOf(number: number): [number, number] {
+  return [firstNumbered + (number >> 8), number & 0xff];
+}
+
+function packed(terms: readonly CountedTerm[]): string {
+  const codes: number[] = [];
+  const parts: string[] = [];
+  for (const [key, count] of terms) {
+    if (count > 1) codes.push(repeated, count);
+    const number = numberFor(key);
+    if (number === undefined) parts.push(String.fromCharCode(...codes.splice(0), spelled, key.length), key);
+    else codes.push(...codesOf(number));
+  }
+  return [...parts, String.fromCharCode(...codes, end)].join('');
 }

@@ -90,6 +90,8 @@ export class Vocabulary {
   }
 }
 
+export const keyOfTerm = (kind: TermKind, text: string): string => prefixes[kind] + text;
+
 export function kindOf(key: string): TermKind {
   return key.startsWith(prefixes.tag) ? 'tag' : key.startsWith(prefixes.field) ? 'field' : 'word';
 }
