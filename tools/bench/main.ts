@@ -21,6 +21,8 @@ import { measurePatterns } from './figures/patterns.js';
 import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
 import { measurePurge } from './figures/purge.js';
+import { measureRamLimit } from './figures/ram-limit.js';
+import { measureRamPlan } from './figures/ram-plan.js';
 import { measureRecall } from './figures/recall.js';
 import { measureRest } from './figures/rest.js';
 import { measureScatter } from './figures/scatter.js';
@@ -59,6 +61,8 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
   'patterns-restart': measurePatternsRestart,
   comparison: measureComparison,
   vectors: measureVectors,
+  'ram-limit': measureRamLimit,
+  'ram-plan': measureRamPlan,
   scatter: measureScatter,
   spaces: measureSpaces,
   'swim-requests': measureSwimRequests,
