@@ -111,6 +111,14 @@ groups:
           summary: "{{ $labels.instance }} cannot take forgotten text off its disk"
           runbook: docs/operations/troubleshooting.md
 
+      - alert: EngramClockInDoubt
+        expr: engram_warning{name="clock"} == 1
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "the clock of {{ $labels.instance }} has jumped or differs from the others, so it expires no memories"
+          runbook: docs/operations/wrong-clock.md
+
       - alert: EngramRamLow
         expr: engram_warning{name="ram"} == 1
         for: 10m

@@ -178,6 +178,19 @@ tests:
         exp_samples:
           - { labels: '{alertname="EngramPurgeHeldUp"}', value: 1 }
 
+  - name: a clock is in doubt
+    interval: 1m
+    input_series:
+      - { series: 'engram_warning{instance="a", name="clock"}', values: "0x4 1x9 0x10" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="EngramClockInDoubt"}', value: 1 }
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
   - name: RAM runs low, and then full
     interval: 1m
     input_series:

@@ -94,6 +94,15 @@ export class Clients {
     this.#isDiaryOpen = true;
   }
 
+  /** Gives the spaces a time to live that no memory reaches during a run. */
+  async limitLifetimes(): Promise<void> {
+    for (const space of this.#spaces) {
+      const limit = (operations: MemoryOperations): Promise<unknown> =>
+        operations.setSpacePolicy(space, { ttlMs: 90 * 86_400_000 });
+      while ((await this.#ask(this.#anyNode(), limit)).kind !== 'done') await this.#options.cluster.sleep(200);
+    }
+  }
+
   async #writeDiary(name: string): Promise<void> {
     const { cluster, random, count } = this.#options;
     // Some pages are written by several clients at once. One of them keeps its content.

@@ -15,6 +15,8 @@ export interface MemoryClusterOptions {
   readonly joiner?: boolean;
   /** How often replicas are compared. @default '5s' */
   readonly compareEvery?: string;
+  /** How often memories expire. @default as on a real node */
+  readonly expireEveryMs?: number | undefined;
 }
 
 /** Machines that run whole nodes. */
@@ -22,10 +24,18 @@ export class MemoryCluster extends Simulation {
   readonly events: SimulatedEvent[] = [];
   readonly #machines: readonly Machine[];
 
-  constructor({ seed, nodes, partitions, transcript = 0, joiner = false, compareEvery = '5s' }: MemoryClusterOptions) {
+  constructor({
+    seed,
+    nodes,
+    partitions,
+    transcript = 0,
+    joiner = false,
+    compareEvery = '5s',
+    expireEveryMs,
+  }: MemoryClusterOptions) {
     super(seed, transcript);
     const seeds = Array.from({ length: nodes }, (_, index) => swimAddressOf(index + 1));
-    const settings = { partitions, seeds, compareEvery };
+    const settings = { partitions, seeds, expireEveryMs, compareEvery };
     this.#machines = Array.from({ length: nodes + Number(joiner) }, (_, index) => {
       const machine = new Machine(this.world, index + 1, settings, (event) => this.events.push(event));
       machine.isAlone = index === nodes;

@@ -109,8 +109,9 @@ export class EngramProcess {
 
   /** Opens the node and serves its peers. A test of the server puts its own configuration and gRPC server here. */
   async serve(host: NodeHost, machine: Machine, log: Log): Promise<Serving> {
+    const { partitions, expireEveryMs } = machine.settings;
     const node = await openNode(host, {
-      engine: { dataDirectory, version: 'simulated', partitions: machine.settings.partitions, log },
+      engine: { dataDirectory, version: 'simulated', partitions, log, ...(expireEveryMs && { expireEveryMs }) },
       cluster: machine.isAlone ? undefined : settingsOf(host, machine, log),
       routing: { service: 'grpc' },
       reports: log,

@@ -16,6 +16,7 @@ export const habits = {
   liar: 'one node claims what is not so, beside its ordinary work',
   purges: 'a client forgets secrets, and an operator purges and then searches all disks for them',
   deletes: 'clients forget by tag, delete spaces, and use their names and ids again',
+  clocks: 'memories live for 90 days, and the clock of one node is wrong by a year for a while',
 } as const;
 
 export type Habit = keyof typeof habits;

@@ -11,6 +11,7 @@ export interface ClusterSettings {
   readonly seeds: readonly string[];
   /** How often replicas are compared, such as `5s`. */
   readonly compareEvery: string;
+  readonly expireEveryMs?: number | undefined;
 }
 
 /** A machine for a whole node. Its disk also has the tables of a store. */

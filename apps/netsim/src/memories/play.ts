@@ -62,7 +62,15 @@ export class MemoryRun {
     this.#endsAt = endsAt;
     const joiner = schedule.some(({ kind }) => kind === 'join');
     const { partitions } = settings;
-    const cluster = (this.#cluster = new MemoryCluster({ seed, nodes: names.length, partitions, transcript, joiner }));
+    const expireEveryMs = settings.habits.includes('clocks') ? 1_000 : undefined;
+    const cluster = (this.#cluster = new MemoryCluster({
+      expireEveryMs,
+      seed,
+      nodes: names.length,
+      partitions,
+      transcript,
+      joiner,
+    }));
     this.#nemesis = new Nemesis(
       cluster.world,
       () => cluster.machines,
@@ -116,6 +124,7 @@ export class MemoryRun {
     if (!(await this.#run(formMs, () => cluster.isReady)))
       return this.#violation('recovers', `no cluster after ${formMs / 1_000} s: ${cluster.described()}`);
     if (habits.includes('diary')) await this.#finish(clients.openDiary());
+    if (habits.includes('clocks')) await this.#finish(clients.limitLifetimes());
     this.#formed = { formedAtMs: cluster.nowMs, firstPrimaries: cluster.map!.table.map(({ primary }) => primary) };
     const laterMs = Math.max(0, Math.ceil(cluster.nowMs) - faultsFromMs);
     this.#quietAtMs = this.#plan.quietAtMs + laterMs;

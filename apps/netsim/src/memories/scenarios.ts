@@ -1,4 +1,5 @@
 import { randomFaults, type ClusterFault, type FaultKind } from '@engram/cluster/internal/simulation';
+import type { Random } from '@engram/kernel';
 import type { ClusterScenario } from '../clusters/scenario.js';
 import { calmMs as membershipCalmMs, type Scenario } from '../scenario.js';
 import { asymmetric } from '../scenarios/asymmetric.js';
@@ -57,6 +58,16 @@ const stormKinds = [
   'slow-disk',
 ] as const;
 
+/** One clock jumps by a year, in either direction, and is set right again. */
+function wrongClock(random: Random, names: readonly string[], untilMs: number): readonly ClusterFault[] {
+  const jump = { kind: 'jump-wall-clock', node: random.pick(names) } as const;
+  const byMs = random.pick([-365, 365]) * 86_400_000;
+  return [
+    { ...jump, atMs: faultsFromMs + random.below(stormMs / 2), byMs },
+    { ...jump, atMs: untilMs - random.below(stormMs / 4), byMs: -byMs },
+  ];
+}
+
 /** Each run has a few habits and kinds of faults, because all of them together would hide each other. */
 export const memoriesStorm: ClusterScenario = {
   name: 'memories-storm',
@@ -91,6 +102,7 @@ export const memoriesStorm: ClusterScenario = {
         losesDisk: habits.includes('lost-disk'),
       }),
       ...(habits.includes('joiner') ? [join] : []),
+      ...(habits.includes('clocks') ? wrongClock(random, names, untilMs) : []),
     ];
   },
 };
