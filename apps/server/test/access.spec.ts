@@ -154,7 +154,7 @@ describe('a node that runs alone', () => {
     return Object.entries(paths).flatMap(([path, methods]) =>
       Object.entries(methods).map(([method, { operationId }]) => ({
         method: method.toUpperCase(),
-        path: path.replaceAll(/\{\w+\}/g, 'unknown'),
+        path: path.replaceAll(/\{\w+\}/g, 'team-unknown'),
         operationId,
       })),
     );
@@ -198,6 +198,8 @@ describe('a node that runs alone', () => {
       recall: ['read', { cue: { text: 'tea' }, spaces: ['team-a'] }],
       get: ['read', spaced],
       forget: ['write', spaced],
+      forgetMatching: ['write', { ...space, tag: 'unknown', confirm: true }],
+      deleteSpace: ['manage', { memorySpace: 'team-unknown' }],
       list: ['read', space],
       listSpaces: ['describe', {}],
       getSpace: ['describe', space],
@@ -354,6 +356,29 @@ test('what is administered, and who is refused, is recorded before it happens', 
     ' authenticate  missing',
   ]);
   expect(JSON.stringify(entries)).not.toMatch(/secret/);
+});
+
+test('a key erases only in its spaces, and the audit log has what was erased but no filter', async () => {
+  const node = await start('erasing');
+  const local = localAccess(node).key;
+  const { key } = await create(node, 'admin', ['team-*']);
+  const forget = { tag: 'secret', confirm: true };
+  const statuses = [];
+  for (const space of ['team-a', 'other']) {
+    await ask(node, local, 'POST', '/api/v1/memory', { content: 'tea', memory_space: space });
+    statuses.push((await ask(node, key, 'POST', `/api/v1/spaces/${space}/forget`, forget)).status);
+    statuses.push((await ask(node, key, 'DELETE', `/api/v1/spaces/${space}`)).status);
+  }
+  expect(statuses).toEqual([200, 200, 403, 403]);
+  const { text } = await ask(node, local, 'GET', '/api/v1/audit');
+  const { entries } = JSON.parse(text) as { entries: { what: string; space?: string; result: string }[] };
+  expect(entries.filter(({ space }) => space === 'team-a').map(({ what, result }) => `${what} ${result}`)).toEqual([
+    'forgetMatching begun',
+    'forgetMatching done',
+    'deleteSpace begun',
+    'deleteSpace done',
+  ]);
+  expect(text).not.toContain('secret');
 });
 
 test('a node that cannot record changes nothing, and still serves', async () => {

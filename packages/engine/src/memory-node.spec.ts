@@ -57,6 +57,32 @@ test('a node alone remembers over a restart', async () => {
   expect(await again.get('ferry', { space: 'travel' })).toMatchObject({ tags: ['boat'] });
 });
 
+test('a node forgets by filter once that is confirmed, and deletes a space for good', async () => {
+  const options = {
+    id: 'a',
+    dataDirectory: join(root, 'a'),
+    preset: 'fast',
+    policies: { partitions: 16 },
+    log: silent,
+  } as const;
+  const node = await openMemoryNode(options);
+  open.push(node);
+  await node.ready();
+  const space = 'users';
+  for (const id of ['ada', 'bob']) await node.remember(`${id} likes tea`, { space, id, tags: [id] });
+  await expect(node.forgetMatching({ tags: ['ada'] } as never, { space, confirm: true })).rejects.toThrow(/tags/);
+  expect(await node.forgetMatching({ tag: 'ada' }, { space })).toMatchObject({ matched: 1, forgotten: 0 });
+  expect(await node.forgetMatching({ tag: 'ada' }, { space, confirm: true })).toMatchObject({ forgotten: 1 });
+  expect(await node.finalizeUpgrade()).toBe(false);
+  expect(await node.deleteSpace(space)).toEqual({ memories: 1 });
+  await node.remember('ada likes coffee', { space, id: 'ada' });
+  await node.close();
+
+  const again = await start('a');
+  await again.ready();
+  expect(contents(await again.recall('likes', { space }))).toEqual(['ada likes coffee']);
+});
+
 test('every node sees what was remembered through any other', async () => {
   const nodes = await three();
   for (const [index, node] of nodes.entries())

@@ -83,6 +83,22 @@ test('a backup is made, listed, verified and pruned', async () => {
   expect(readdirSync(join(root, 'backups'))).toEqual([second.snapshot_id]);
 });
 
+test('a backup with a deleted space is in format 2, and none is restored where spaces were deleted', async () => {
+  const { node, directory: before } = await withBackup();
+  const formatOf = (directory: string): number =>
+    readManifest(readFileSync(join(directory, 'manifest.json'), 'utf8'), directory).format;
+  for (const space of ['space-0', 'space-1']) await node.engine.erasure.deleteSpace(parseSpaceId(space));
+  await fill(node, 1);
+  const after = join(root, 'backups', (await engram(node, 'backup', 'create')).out.split(':')[0]!);
+  expect([formatOf(before), formatOf(after)]).toEqual([1, 2]);
+  const target = await start();
+  expect(await engram(target, 'restore', '--from', after)).toMatchObject({ code: 0 });
+  expect(memoriesOf(target)).toBe(61);
+
+  for (const { space } of target.engine.spaces()) await target.engine.erasure.deleteSpace(space);
+  expect((await engram(target, 'restore', '--from', before)).err).toContain('Spaces were deleted here');
+});
+
 test('a restore that is interrupted continues after its last complete part', async () => {
   const { directory } = await withBackup();
   const target = await start();

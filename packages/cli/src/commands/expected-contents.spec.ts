@@ -51,3 +51,11 @@ test('a forgotten memory must not be there, also if the log has it again', async
   expect([expected.memories, expected.forgotten, expected.missing(10)]).toEqual([0, 2, []]);
   expect(found(expected, memory('a'), memory('b'))).toEqual([false, false]);
 });
+
+test('of a deleted space, only what was stored afterwards must be there', async () => {
+  const deletion: Operation = { kind: 'delete-space', space, generation: 1, atMs: 9 };
+  const expected = await ExpectedContents.of(
+    planOf([forget('a'), store('b'), deletion], [store('c'), { ...store('a'), generation: 1 }]),
+  );
+  expect([expected.memories, expected.forgotten, expected.missing(10)]).toEqual([1, 0, ['travel a']]);
+});

@@ -246,6 +246,7 @@ export class Engine {
       commitLog: () => this.#commitLog,
       partitionOf: (space) => this.#partitions.of(space),
       checkOpen: () => this.#checkOpen(),
+      hasDoubts: (space) => this.unconfirmed.doubts(space).length > 0,
       levelOf: (space) => this.#levelOf(space, undefined),
       commit: (space, writes, level) =>
         writes.length === 0 ? this.#confirm(space, level) : this.#commit(writes, level, () => {}),

@@ -21,6 +21,8 @@ export interface ErasureParts {
   readonly partitionOf: (space: SpaceId) => number;
   /** @throws EngramError while this node takes no writes */
   readonly checkOpen: () => void;
+  /** Whether lists of the space leave out writes that may have been acknowledged, as they do after a failover. */
+  readonly hasDoubts: (space: SpaceId) => boolean;
   /** The level of an ordinary write to a space. */
   readonly levelOf: (space: SpaceId) => AckLevel;
   /** Resolves when the writes have reached the level. Without any, when all earlier ones of the partition have. */
@@ -46,6 +48,7 @@ export class Erasure implements ErasureOperations {
     const { confirm, cursor, ...filter } = request;
     checkForgetFilter(filter);
     this.#checkWritable(space);
+    if (this.#parts.hasDoubts(space)) throw inDoubt(space);
     if (store.space(space) === undefined) throw spaceNotFound(space);
     const { memories, next } = store.list(space, {
       ...filter,
@@ -122,6 +125,17 @@ export function notFinalized(what: string): EngramError {
     `${what} needs format ${deletionFormat}, and the upgrade to it is not finalized.`,
     {
       hint: 'Run `engram upgrade finalize` once every node is upgraded. No node can go back to the release before afterwards.',
+    },
+  );
+}
+
+function inDoubt(space: SpaceId): EngramError {
+  return new EngramError(
+    'unavailable',
+    `The latest writes to space ${space} are not known to have reached a quorum yet.`,
+    {
+      hint: 'The filter could miss them, so nothing was changed. Try again in a moment.',
+      details: { space, retryAfterMs: 200 },
     },
   );
 }

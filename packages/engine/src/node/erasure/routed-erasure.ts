@@ -1,6 +1,7 @@
 import type { MemoryId, NodeId, SpaceId } from '@engram/kernel';
 import { durabilityOf } from '../messages/from-message.js';
 import { filterMessage } from '../messages/to-message.js';
+import { outwaitDoubts } from '../routing/confirmed-reads.js';
 import type { RequestContext } from '../routing/request-context.js';
 import {
   checkForgetFilter,
@@ -22,12 +23,15 @@ export class RoutedErasure implements ErasureOperations {
 
   async forgetMatching(space: SpaceId, request: ForgetMatchingRequest): Promise<ForgottenStep> {
     const context = this.#context;
-    const { engine, requests } = context.parts;
+    const { engine, requests, router } = context.parts;
     checkForgetFilter(request);
     const step = await context.run<Omit<ForgottenStep, 'missingNodes'>>(
       { operation: 'forget_matching', kind: 'write', space, idempotent: true },
       {
-        local: async () => this.#noted(await erasureOf(engine).forgetMatching(space, request)),
+        local: async () => {
+          await outwaitDoubts(context.parts, { space }, router.nowMs() + context.budgetMs() / 2);
+          return this.#noted(await erasureOf(engine).forgetMatching(space, request));
+        },
         remote: async (node, deadlineMs) => {
           const { tag, cursor, confirm } = request;
           const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
