@@ -1,3 +1,4 @@
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseSpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
@@ -17,6 +18,20 @@ const withMemories = (use: (memories: Memories, reopen: () => Promise<Memories>)
       await memories.close();
     }
   });
+
+test('a memory that is damaged on the disk is an error, and can be stored again', () =>
+  inTempDirectory(async (directory) => {
+    const memories = await openMemories({ directory });
+    await memories.remember('the door code is 4711', { id: 'door' });
+    const file = join(directory, 'data.mdb');
+    const bytes = readFileSync(file);
+    bytes.write('9', bytes.indexOf('4711'));
+    writeFileSync(file, bytes, { flag: 'r+' });
+    expect(() => memories.get('door')).toThrow('is damaged');
+    await memories.remember('the door code is 4711', { id: 'door' });
+    expect(memories.get('door')?.content).toBe('the door code is 4711');
+    await memories.close();
+  }));
 
 test('a stored memory is recalled, also after a restart', () =>
   withMemories(async (first, reopen) => {

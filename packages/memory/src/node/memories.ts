@@ -15,7 +15,7 @@ import { cueOf, detailsOf, type GivenCue, type GivenDetails } from './given.js';
 import { openMemoryStore } from './memory-store.js';
 import type { Operation } from './operation.js';
 import { defaultSpace, type ListOptions, type ListPage, type MemoryStore } from './store-contract.js';
-import { idConflict, idForgotten } from './store-errors.js';
+import { idConflict, idForgotten, memoryDamaged } from './store-errors.js';
 import type { MemoryStoreOptions } from './store-options.js';
 
 /** Options of `openMemories`: the directory and the limits. */
@@ -131,7 +131,7 @@ class StoredMemories implements Memories, Purges {
     const known = this.#store.lookup(space, memory.id);
     if (known.kind === 'forgotten') throw idForgotten(space, memory.id);
     if (known.kind === 'memory' && !sameMemory(known.memory, draft)) throw idConflict(space, memory.id);
-    if (known.kind === 'absent') this.#apply({ kind: 'store', memory });
+    if (known.kind !== 'memory') this.#apply({ kind: 'store', memory });
     // Also flush a memory that was already known: the earlier call that stored it may have failed before it was on
     // disk.
     await this.#store.flush();
@@ -157,7 +157,8 @@ class StoredMemories implements Memories, Purges {
 
   async forget(id: string, { space }: InSpace = {}): Promise<boolean> {
     const operation = { kind: 'forget', space: spaceOf(space), id: parseMemoryId(id), atMs: wallClockMs() } as const;
-    const isKnown = this.#store.lookup(operation.space, operation.id).kind === 'memory';
+    const { kind } = this.#store.lookup(operation.space, operation.id);
+    const isKnown = kind === 'memory' || kind === 'damaged';
     if (isKnown) this.#apply(operation);
     await this.#store.flush();
     return isKnown;
@@ -165,6 +166,7 @@ class StoredMemories implements Memories, Purges {
 
   get(id: string, { space }: InSpace = {}): Memory | undefined {
     const found = this.#store.lookup(spaceOf(space), parseMemoryId(id));
+    if (found.kind === 'damaged') throw memoryDamaged(spaceOf(space), parseMemoryId(id));
     return found.kind === 'memory' ? found.memory : undefined;
   }
 
