@@ -54,6 +54,7 @@ export type HttpEngine = Pick<
   | 'finalizeUpgrade'
   | 'recall'
   | 'spaces'
+  | 'scrub'
   | 'spaceDirectory'
   | 'listSpaces'
   | 'space'

@@ -82,13 +82,15 @@ export function routes(server: HttpServer, { operator, placement, engine }: Rout
           tags,
           summary: 'Compare all replicas now',
           description:
-            'Those that were equal too. `/api/v1/cluster/convergence` says when it is done. Patterns are gossiped separately, in every round.',
+            'Those that were equal too, and each node verifies the checksums of its memories. `/api/v1/cluster/convergence` says when it is done. Patterns are gossiped separately, in every round.',
           response: { 202: ref(schemas.Convergence) },
         },
       },
       async (request, reply) => {
         rejectCrossOrigin(request);
         reply.code(202);
+        // A node that runs alone compares nothing, and verifies its memories all the same.
+        void engine.scrub.now();
         return convergenceFields(await operator.compareReplicas(true), placement);
       },
     );
