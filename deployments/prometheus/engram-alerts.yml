@@ -119,6 +119,14 @@ groups:
           summary: "the clock of {{ $labels.instance }} has jumped or differs from the others, so it expires no memories"
           runbook: docs/operations/wrong-clock.md
 
+      - alert: EngramSpacesNearLimit
+        expr: engram_warning{name="spaces"} == 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has nearly as many spaces as memory.max_spaces allows"
+          runbook: docs/operations/capacity.md
+
       - alert: EngramRamLow
         expr: engram_warning{name="ram"} == 1
         for: 10m

@@ -191,6 +191,19 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: the spaces near their limit
+    interval: 1m
+    input_series:
+      - { series: 'engram_warning{instance="a", name="spaces"}', values: "0x4 1x20" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="EngramSpacesNearLimit"}', value: 1 }
+
   - name: RAM runs low, and then full
     interval: 1m
     input_series:
