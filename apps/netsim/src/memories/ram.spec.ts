@@ -84,7 +84,7 @@ test('nodes warn, then refuse stores, restart, and take stores after forgetting 
   expect([await fill(cluster, spaces), killsOf(cluster)]).toEqual(['stored', 0]);
 });
 
-test('a follower with less RAM than its primary keeps its copy', async () => {
+test('a follower with less RAM than its primary keeps its copy, and recalls go to the others while it leads', async () => {
   const cluster = await clusterWith([64 * MiB, 64 * MiB, 64 * MiB]);
   const follower = cluster.machines.find(({ id }) => id !== cluster.map!.table[0]!.primary)!;
   restartWith(follower, 4 * MiB);
@@ -94,6 +94,14 @@ test('a follower with less RAM than its primary keeps its copy', async () => {
   await cluster.run(1_000);
   expect([killsOf(cluster), follower.process!.node!.engine.status().memories]).toEqual([0, 20 * perSpace]);
   expect(statusOf(follower)!.unindexed).toBeGreaterThan(0);
+
+  const primary = cluster.machines.find(({ id }) => id === cluster.map!.table[0]!.primary)!;
+  restartWith(primary, 4 * MiB);
+  await cluster.run(60_000, () => cluster.isReady);
+  expect(
+    statusOf(cluster.machines.find(({ id }) => id === cluster.map!.table[0]!.primary)!)!.unindexed,
+  ).toBeGreaterThan(0);
+  for (let n = 0; n < 20; n++) expect(await recall(cluster, n)).toBe(3);
 });
 
 test('nodes that are over their limit start, list and forget, and then recall again', async () => {

@@ -85,7 +85,11 @@ export function mayAskAnother(error: unknown): boolean {
       error.code === 'not_ready' ||
       error.code === 'overloaded' ||
       error.code === 'copy_behind' ||
-      // The recall index of the space does not fit into the RAM of that node.
-      (error.code === 'capacity_exhausted' && error.details['resource'] === 'ram' && 'space' in error.details))
+      lacksIndex(error))
   );
+}
+
+/** Whether a node cannot recall from a space, because the index does not fit into its RAM. No other limit of a read names a space. */
+export function lacksIndex(error: unknown): error is EngramError {
+  return error instanceof EngramError && error.code === 'capacity_exhausted' && 'space' in error.details;
 }

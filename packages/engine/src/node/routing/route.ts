@@ -29,6 +29,8 @@ export interface RouteInput {
    * @default false
    */
   readonly lags?: boolean;
+  /** Whether the replica of this node could not answer the read, so that only others are chosen. @default false */
+  readonly hasFailedHere?: boolean;
   /** Whether this node acts as no primary because an operator wants it so. @default false */
   readonly isInMinorityMode?: boolean;
   /** Whether this node reaches a majority of the cluster. @default false */
@@ -92,6 +94,7 @@ export function chooseRoute(question: RouteInput): Route {
           retryAfterMs,
         };
   }
+  if (question.hasFailedHere === true) return otherReplica([primary, ...replicasOf(placement)], question);
   if (consistency === 'any' && hasReplica && !lags) return local;
   if (primary === self)
     return leads || consistency === 'any'
@@ -107,6 +110,14 @@ export function chooseRoute(question: RouteInput): Route {
   if (copy !== undefined) return { kind: 'remote', node: copy, ...stale };
   if (hasReplica) return { kind: 'local', ...stale };
   return { kind: 'unavailable', reason: 'no node that has a copy of it can be reached', retryAfterMs };
+}
+
+/** @param replicas The primary first. */
+function otherReplica(replicas: readonly NodeId[], question: RouteInput): Route {
+  const node = replicas.find((replica) => isReachable(replica, question));
+  if (node === undefined) return { kind: 'unavailable', reason: 'no other replica can be reached', retryAfterMs };
+  const isStale = node !== replicas[0] && question.consistency !== 'any';
+  return { kind: 'remote', node, ...(isStale && { staleReason: `the primary ${replicas[0]} cannot answer` }) };
 }
 
 /** Why this node may not act for a partition, although the map names it as the primary. */

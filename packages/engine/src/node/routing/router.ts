@@ -9,6 +9,7 @@ import type { OperationName } from './operation-names.js';
 import { repeatHint } from '../engine/refusals.js';
 import {
   isWithoutPrimary,
+  lacksIndex,
   mayAskAnother,
   mayHold,
   mayTryAgain,
@@ -201,6 +202,7 @@ export class Router {
       leads: isRead && cluster.leads(partition),
       hasReplica: isRead && this.hasReplica(partition),
       lags,
+      hasFailedHere: failed?.has(self) === true,
       isInMinorityMode: isRead && cluster.isInMinorityMode?.() === true,
       hasQuorum: isRead && cluster.hasQuorum?.() === true,
       isAlive: (node) => failed?.has(node) !== true && cluster.isAlive(node),
@@ -245,17 +247,19 @@ export class Router {
         // reached".
         const error = route.kind === 'unavailable' && behind !== undefined ? behind : thrown;
         mayHaveHappened ||= error instanceof EngramError && error.details['indeterminate'] === true;
+        const failsHere = route.kind === 'local' && lacksIndex(error) && !failed.has(this.#options.self);
+        const asked = route.kind === 'remote' ? route.node : failsHere ? this.#options.self : undefined;
         if (
-          route.kind === 'remote' &&
+          asked !== undefined &&
           work.mayForward &&
           work.kind === 'read' &&
           mayAskAnother(error) &&
-          !this.#isFinal(error, route.node, partition) &&
+          !this.#isFinal(error, asked, partition) &&
           this.nowMs() < endsAtMs
         ) {
           // The loop ends, because each round excludes one more node.
-          failed = new Set([...failed, route.node]);
-          if (isBehind(error)) behind = error;
+          failed = new Set([...failed, asked]);
+          if (isBehind(error) || lacksIndex(error)) behind = error;
           this.#options.metrics?.routeRetried();
           continue;
         }
