@@ -71,9 +71,18 @@ async function recordContest(cli: Cli, options: WorkloadOptions & RecordOptions)
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, stop);
-  const { operations } = await runContest(options, stopped.signal).finally(() => {
+  const answers = new Map<string, number>();
+  const count = (what: string): void => void answers.set(what, (answers.get(what) ?? 0) + 1);
+  const { operations } = await runContest(options, stopped.signal, count).finally(() => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.removeListener(signal, stop);
   });
+  print(
+    cli.stdout,
+    [...answers]
+      .sort(([a], [b]) => a.localeCompare(b))
+      .map((each) => each.join(' '))
+      .join(' · '),
+  );
   const history = {
     source: `netsim record ${options.urls.join(' ')} --linearizable, seed ${options.seed}`,
     operations,

@@ -12,6 +12,7 @@ const spaces = 4;
 export async function runContest(
   { urls, forMs, rate, clients, seed }: WorkloadOptions,
   signal: AbortSignal,
+  count: (what: string) => void,
 ): Promise<HistoryRecorder> {
   const began = performance.now();
   const nowMs = (): number => performance.now() - began;
@@ -19,14 +20,13 @@ export async function runContest(
   const run = Date.now().toString(36);
   const contest = new Contest({
     history,
-    nowMs,
+    count,
     spaces: Array.from({ length: spaces }, (_, n) => `netsim-${run}-${n}`),
   });
   const work = async (client: string, random: Random): Promise<void> => {
     while (nowMs() < forMs && !signal.aborted) {
       const nextMs = nowMs() + ((2_000 * clients) / rate) * random.float();
-      const url = random.pick(urls);
-      await contest.move(client, new URL(url).host, random, (move) => send(url, move));
+      await contest.move(client, urls, random, send);
       await pause(Math.max(0, nextMs - nowMs()));
     }
   };

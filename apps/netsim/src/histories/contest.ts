@@ -16,59 +16,93 @@ export type Answer =
 export interface ContestOptions {
   readonly history: HistoryRecorder;
   readonly spaces: readonly string[];
-  readonly nowMs: () => number;
   readonly count?: (what: string) => void;
 }
 
-/** A new id is used this often. The last few stay in use for longer than a failover takes. */
-const idEveryMs = 800;
-const idsInUse = 5;
+type Target = Pick<Move, 'space' | 'id'>;
+
+/** How many of the latest ids stay in use. */
+const recentMax = 8;
+/** How often a client tries other nodes after a write of unknown outcome. That outlasts a failover. */
+const triesMax = 5;
 
 /** Chooses the requests of the clients, and records their answers. */
 export class Contest {
   readonly #options: ContestOptions;
-  /** The last store of each client whose outcome is unknown. */
-  readonly #unanswered = new Map<string, Move>();
+  #recent: readonly Target[] = [];
   #written = 0;
 
   constructor(options: ContestOptions) {
     this.#options = options;
   }
 
-  /** Makes one request through a node. */
-  async move(client: string, node: string, random: Random, send: (move: Move) => Promise<Answer>): Promise<void> {
+  /**
+   * Makes one request through any of the nodes. Mistakes show around writes of unknown outcome, so after one the client looks at
+   * the same node, and then writes and reads the id through the others.
+   */
+  async move(
+    client: string,
+    nodes: readonly string[],
+    random: Random,
+    send: (node: string, move: Move) => Promise<Answer>,
+  ): Promise<void> {
+    const ask = (node: string, move: Move): Promise<Answer['kind'] | 'unanswered'> =>
+      this.#record(client, node, move, () => send(node, move));
+    const [node, move] = [random.pick(nodes), this.#next(client, random)];
+    if ((await ask(node, move)) !== 'unknown' || move.call === 'get') return;
+    const about = { space: move.space, id: move.id };
+    await ask(node, { ...about, call: 'get', consistency: random.pick(['primary', 'any'] as const) });
+    const others = nodes.length > 1 ? nodes.filter((each) => each !== node) : nodes;
+    const next = random.chance(0.2) ? move : this.#store(client, about, random);
+    for (let tries = 1; tries <= triesMax; tries++)
+      if (['done', 'refused'].includes(await ask(random.pick(others), next))) break;
+    for (const each of [random.pick(others), node])
+      await ask(each, { ...about, call: 'get', consistency: 'linearizable' });
+  }
+
+  /** `refused` is a refusal that says what the id holds, and `unanswered` any other. */
+  async #record(
+    client: string,
+    node: string,
+    move: Move,
+    send: () => Promise<Answer>,
+  ): Promise<Answer['kind'] | 'unanswered'> {
     const { history, count = () => undefined } = this.#options;
-    const move = this.#next(client, random);
     const end = history.begin(client, node, requestOf(move));
-    const answer = await send(move);
+    const sent = await send();
+    const isAbsent = move.call === 'get' && sent.kind === 'refused' && sent.code.endsWith('_not_found');
+    const answer: Answer = isAbsent ? { kind: 'done', result: { value: null } } : sent;
     if (answer.kind === 'done') {
       // A linearizable read has no excuse.
       end.ok(move.consistency === 'linearizable' ? { ...answer.result, partial: false } : answer.result);
       count(move.call === 'get' ? `read ${move.consistency}` : 'acknowledged');
-    } else if (move.call === 'get' && answer.code.endsWith('_not_found')) {
-      end.ok({ value: null });
-      count(`read ${move.consistency}`);
-    } else {
-      end[answer.kind === 'refused' ? 'fail' : 'info'](answer.code);
-      count(`${answer.kind} ${answer.code}`);
-      if (answer.kind === 'unknown' && move.call === 'store') this.#unanswered.set(client, move);
+      return 'done';
     }
+    end[answer.kind === 'refused' ? 'fail' : 'info'](answer.code);
+    count(`${answer.kind} ${answer.code}`);
+    return answer.kind === 'refused' && !/^id_|_not_found$/.test(answer.code) ? 'unanswered' : answer.kind;
   }
 
   #next(client: string, random: Random): Move {
-    const { spaces, nowMs } = this.#options;
-    const again = this.#unanswered.get(client);
-    this.#unanswered.delete(client);
-    if (again && random.chance(0.3)) return again;
-    const age = random.below(idsInUse);
-    const about = { space: random.pick(spaces), id: `id${Math.floor(nowMs() / idEveryMs) + idsInUse - age}` };
-    const write = { ...about, ack: random.chance(0.1) ? 'all' : 'quorum', consistency: 'linearizable' } as const;
     const dice = random.float();
-    if (dice < 0.25) return { ...write, call: 'store', content: `memory ${++this.#written} of ${client}` };
-    if (dice < 0.35 && age > 1) return { ...write, call: 'forget' };
-    return { ...about, call: 'get', consistency: dice < 0.75 ? 'linearizable' : dice < 0.92 ? 'primary' : 'any' };
+    if (dice < 0.3 || this.#recent.length === 0) {
+      const target = { space: random.pick(this.#options.spaces), id: `id${++this.#written}` };
+      this.#recent = [...this.#recent.slice(1 - recentMax), target];
+      return this.#store(client, target, random);
+    }
+    const about = random.pick(this.#recent);
+    if (dice < 0.38) return this.#store(client, about, random);
+    if (dice < 0.5) return { ...about, ...writeTerms(random), call: 'forget' };
+    return { ...about, call: 'get', consistency: dice < 0.85 ? 'linearizable' : dice < 0.95 ? 'primary' : 'any' };
+  }
+
+  #store(client: string, about: Target, random: Random): Move {
+    return { ...about, ...writeTerms(random), call: 'store', content: `memory ${++this.#written} of ${client}` };
   }
 }
+
+const writeTerms = (random: Random) =>
+  ({ ack: random.chance(0.1) ? 'all' : 'quorum', consistency: 'linearizable' }) as const;
 
 /** A default read that does not say that it may be stale is held to the same standard as a linearizable one. */
 function requestOf(move: Move): Request {

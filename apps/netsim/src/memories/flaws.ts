@@ -12,7 +12,7 @@ export interface MemoryFlaw extends ClusterFlaw {
   readonly shows: RegExp;
 }
 
-const flaws: readonly Omit<MemoryFlaw, 'scenario'>[] = [
+const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: string })[] = [
   {
     name: 'early-answers',
     summary: 'The log answers before its sync.',
@@ -72,10 +72,32 @@ const flaws: readonly Omit<MemoryFlaw, 'scenario'>[] = [
     habits: ['diary'],
     plant: forgetProvisionalWrites,
   },
+  {
+    name: 'early-reads',
+    summary: 'Reads show a write as soon as it is on the local disk.',
+    scenario: 'memories-linearizable',
+    caughtBy: 'one-content',
+    seed: 2,
+    shows: /succeeded .*; but a (read|write) of/,
+    plant: confirmEverything,
+  },
 ];
 
 /** The bugs that can be planted in whole nodes. */
-export const memoryFlaws: readonly MemoryFlaw[] = flaws.map((flaw) => ({ ...flaw, scenario: 'memories-storm' }));
+export const memoryFlaws: readonly MemoryFlaw[] = flaws.map((flaw) => ({ scenario: 'memories-storm', ...flaw }));
+
+function confirmEverything(): () => void {
+  const reached = { replica: Infinity, quorum: Infinity, all: Infinity };
+  return patched(
+    ClusterDriver.prototype,
+    'progress',
+    (right) =>
+      function (this: ClusterDriver, partition) {
+        const progress = right.call(this, partition);
+        return progress && { ...progress, reached };
+      },
+  );
+}
 
 function hideStaleness(): () => void {
   return patched(

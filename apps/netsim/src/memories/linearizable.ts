@@ -11,12 +11,11 @@ import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
 import type { ClusterScenario } from '../clusters/scenario.js';
 import { Contest, type Answer, type Move } from '../histories/contest.js';
 import { MemoryCluster } from './cluster.js';
-import type { EngramProcess } from './engram-process.js';
 
 const formMs = 30_000;
-const faultsFromMs = 500;
-const faultsUntilMs = 7_500;
-const budgetMs = 1_000;
+const faultsFromMs = 200;
+const faultsUntilMs = 6_000;
+const budgetMs = 600;
 const otherKinds = [
   'partition',
   'power-cut',
@@ -32,13 +31,13 @@ const otherKinds = [
 export const memoriesLinearizable: ClusterScenario = {
   name: 'memories-linearizable',
   summary: 'Clients store, forget and get the same ids through cuts, crashes, pauses and clock drift.',
-  afterwardsMs: 1_500,
+  afterwardsMs: 1_200,
   // Each node leads a partition, so that every fault hits a primary.
-  memories: () => ({ nodes: 3, partitions: 3, clients: 24, pauseMsMax: 500, habits: [] }),
+  memories: () => ({ nodes: 3, partitions: 3, clients: 20, pauseMsMax: 600, habits: [] }),
   schedule(nodes, random, { faults } = {}) {
     const [victim, ...others] = random.shuffle(nodes) as [string, ...string[]];
-    const atMs = faultsFromMs + random.below(1_000);
-    const healAtMs = atMs + 2_000 + random.below(2_500);
+    const atMs = faultsFromMs + random.below(400);
+    const healAtMs = atMs + 2_500 + random.below(1_500);
     const kinds = faults ?? random.shuffle(otherKinds).slice(0, 3);
     // Half of the runs leave the first failover undisturbed.
     const fromMs = random.chance(0.5) ? atMs : healAtMs - 500;
@@ -67,9 +66,8 @@ export async function playLinearizable(
   nemesis.supervise();
   const facts: Record<string, number> = {};
   const count = (what: string): void => void (facts[what] = (facts[what] ?? 0) + 1);
-  const nowMs = (): number => cluster.nowMs;
-  const history = new HistoryRecorder(nowMs);
-  const contest = new Contest({ history, spaces: keysOf(partitions), nowMs, count });
+  const history = new HistoryRecorder(() => cluster.nowMs);
+  const contest = new Contest({ history, spaces: keysOf(partitions), count });
 
   if (await cluster.run(formMs, () => cluster.isReady)) {
     const formedAtMs = Math.ceil(cluster.nowMs);
@@ -78,8 +76,7 @@ export async function playLinearizable(
       for (;;) {
         await cluster.sleep(2 + random.below(pauseMsMax));
         if (cluster.nowMs >= formedAtMs + plan.quietAtMs) return;
-        const process = cluster.running.length > 0 ? random.pick(cluster.running) : undefined;
-        if (process) await contest.move(client, process.id, random, (move) => send(cluster, process, move));
+        await contest.move(client, plan.names, random, (node, move) => send(cluster, node, move));
       }
     };
     await cluster.settle(Promise.all(Array.from({ length: clients }, (_, index) => work(`client${index + 1}`))));
@@ -103,7 +100,9 @@ export async function playLinearizable(
 }
 
 /** A node that is killed never answers, so the client has a timeout of its own. */
-function send(cluster: MemoryCluster, process: EngramProcess, move: Move): Promise<Answer> {
+function send(cluster: MemoryCluster, node: string, move: Move): Promise<Answer> {
+  const process = cluster.running.find(({ id }) => id === node);
+  if (process === undefined) return cluster.sleep(100).then(() => ({ kind: 'refused', code: 'nobody-there' }));
   const answered = process
     .request(budgetMs, (operations) => perform(operations, move), { 'x-engram-consistency': move.consistency })
     .then(

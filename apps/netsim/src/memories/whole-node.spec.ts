@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { clusterPage } from '../clusters/page/page.js';
 import { clusterCommandOf, clusterPlanOf, type ClusterChoices } from '../clusters/plan.js';
 import { runCluster, type ClusterReport } from '../clusters/run-cluster.js';
+import { clusterScenarioNamed } from '../clusters/scenarios.js';
 import { storyOf } from '../clusters/story.js';
 import { memoryFlaws } from './flaws.js';
 import { memoriesLinearizable } from './linearizable.js';
@@ -56,14 +57,20 @@ test.each(memoryScenarios.filter((each) => each !== memoriesStorm && each !== me
   },
 );
 
+test.each(['1', '2'])('the history of contested ids is linearizable with seed %s', async (seed) => {
+  const { report } = await runCluster(clusterPlanOf(memoriesLinearizable, { seed }));
+  expect([violationsOf(report), report.verdict]).toEqual([[], 'passed']);
+});
+
 describe('the trial detects that', () => {
   const trialsMax = 20;
   const titled = memoryFlaws.map((flaw) => [flaw.summary[0]!.toLowerCase() + flaw.summary.slice(1, -1), flaw] as const);
 
-  test.each(titled)('%s', async (_title, { name, seed, shows, caughtBy }) => {
+  test.each(titled)('%s', async (_title, { name, scenario, seed, shows, caughtBy }) => {
     const said: string[] = [];
     for (let at = 0; at < trialsMax && !shows.test(said.join('\n')); at++) {
-      const { report } = await runCluster(storm(seed + at, { flaw: name }), { endsAt: shows });
+      const plan = clusterPlanOf(clusterScenarioNamed(scenario), { seed: String(seed + at), flaw: name });
+      const { report } = await runCluster(plan, { endsAt: shows });
       said.push(...report.checks.find(({ checker }) => checker === caughtBy)!.violations);
     }
     expect(said.join('\n')).toMatch(shows);
