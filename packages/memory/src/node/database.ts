@@ -2,7 +2,7 @@ import { renameSync } from 'node:fs';
 import { chmod, mkdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import { isDiskFull, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
+import { isDiskFull, isOutOfMemory, outOfMemory, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
 import {
   checkCopy,
@@ -361,6 +361,7 @@ export class Database {
   async #commitFailure(error: unknown, bytes: number): Promise<EngramError> {
     const cause = await underlying(error);
     const details = { directory: this.directory, code: codeOf(cause) };
+    if (isOutOfMemory(cause)) return outOfMemory(`writing the store in ${this.directory}`, cause);
     if (await this.#isFull(cause, bytes)) {
       return new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`, {
         cause,
@@ -430,6 +431,7 @@ function openFailure(error: unknown, directory: string): EngramError {
       details: { ...error.details, directory },
     });
   }
+  if (isOutOfMemory(error)) return outOfMemory(`opening the store in ${directory}`, error);
   if (damageCodes.includes(code)) {
     return new EngramError('store_damaged', `the store in ${directory} is damaged: ${messageOf(error)}`, {
       hint: rebuildHint,

@@ -1,4 +1,5 @@
 import { EngramError } from '@engram/kernel';
+import { isOutOfMemory } from '@engram/kernel/node';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr';
 import { memoryLimits, type JsonValue, type Memory } from '../core/index.js';
 
@@ -30,7 +31,7 @@ export function pack(fields: readonly unknown[], bytesBefore = 0): Buffer {
 }
 
 /**
- * Decodes one msgpack array. Every failure of the decoder becomes EngramError `store_damaged`, because only damaged
+ * Decodes one msgpack array. Every failure of the decoder, except a lack of RAM, becomes EngramError `store_damaged`, because only damaged
  * bytes can make it fail here.
  */
 export function unpackArray(bytes: Uint8Array, what: string): readonly unknown[] {
@@ -38,6 +39,7 @@ export function unpackArray(bytes: Uint8Array, what: string): readonly unknown[]
   try {
     value = packr.unpack(bytes);
   } catch (cause) {
+    if (cause instanceof RangeError && isOutOfMemory(cause)) throw cause;
     throw damaged(what, 'cannot be decoded', cause);
   }
   if (!Array.isArray(value)) throw damaged(what, 'is not a list of fields');

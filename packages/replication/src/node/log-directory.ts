@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
-import { isDiskFull } from '@engram/kernel/node';
+import { isDiskFull, isOutOfMemory, outOfMemory } from '@engram/kernel/node';
 import {
   CLEAN_SHUTDOWN_FILE,
   decodeCleanMark,
@@ -117,6 +117,7 @@ export async function attempt<Result>(doing: string, work: Promise<Result>): Pro
     return await work;
   } catch (error) {
     if (error instanceof EngramError) throw error;
+    if (isOutOfMemory(error)) throw outOfMemory(doing, error);
     const message = error instanceof Error ? error.message : String(error);
     throw new EngramError(codeFor(error), `${doing} failed: ${message}`, { cause: error });
   }
