@@ -70,6 +70,9 @@ export const measured = {
   /** RAM of a process without memories, and of a memory without its embedding, in a store of a million. */
   processBytes: 150e6,
   memoryBytes: 364,
+  /** What the index of a space takes beyond that, unless the space is small and has no vectors (`npm run bench -- ram-plan`). */
+  spaceBytes: 24_000,
+  smallSpace: { memoriesMax: 32, bytesMax: 8_192 },
   /** Size of the store and of the log ÷ size of the memories as JSON. */
   storeRatio: 1.1,
   logRatio: 1.2,
@@ -84,7 +87,7 @@ export function planCapacity(needs: Needs): Plan {
   const { copies, failures, headroom, memories } = needs;
   const vectorBytes = needs.dimensions * numberBytes;
   const storedBytes = needs.bytes * measured.storeRatio + vectorBytes;
-  const ramOfMemory = measured.memoryBytes + vectorBytes;
+  const ramOfMemory = measured.memoryBytes + vectorBytes + ramOfSpaces(needs) / Math.max(1, memories);
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];
   const cores = (needs.writes * writeMs + needs.recalls * recallMs) / 1_000;
   const free = 1 - headroom;
@@ -140,6 +143,13 @@ export function planCapacity(needs: Needs): Plan {
       ...problemsOfSize(needs, 'disk', memories * storedBytes, diskLeft),
     ],
   };
+}
+
+function ramOfSpaces({ memories, spaces, bytes, dimensions }: Needs): number {
+  const { memoriesMax, bytesMax } = measured.smallSpace;
+  const ofSpace = memories / spaces;
+  const isSmall = dimensions === 0 && ofSpace <= memoriesMax && ofSpace * bytes <= bytesMax;
+  return isSmall ? 0 : Math.min(spaces, memories) * measured.spaceBytes;
 }
 
 /** All requests of a space go to its primary, so a space that is too busy for one node needs to be split. */

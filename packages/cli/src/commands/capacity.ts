@@ -164,6 +164,9 @@ function render(plan: Plan, needs: Needs, file: string | undefined): string {
     ...(needs.failures > 0
       ? [`This is enough while ${needs.failures} of them ${needs.failures === 1 ? 'is' : 'are'} away.`]
       : []),
+    ...(needs.headroom < 0.2
+      ? ['A node refuses stores at 80% of its RAM, so leave a --headroom of at least 0.2.']
+      : []),
     ...(plan.backup_bytes > 0 ? [`Backups take ${gigabytes(plan.backup_bytes)} where they are kept.`] : []),
     ...problems.map((problem) => `problem: ${problem}`),
     from,
