@@ -237,3 +237,13 @@ test('a port that is taken is reported, and leaves nothing open', async () => {
   await expect(start('b', { listen: node.address })).rejects.toMatchObject({ code: 'address_in_use' });
   await start('b');
 });
+
+test('a node watches the RAM of its program only if it is given a limit', async () => {
+  const ofProgram = Buffer.alloc(2 ** 27, 1);
+  const [watching, other] = [await start('a', { maxRamBytes: ofProgram.length }), await start('b')];
+  await Promise.all([watching.ready(), other.ready()]);
+
+  await expect(watching.remember('too much')).rejects.toMatchObject({ code: 'capacity_exhausted' });
+  await expect(other.remember('this fits')).resolves.toMatchObject({ content: 'this fits' });
+  await expect(start('c', { maxRamBytes: ofProgram.at(-1)! })).rejects.toThrow(/maxRamBytes/);
+});
