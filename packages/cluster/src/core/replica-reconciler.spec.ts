@@ -168,10 +168,10 @@ describe('a primary that hands over', () => {
     expect(bench.tend(map)).toBeUndefined();
   });
 
-  test('ignores answers for another epoch, and gives up after half a second', () => {
+  test('ignores answers for another epoch, and gives up after two seconds', () => {
     const bench = begun(node('c'));
     expect(bench.keeper.fenced(map, 0, 3, node('a'), { epoch: 3, seq: 9 })).toBe(false);
-    bench.after(500);
+    bench.after(2_000);
     expect(bench.tend(map)).toBeUndefined();
     expect(bench.keeper.handingOver).toBe(0);
   });

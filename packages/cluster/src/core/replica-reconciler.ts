@@ -48,7 +48,11 @@ interface Handover {
   readonly answers: Map<NodeId, Position>;
 }
 
-const handoverMs = 500;
+/**
+ * Writes are held meanwhile. A handover that is given up stops them for longer than a slow one, and is begun again, so this must
+ * suffice for a busy machine.
+ */
+const handoverMs = 2_000;
 const askAgainMs = 150;
 /**
  * How long a replica that will be removed may still offer its diverged entries. They are offered at every heartbeat.
@@ -56,7 +60,7 @@ const askAgainMs = 150;
 const partingMs = 2_000;
 const confirmRetryMs = 1_500;
 /** Pause before the next automatic handover of the same partition. A partition accepts no writes during a handover. */
-const handoverPauseMs = 2_000;
+const handoverPauseMs = handoverMs + 1_500;
 /**
  * Maximum number of confirmations in flight, and of handovers in progress. A stopping node hands over everything at
  * once: with fewer map changes it is done sooner.

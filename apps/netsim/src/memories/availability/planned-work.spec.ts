@@ -22,3 +22,14 @@ test('a stopping node finishes its handover although the others are slow', async
   await reach(cluster, 'it stops', () => !stopping!.isAlive);
   expect(cluster.map!.table.map(({ primary }) => primary)).not.toContain(stopping!.id);
 });
+
+test('a drain ends although the other nodes are slow', async () => {
+  const cluster = new MemoryCluster({ seed: 1, nodes: 3, partitions: 16 });
+  await reach(cluster, 'the cluster forms', () => cluster.isReady);
+  await cluster.run(2_000);
+  const { engine, replicated } = cluster.running[0]!.node!;
+  for (const machine of cluster.machines.slice(1)) machine.diskSyncMs = 800;
+  await cluster.settle(replicated!.execute({ kind: 'drain', node: engine.nodeId }));
+  const isDrained = (): boolean => cluster.map!.table.every(({ primary }) => primary !== engine.nodeId);
+  expect(await cluster.run(8_000, isDrained)).toBe(true);
+});
