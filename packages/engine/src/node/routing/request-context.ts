@@ -143,26 +143,29 @@ export class RequestContext {
     const hasDoubts = (): boolean => doubtsOf(this.parts, terms).length > 0;
     // All attempts share one wait.
     let waitUntilMs: number | undefined;
+    const afterWaiting = async (routeReason: string | undefined): Promise<Result> => {
+      const untilMs = (waitUntilMs ??= this.#waitUntilMs(terms.budgetMs));
+      if (hasWritten && !(await this.#session.waitUntilCurrent(partition, untilMs - this.parts.router.nowMs())))
+        throw this.#session.behind(space, partition);
+      if (consistency === 'linearizable')
+        return readLinearizably(this.parts, terms, untilMs, () => given.local(undefined));
+      const staleReason = await this.#staleReasonAfterWait(terms, routeReason, untilMs);
+      return answered(staleReason, async () => given.local(staleReason));
+    };
     const ways: LocalAndRemote<Result> = {
-      local: async (routeReason) => {
-        if (!needsProof && !hasDoubts()) return answered(routeReason, async () => given.local(routeReason));
-        const untilMs = (waitUntilMs ??= this.#waitUntilMs(terms.budgetMs));
-        if (hasWritten && !(await this.#session.waitUntilCurrent(partition, untilMs - this.parts.router.nowMs())))
-          throw this.#session.behind(space, partition);
-        if (consistency === 'linearizable')
-          return readLinearizably(this.parts, terms, untilMs, () => given.local(undefined));
-        const staleReason = await this.#staleReasonAfterWait({ ...terms, consistency }, routeReason, untilMs);
-        return answered(staleReason, async () => given.local(staleReason));
-      },
+      local: (reason) =>
+        needsProof || hasDoubts() ? afterWaiting(reason) : answered(reason, async () => given.local(reason)),
       remote: (node, deadlineMs, staleReason) =>
         answered(staleReason, () => given.remote(node, deadlineMs, staleReason)),
     };
     // A request that was forwarded to this node must be answered here, so this node can only wait.
     const lags =
-      this.mayForward && (hasWritten || terms.id !== undefined)
+      this.mayForward && (hasWritten || (terms.id !== undefined && hasDoubts()))
         ? () => (hasWritten && this.#session.isBehind(partition)) || hasDoubts()
         : undefined;
-    const answer = this.run({ ...terms, consistency, lags }, this.#repairing(space, ways));
+    // Copying the terms would cost more than the rest of a default read.
+    const isPlain = lags === undefined && consistency === (terms.consistency ?? this.consistency);
+    const answer = this.run(isPlain ? terms : { ...terms, consistency, lags }, this.#repairing(space, ways));
     if (needsProof) return answer;
     return answer.catch((error: unknown) => {
       if (!this.#answersWithoutReplica(terms, error)) throw error;
@@ -177,11 +180,12 @@ export class RequestContext {
 
   /** Waits for writes that are in doubt, if the answer is to include them. Returns why the local replica may be stale then. */
   async #staleReasonAfterWait(
-    terms: Terms & { readonly consistency: Consistency },
+    terms: Terms,
     routeReason: string | undefined,
     untilMs: number,
   ): Promise<string | undefined> {
-    const { space, id, consistency } = terms;
+    const { space, id } = terms;
+    const consistency = this.consistencyFor(terms);
     const partition = this.parts.router.partitionOf(space);
     const hasWritten = this.#session.covers(partition);
     const doubts = doubtsOf(this.parts, terms);
