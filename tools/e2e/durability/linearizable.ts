@@ -119,12 +119,16 @@ async function drill(): Promise<boolean> {
     ...['--rate', values.rate, '--clients', '48', '--seed', values.seed, '--out', join(directory, 'history.jsonl')],
   ];
   let hasPassed: boolean | undefined;
-  const recording = new Promise<string>((done) =>
-    execFile(command, rest, { timeout: forMs + 120_000 }, (error, stdout, stderr) => {
+  let hasBegun = false;
+  const recording = new Promise<string>((done) => {
+    const recorder = execFile(command, rest, { timeout: forMs + 120_000 }, (error, stdout, stderr) => {
       hasPassed = error === null;
       done(`${stdout}${stderr}`);
-    }),
-  );
+    });
+    recorder.stdout?.once('data', () => (hasBegun = true));
+  });
+  // The recorder refuses to begin while a server is away.
+  while (!hasBegun && hasPassed === undefined) await pause(100);
   const caused = new Map<string, number>();
   const untilMs = performance.now() + forMs - 5_000;
   for (await pause(5_000); performance.now() < untilMs && hasPassed === undefined; await pause(random.below(3_000))) {

@@ -68,6 +68,7 @@ export async function record(cli: Cli, urls: readonly string[], options: RecordO
 }
 
 async function recordContest(cli: Cli, options: WorkloadOptions & RecordOptions): Promise<number> {
+  print(cli.stdout, `Recording for ${options.forMs / 1_000} s.`);
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, stop);
