@@ -59,7 +59,7 @@ export async function measureSpaces(world: BenchContext): Promise<Figure> {
       unit: 'ms',
     },
     notes: [
-      `Needs Linux. RAM is resident memory without mapped files, with the garbage that was not collected yet. A turn is CPU time of the main thread, the median of ${ROUNDS} requests.`,
+      `Needs Linux. RAM is resident memory without mapped files. V8 lets garbage grow to several times the live heap. A turn is CPU time of the main thread, the median of ${ROUNDS} requests.`,
     ],
   };
 }
@@ -82,6 +82,12 @@ export async function costsOf(world: BenchContext, spaces: number): Promise<Cost
   const noteResident = async (label: string): Promise<void> => {
     await pause(2_000);
     costs.resident.set(label, residentBytes(node.pid).anonymous!);
+  };
+  const noteCollected = async (label: string): Promise<void> => {
+    await noteResident(label);
+    process.kill(node.pid, 'SIGWINCH');
+    while (!node.output().includes('collected\n')) await pause(20);
+    await noteResident(`${label}, without garbage`);
   };
   const ask = async (path: string, body?: Buffer): Promise<void> => {
     const posted = body && { method: 'POST', headers: { 'content-type': 'application/json' }, body };
@@ -117,7 +123,7 @@ export async function costsOf(world: BenchContext, spaces: number): Promise<Cost
     await longestTurn(node);
     await timed(label, ROUNDS, async (at) => turns.push(await ask(pathOf(at)).then(() => longestTurn(node))));
     costs.turnMs.set(label, median(turns));
-    if (pathOf === ofAll) await noteResident('after recalls of all');
+    if (pathOf === ofAll) await noteCollected('after recalls of all');
   }
 
   await node.kill('SIGTERM');
@@ -125,7 +131,7 @@ export async function costsOf(world: BenchContext, spaces: number): Promise<Cost
   costs.cpuMs.set('start', usedMs());
   await noteResident('after a restart');
   await ask(ofAll(0));
-  await noteResident('after a restart and a recall of all');
+  await noteCollected('after a restart and a recall of all');
   await node.kill('SIGTERM');
   return costs;
 }
