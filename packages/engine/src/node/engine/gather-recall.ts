@@ -146,10 +146,13 @@ export async function gatherRecall(
     store.indexes?.has(space) === false ? notInRam : `not asked within ${timeoutMs} ms`,
   );
   const reason = [...new Set(reasons)].join(', or ');
+  const latePartitions = new Set<number>();
+  if (missed.length > namedMissedMax)
+    await eachInTurns(missed, pace, (space) => latePartitions.add(partitionOf(space)));
   const late: MissingPart[] =
     missed.length <= namedMissedMax
       ? missed.map((space) => ({ space, partition: partitionOf(space), reason }))
-      : [...new Set(missed.map(partitionOf))].map((partition) => ({ partition, reason }));
+      : [...latePartitions].map((partition) => ({ partition, reason }));
   return {
     memories,
     confidence: confidence * (1 - penalty),

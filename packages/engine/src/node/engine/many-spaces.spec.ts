@@ -68,7 +68,13 @@ test('a recall that misses very many spaces names their partitions', async () =>
 test('a round of expiry takes turns with other work', async () => {
   const [most] = await busiestTurn((note) => {
     const leads = (): boolean => (note(), true);
-    return new Expiry({ store, leads, forget: async () => {}, wallClockMs: () => 1, clock: backgroundClock }).round();
+    return new Expiry({
+      store,
+      leads,
+      forget: async () => {},
+      believedMs: async () => 1,
+      clock: backgroundClock,
+    }).round();
   });
   expect(most).toBeLessThanOrEqual(partsPerTurn);
 });
