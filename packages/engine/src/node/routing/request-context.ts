@@ -49,8 +49,11 @@ export type LocalEngine = Pick<
 > &
   Partial<Pick<Engine, 'erasure'>> &
   Partial<Pick<Engine, 'catalog' | 'unconfirmed' | 'mayWrite'>> & {
-    /** Repeats a read that has met a damaged memory, once that is repaired. */
-    readonly repairs?: { whole<Result>(space: SpaceId, read: () => Result | Promise<Result>): Promise<Result> };
+    /** Absent for an engine that repairs nothing. */
+    readonly repairs?: {
+      /** Runs a read, and again if it has met a damaged memory that could be repaired. */
+      whole<Result>(space: SpaceId, read: () => Result | Promise<Result>): Promise<Result>;
+    };
   };
 
 export interface OperationsParts {
