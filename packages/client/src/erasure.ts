@@ -48,7 +48,9 @@ export async function forgetMatching(
   refuseUnknown('forgetMatching', { ...unknown, ...others });
   // JSON would leave it out, and the rest of the filter would match the memories of others.
   const [unset] =
-    [...Object.entries(filter), ...Object.entries(metadata ?? {})].find(([, value]) => value == null) ?? [];
+    [...Object.entries(filter), ...Object.entries(metadata ?? {})].find(
+      ([, value]) => value === undefined || value === null,
+    ) ?? [];
   if (unset !== undefined)
     throw new EngramError('invalid_argument', `${unset} of the filter has no value`, {
       hint: 'Give it one, or leave it out.',

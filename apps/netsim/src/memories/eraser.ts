@@ -35,7 +35,8 @@ export class Eraser {
       while (!isOver()) {
         if (random.chance(0.6))
           await this.#ask((operations) => operations.setSpacePolicy(space, { partitionPolicy: 'available' }));
-        await Promise.all(Array.from({ length: 8 }, (_, at) => this.#store(space, `m${at}` as MemoryId)));
+        await Promise.all(Array.from({ length: 8 }, (_, at) => this.#store(space, at)));
+        await this.#checkList(space);
         if (random.chance(0.4)) await this.#forgetTag(space, isOver);
         if (!isOver()) await this.#delete(space);
       }
@@ -58,9 +59,11 @@ export class Eraser {
     );
   }
 
-  async #store(space: SpaceId, id: MemoryId): Promise<void> {
+  async #store(space: SpaceId, place: number): Promise<void> {
     const random = this.#random;
     await this.#options.cluster.sleep(1 + random.below(600));
+    // Under an id that is in use again, what comes back would only become a conflict.
+    const id = (place % 2 === 0 ? `m${place}` : `once${this.#attempts}`) as MemoryId;
     const draft = { space, id, content: `tenant text ${++this.#attempts}`, tags: [random.pick(['ada', 'bob'])] };
     const options = random.pick([{}, {}, { ack: 'local' }, { ack: 'quorum' }] as const);
     const stored = await this.#ask((operations) => operations.store(draft, options));
@@ -69,6 +72,17 @@ export class Eraser {
     const tag = draft.tags[0]!;
     const fate = tag === 'ada' && this.#lateForgets.has(space) ? 'unknown' : 'stays';
     this.#written.push({ space, id, content: draft.content, tag, isOnQuorum, fate });
+  }
+
+  /** The next deletion would hide what has come back. */
+  async #checkList(space: SpaceId): Promise<void> {
+    const erased = new Set(this.#written.flatMap(({ fate, content }) => (fate === 'gone' ? [content] : [])));
+    const page = await this.#ask(async (operations) =>
+      operations.list(space, { limit: 1_000, consistency: 'linearizable' }),
+    );
+    for (const { id, content } of typeof page === 'string' ? [] : page.memories)
+      if (erased.has(content))
+        this.#options.violation('erased-is-gone', `"${content}" was erased, and is back as ${space}/${id}`);
   }
 
   /** Holds for what a quorum had. The rest may be on a node that is away. */
