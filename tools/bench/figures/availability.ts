@@ -57,8 +57,9 @@ export async function measureHalfLost(world: BenchContext): Promise<Figure> {
     const [first] = cluster.nodes as [DrillNode];
     await rebalance(cluster);
     for (const space of SPACES) {
-      const { status } = await send(first, 'PUT', `/api/v1/spaces/${space}`, { partition_policy: 'available' });
-      if (status >= 300) throw new Error(`the policy of ${space} was answered with ${status}`);
+      await within(LIMIT_MS, `${space} has no policy`, async () => {
+        return (await send(first, 'PUT', `/api/v1/spaces/${space}`, { partition_policy: 'available' })).status === 200;
+      });
     }
     const series = (label: string): Writes => new Writes(cluster, label);
     const [before, outage, after] = [series('calm, before'), series('3 of 6 killed'), series('calm, after')];
