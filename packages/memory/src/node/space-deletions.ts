@@ -11,6 +11,7 @@ export interface SpaceDeletion {
 
 /** The spaces that were ever deleted, whether or not their names are in use again. */
 export interface DeletedSpaces {
+  /** Undefined for a space that was never deleted. */
   get(space: SpaceId): SpaceDeletion | undefined;
   /** Those of a partition, in no particular order. */
   spacesOf(partition: number): SpaceId[];
