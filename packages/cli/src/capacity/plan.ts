@@ -71,9 +71,7 @@ export const measured = {
   processBytes: 150e6,
   memoryBytes: 364,
   /** What the index of a space takes beyond that, unless the space is small and has no vectors (`npm run bench -- ram-plan`). */
-  spaceBytes: 24_000,
-  /** Its vocabulary ÷ the square root of its bytes, as Heaps' law has it. Fitted to spaces of 50 memories. */
-  vocabularyFactor: 470,
+  space: { perByte: 5.5, perRootOfBytes: 670 },
   smallSpace: { memoriesMax: 32, bytesMax: 8_192 },
   /** Size of the store and of the log ÷ size of the memories as JSON. */
   storeRatio: 1.1,
@@ -151,8 +149,10 @@ function ramOfSpaces({ memories, spaces, bytes, dimensions }: Needs): number {
   const { memoriesMax, bytesMax } = measured.smallSpace;
   const ofSpace = memories / spaces;
   const isSmall = dimensions === 0 && ofSpace <= memoriesMax && ofSpace * bytes <= bytesMax;
-  const vocabulary = measured.vocabularyFactor * Math.sqrt(ofSpace * bytes);
-  return isSmall ? 0 : Math.min(spaces, memories) * (measured.spaceBytes + vocabulary);
+  // At first most words are new to a space. Later its vocabulary grows with the root of its size (Heaps' law).
+  const { perByte, perRootOfBytes } = measured.space;
+  const vocabulary = Math.min(perByte * ofSpace * bytes, perRootOfBytes * Math.sqrt(ofSpace * bytes));
+  return isSmall ? 0 : spaces * vocabulary;
 }
 
 /** All requests of a space go to its primary, so a space that is too busy for one node needs to be split. */

@@ -84,7 +84,7 @@ test('the limit that asks for the most nodes binds', async () => {
 
 test('a planned node has room for its part while the others that may fail are away', async () => {
   const { nodes, node } = await plan('--memories', '100M', '--spaces', '10k', '--headroom', '0.5', '--ram', '8GiB');
-  const ofSpace = measured.spaceBytes + measured.vocabularyFactor * Math.sqrt(10e3 * 300);
+  const ofSpace = measured.space.perRootOfBytes * Math.sqrt(10e3 * 300);
   const ofOthers = (3 * (100e6 * measured.memoryBytes + 10e3 * ofSpace)) / (nodes - 1) + measured.processBytes;
   expect(node.ram_bytes * 0.5).toBeCloseTo(ofOthers, -1);
   expect(node.ram_bytes).toBeLessThanOrEqual(8 * 2 ** 30);
