@@ -86,7 +86,7 @@ export function publishOpenApi(server: HttpServer, version: string): void {
           schema: {
             operationId,
             tags: ['System'],
-            summary: 'This document',
+            summary: 'Get this OpenAPI document',
             response: { 200: { type: 'object', description: 'An OpenAPI 3.1 document.', additionalProperties: true } },
           },
         },

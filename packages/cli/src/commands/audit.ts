@@ -10,7 +10,7 @@ interface ListOptions extends RemoteOptions {
 }
 
 export function auditCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
-  const audit = program.command('audit').description('show who administered a node, and who was refused');
+  const audit = program.command('audit').description('show administrative actions and refused requests');
   withRemoteOptions(defaultCommand(audit, 'list'))
     .description('list the latest entries of the audit log of a node; exits 1 if the log was changed')
     .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
@@ -22,7 +22,7 @@ export function auditCommand(program: Command, cli: Cli, exit: (code: number) =>
       }),
     );
   withRemoteOptions(audit.command('verify'))
-    .description('check that nobody changed the audit log of a node; exits 1 otherwise')
+    .description('verify the integrity of the audit log of a node; exits 1 if it was changed')
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => {
         const found = await client.audit(1);
@@ -33,7 +33,7 @@ export function auditCommand(program: Command, cli: Cli, exit: (code: number) =>
       }),
     );
   withRemoteOptions(audit.command('accept'))
-    .description('take the audit log of a node for whole from now on, after you have looked at what was wrong')
+    .description('accept the audit log of a node as it is, after you have investigated a failed check')
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => {
         await client.acceptAudit();

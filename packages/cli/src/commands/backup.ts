@@ -42,23 +42,23 @@ interface PruneOptions extends RemoteOptions {
 }
 
 export function backupCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
-  const backup = program.command('backup').description('back the whole cluster up, and look after the backups');
+  const backup = program.command('backup').description('create and manage backups of the cluster');
   withRemoteOptions(backup.command('create'))
-    .description('write a backup of the whole cluster to backup.directory of the node that is asked')
+    .description('back up the cluster to backup.directory of the contacted node')
     .option('-d, --description <text>', 'what the backup is for')
     .option('--no-wait', 'return at once; `engram backup status` shows how far it is')
     .action((options: CreateOptions) => withClient(cli, options, (client) => create(cli, client, options)));
   withRemoteOptions(backup.command('list'))
-    .description('list the backups on the node that is asked, the newest first')
+    .description('list the backups on the contacted node, newest first')
     .action((options: RemoteOptions) => withClient(cli, options, (client) => list(cli, client, options)));
   withRemoteOptions(backup.command('status'))
-    .description('show how a backup is; exits 0 complete, 3 running, 1 failed or interrupted')
+    .description('show the state of a backup; exits 0 complete, 3 running, 1 failed or interrupted')
     .argument('[id]', 'the backup (default: the latest)')
     .action((id: string | undefined, options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await status(cli, client, id, options))),
     );
   withRemoteOptions(backup.command('verify'))
-    .description('read everything in a backup and check it; finds a flipped bit in any file')
+    .description('verify the checksums of all files of a backup')
     .argument('[id]', 'a backup on the node that is asked (default: the latest complete one)')
     .option(
       '--from <place>',
@@ -84,9 +84,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
     );
   backup
     .command('sync')
-    .description(
-      'copy all backups and the archive of the log from a directory to another place, as far as they lack there',
-    )
+    .description('copy missing backups and log archives from a directory to another location')
     .requiredOption('--from <directory>', 'backup.directory of a node, on this machine')
     .requiredOption('--destination <place>', 'a directory, or s3://bucket/prefix')
     .option('--key-file <file>', 'encrypt the copies with this key: 32 bytes in Base64')
@@ -108,7 +106,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
       return withFiles(cli, id, options, (files) => drill(cli, files, options));
     });
   withRemoteOptions(backup.command('prune'))
-    .description('remove old backups, and those that were interrupted, from the node that is asked')
+    .description('remove old and interrupted backups from the contacted node')
     .addOption(new Option('--keep <count>', 'keep the newest complete ones').argParser(readCount).makeOptionMandatory())
     .addOption(
       new Option('--older-than <duration>', 'of the others, remove only those older than this, such as 30d').argParser(

@@ -35,11 +35,11 @@ const lateMs = 20;
 
 export function benchCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('bench'))
-    .description('store and recall at a fixed rate, and say how long the answers took; exits 3 if some were refused')
+    .description('store and recall at a fixed rate, and report the latency; exits 3 if requests were refused')
     .option('--rate <count>', 'requests per second', readCount, 200)
     .addOption(withDefault('--duration <duration>', 'how long, such as 30s', readLength, '10s'))
     .option('--recalls <share>', 'share of recalls, from 0 to 1; the others are stores', readFraction, 0.5)
-    .option('--connections <count>', 'the most connections to a node', readCount, 64)
+    .option('--connections <count>', 'maximum connections per node', readCount, 64)
     .option('--space <space>', 'space for the memories', 'engram-bench')
     .option('--every-node', 'send to all nodes that are alive in turn, not only to one')
     .option('--keep', 'keep the memories; otherwise they are forgotten at the end')

@@ -23,10 +23,10 @@ interface RenewOptions {
 const daysDefault = 365;
 
 export function certsCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
-  const certs = program.command('certs').description('make, renew, revoke and check the certificates of a cluster');
+  const certs = program.command('certs').description('create, renew, revoke and check the certificates of a cluster');
   certs
     .command('create')
-    .description('make an authority, unless there is one, and a certificate and a key for each node')
+    .description('create a CA if there is none, and a certificate and key for each node')
     .requiredOption('-o, --out <dir>', 'directory for the files; keep it away from the nodes')
     .requiredOption(
       '-n, --node <id=names>',
@@ -89,7 +89,7 @@ export function certsCommand(program: Command, cli: Cli, exit: (code: number) =>
     });
   certs
     .command('show')
-    .description('print whose certificates they are, when they expire, and what is wrong with them')
+    .description('print the subjects, expiry and problems of certificates')
     .argument('<path>', 'file, or directory with .crt and .pem files')
     .option('--json', 'print JSON for scripts')
     .addHelpText('after', '\nExit codes: 0 all are fine; 3 one has a problem.')

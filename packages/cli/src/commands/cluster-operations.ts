@@ -39,14 +39,14 @@ export function clusterOperations(cluster: Command, cli: Cli, exit: (code: numbe
       .action((node: string, options: WaitOptions & { readonly force?: boolean }) =>
         withClient(cli, options, async (client) => exit(await operateOnNode(cli, client, name, node, options))),
       );
-  nodeVerb('drain', 'move primaries away from a node, for an upgrade; its copies stay');
-  nodeVerb('undrain', 'take a drain back, or a decommission that is not done yet');
-  nodeVerb('decommission', 'move everything away from a node, then take it out of the cluster for good').option(
+  nodeVerb('drain', 'move primaries away from a node, such as for an upgrade; its replicas stay');
+  nodeVerb('undrain', 'cancel a drain or an unfinished decommission');
+  nodeVerb('decommission', 'move all replicas away from a node, then remove it from the cluster').option(
     '--force',
     'also when fewer nodes are left than there should be copies',
   );
   waiting(cluster.command('rebalance'))
-    .description('move copies and primaries to where they belong now, instead of when it has been calm for a while')
+    .description('rebalance replicas and primaries now, without waiting for the automatic round')
     .addOption(new Option('--dry-run', 'print what would be moved').conflicts(['status', 'pause', 'resume', 'wait']))
     .addOption(new Option('--status', 'print how far it is').conflicts(['pause', 'resume', 'wait']))
     .addOption(new Option('--pause', 'send no copy on its way any more').conflicts(['resume', 'wait']))
@@ -57,7 +57,7 @@ export function clusterOperations(cluster: Command, cli: Cli, exit: (code: numbe
   withRemoteOptions(cluster.command('promote'))
     .argument('<space>', 'a memory space')
     .argument('[node]', 'the replica to lead; without it the one that has come furthest')
-    .description('let another copy lead a space')
+    .description('promote another replica of a space to primary')
     .action((space: string, node: string | undefined, options: RemoteOptions) =>
       withClient(cli, options, (client) => promote(cli, client, space, node, options)),
     );

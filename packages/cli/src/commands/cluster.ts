@@ -13,17 +13,15 @@ import { healthWord, oneLine, renderTable } from './tables.js';
 const formingMs = 30_000;
 
 export function clusterCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
-  const cluster = program.command('cluster').description('form a cluster, see how it is, and change it');
+  const cluster = program.command('cluster').description('form, inspect and change a cluster');
   withRemoteOptions(cluster.command('init'))
-    .description(
-      'form a cluster with this node as its first, once, on one node; returns when it takes writes, and exits 4 when it does not within 30 s',
-    )
+    .description('form a cluster; run it once, on one node; exits 4 if the cluster takes no writes within 30 s')
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await initialize(cli, client, options))),
     );
   withRemoteOptions(cluster.command('health'))
     .description(
-      'show how the cluster is as a node sees it, and where it looks for peers; exits 0 healthy, 1 unreachable, 3 degraded or critical, 4 no quorum',
+      'show cluster health and discovery, as one node sees them; exits 0 healthy, 1 unreachable, 3 degraded or critical, 4 no quorum',
     )
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await health(cli, client, options))),

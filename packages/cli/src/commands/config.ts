@@ -6,7 +6,7 @@ import { withStartFlags } from './start-flags.js';
 export function configCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const config = program.command('config').description('check the configuration, or print its reference');
   withStartFlags(config.command('check'))
-    .description('print every value, where it comes from, and what is odd about it; takes the flags of `start`')
+    .description('print every value with its source and any warnings; takes the flags of `start`')
     .option('--json', 'print JSON for scripts')
     .addHelpText(
       'after',

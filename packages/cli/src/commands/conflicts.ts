@@ -22,7 +22,7 @@ interface ResolveOptions extends ConflictOptions {
 export function conflictsCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const conflicts = program
     .command('conflicts')
-    .description('resolve ids under which nodes that did not see each other stored different memories');
+    .description('resolve ids that received different memories during a network partition');
   const space = ['-s, --space <space>', 'where the memories are (default: default)'] as const;
   withRemoteOptions(defaultCommand(conflicts, 'list'))
     .description('list the ids; exits 3 if a node did not answer')
@@ -52,7 +52,7 @@ export function conflictsCommand(program: Command, cli: Cli, exit: (code: number
       withClient(cli, options, (client) => resolveConflicts(cli, client, id, options)),
     );
   withRemoteOptions(conflicts.command('undo'))
-    .description('take the decision about a conflict back; memories that it added are forgotten')
+    .description('undo the resolution of a conflict; memories that it added are forgotten')
     .argument('<id>', 'which conflict')
     .option(...space)
     .action((id: string, options: ConflictOptions) =>

@@ -53,9 +53,7 @@ interface Diagnostics {
 
 export function diagnosticsCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('diagnostics'))
-    .description(
-      'write to one file what all nodes say about themselves, for whoever looks for a fault; no memories, keys or names of spaces are in it',
-    )
+    .description('write a diagnostic report of all nodes to one file; it contains no memories, keys or space names')
     .option('-o, --output <file>', 'new file to write (default: engram-diagnostics-TIME.json in this directory)')
     .action((options: DiagnosticsOptions) =>
       withClient(cli, options, async (client) => exit(await diagnostics(cli, client, options))),

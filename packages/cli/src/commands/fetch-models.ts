@@ -10,7 +10,7 @@ interface FetchModelsOptions extends ModelNames {
 
 export function fetchModelsCommand(program: Command, cli: Cli): void {
   withModelOptions(program.command('fetch-models'))
-    .description('fetch local models into a data directory and try them, so that its node need not wait for them')
+    .description('download and test local models, so that the node need not wait for them')
     .requiredOption('--data-dir <dir>', 'data directory of the node; it may be running')
     .action((options: FetchModelsOptions) => fetchModels(cli, options));
 }

@@ -21,9 +21,9 @@ interface RotateOptions extends RemoteOptions {
 }
 
 export function keysCommand(program: Command, cli: Cli): void {
-  const keys = program.command('keys').description('say who may do what: create, list, rotate and revoke keys');
+  const keys = program.command('keys').description('create, list, rotate and revoke API keys');
   withRemoteOptions(keys.command('create'))
-    .description('create a key and print it, once: nobody can see it again')
+    .description('create a key and print its secret, which cannot be shown again')
     .requiredOption('--name <name>', 'what people call it')
     .addOption(
       new Option('--role <role>', `what it may do: ${roleNames.join(', ')}; may be repeated`)
@@ -54,7 +54,7 @@ export function keysCommand(program: Command, cli: Cli): void {
       }),
     );
   withRemoteOptions(keys.command('rotate'))
-    .description('give a key a new secret, and print it; the old one stays valid for a while')
+    .description('print a new secret for a key; the old one stays valid for a grace period')
     .argument('<id>', 'which key')
     .option('-o, --output <file>', 'write the key to a file that only you can read, instead of printing it')
     .option('--overlap <duration>', 'how long the old secret stays valid, 0s to end it now (default: 24h)')
@@ -68,7 +68,7 @@ export function keysCommand(program: Command, cli: Cli): void {
       }),
     );
   withRemoteOptions(keys.command('revoke'))
-    .description('end keys at once')
+    .description('revoke keys immediately')
     .argument('<id...>', 'which keys')
     .action((ids: readonly string[], options: RemoteOptions) =>
       withClient(cli, options, async (client) => {

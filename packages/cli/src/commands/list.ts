@@ -18,7 +18,7 @@ export function listCommand(program: Command, cli: Cli, exit: (code: number) => 
     .option('-s, --space <space>', 'which space (default: default)')
     .option('-t, --tag <tag>', 'only memories with this tag', readOnlyTag)
     .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
-    .option('--cursor <cursor>', 'where the page before ended')
+    .option('--cursor <cursor>', 'cursor of the previous page')
     .action((options: ListOptions) =>
       withClient(cli, options, async (client) => exit(await list(cli, client, options))),
     );

@@ -9,7 +9,7 @@ const startMs = 30_000;
 export function pageCommand(program: Command, cli: Cli): void {
   program
     .command('page')
-    .description('look at the memories of your agents in a browser')
+    .description('browse the memories of your agents')
     .option('--data-dir <dir>', 'whose memories to show (default: where programs of this user keep their data)')
     .addHelpText(
       'after',

@@ -25,7 +25,7 @@ export function recallCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('-t, --tag <tag>', 'only memories with this tag; may be repeated', collect)
     .option('--superseded', 'also find memories that newer ones supersede')
     .option('-n, --limit <count>', 'at most this many (default: 10)', readCount)
-    .option('--min-confidence <fraction>', 'leave out what is less sure, 0 to 1', readFraction)
+    .option('--min-confidence <fraction>', 'minimum confidence, 0 to 1', readFraction)
     .option('--explain', 'show what each score is made of')
     .option('--patterns', 'add topics that several hits belong to, with some of their other memories')
     .action((cue: string, options: RecallOptions) =>

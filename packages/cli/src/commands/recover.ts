@@ -21,7 +21,7 @@ interface ApplyOptions {
 export function recoverCommand(cluster: Command, cli: Cli, exit: (code: number) => void): void {
   const recover = cluster
     .command('recover')
-    .description('make a cluster of the nodes that are left, when most voters are gone for good');
+    .description('form a cluster from the surviving nodes after a majority of voters is permanently lost');
   recover
     .command('survey')
     .description('write down what a stopped node has; changes nothing')

@@ -9,14 +9,14 @@ import { oneLine, renderTable } from './tables.js';
 export function splitCommands(cluster: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(cluster.command('partition'))
     .description(
-      'show whether the network is split, as a node sees it, and what happens to writes there; exits 0 when all is well, 3 when nodes are not heard from, minority mode is on or etcd makes no changes, 4 without a majority or etcd',
+      'show network partitions and their effect on writes, as one node sees them; exits 0 if there is none, 3 if nodes are unreachable, minority mode is on or etcd refuses changes, 4 without a majority or etcd',
     )
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await showPartition(cli, client, options))),
     );
   withRemoteOptions(cluster.command('minority-mode'))
     .addArgument(new Argument('<on|off>', 'whether the node is to take no writes itself').choices(['on', 'off']))
-    .description('let one node take no writes itself until you end that, also while it is cut off; reads go on')
+    .description('stop one node from leading partitions, even while it is cut off; it still serves reads')
     .action((word: 'on' | 'off', options: RemoteOptions) =>
       withClient(cli, options, (client) => setMinorityMode(cli, client, word === 'on', options)),
     );

@@ -15,9 +15,7 @@ const watchEveryMs = 2_000;
 
 export function statusCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('status'))
-    .description(
-      'show how the node is and how many others it sees; exits 0 healthy, 1 failed or unreachable, 3 degraded, 4 no quorum',
-    )
+    .description('show node health and peer counts; exits 0 healthy, 1 failed or unreachable, 3 degraded, 4 no quorum')
     .option('--watch', `ask again every ${watchEveryMs / 1_000} s until interrupted`)
     .action((options: StatusOptions) =>
       withClient(cli, options, async (client) => exit(await status(cli, client, options))),

@@ -26,14 +26,14 @@ const stdinBytesMax = 2 * 1_048_576;
 
 export function storeCommand(program: Command, cli: Cli): void {
   withRemoteOptions(program.command('store'))
-    .description('store a memory; answers when it is durable')
+    .description('store a memory; returns once it is durable')
     .argument('<content>', 'what to remember; - reads it from standard input')
     .option('-s, --space <space>', 'where it belongs (default: default)')
     .option('-t, --tag <tag>', 'label to filter by; may be repeated', collect)
     .option('--when <time>', 'when it happened: 2026-05-01 (UTC), or RFC 3339 (default: now)', dateAsTimestamp)
     .option('--confidence <fraction>', 'how sure you are, 0 to 1 (default: 0.7)', readFraction)
     .option('--id <id>', 'its id (default: the server makes one)')
-    .option('--metadata <json>', 'a JSON object that is carried along')
+    .option('--metadata <json>', 'a JSON object stored with the memory')
     .option('--supersedes <id>', 'an earlier memory that this one replaces in recalls')
     .option('--expires-at <time>', 'when it is forgotten for good: 2027-05-01 (UTC), or RFC 3339', dateAsTimestamp)
     .option('--idempotency-key <key>', 'repeating the command with the same key stores once')

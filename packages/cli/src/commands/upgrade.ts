@@ -22,7 +22,7 @@ export interface UpgradeCheck {
 export function upgradeCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const upgrade = program.command('upgrade').description('prepare an upgrade of a cluster, and finish it');
   withRemoteOptions(upgrade.command('check'))
-    .description('say whether the nodes can be upgraded now, one after the other; exits 3 if not')
+    .description('check whether the cluster is ready for a rolling upgrade; exits 3 if not')
     .addOption(new Option('--to <version>', 'the version to upgrade to, such as 0.2.0').makeOptionMandatory())
     .action((options: CheckOptions) =>
       withClient(cli, options, async (client) => {

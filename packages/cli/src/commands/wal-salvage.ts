@@ -16,11 +16,9 @@ interface SalvageCommandOptions {
 export function walSalvageCommand(program: Command, cli: Cli): void {
   program
     .command('wal-salvage')
-    .description(
-      'keep what can be read of a damaged write-ahead log; moves the damaged files aside and deletes nothing',
-    )
+    .description('salvage the readable part of a damaged write-ahead log; damaged files are moved aside, not deleted')
     .requiredOption('-d, --data-dir <dir>', 'data directory of the node, which must be stopped')
-    .option('--dry-run', 'say what would be done, and change nothing')
+    .option('--dry-run', 'print the plan without changing anything')
     .option('--force', 'also for a node of a cluster, whose other nodes have its data')
     .option('--json', 'print JSON for scripts')
     .action((options: SalvageCommandOptions) => salvage(cli, options));

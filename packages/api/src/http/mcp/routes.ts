@@ -57,7 +57,7 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
       schema: {
         operationId: 'mcp',
         tags: ['Memory'],
-        summary: 'Tools for agents',
+        summary: 'Call the MCP tools for agents',
         description:
           'The Model Context Protocol over Streamable HTTP, without sessions. A key of the node is sent as a bearer token; it decides which spaces the tools can use. Batches of messages are refused.',
         headers: Type.Object(SpaceHeader),

@@ -120,17 +120,17 @@ function nodeOperations(server: HttpServer, context: RouteContext): void {
   };
   verb(
     'drain',
-    'Move primaries away from a node',
+    'Drain a node of its primaries',
     'Its copies stay. For an upgrade, or a look at the machine; it lasts over restarts, until the node is undrained.',
     (node) => ({ kind: 'drain', node }),
   );
-  verb('undrain', 'Take a drain back', 'Also a decommission, while the node is in the roster.', (node) => ({
+  verb('undrain', 'Cancel a drain', 'Also a decommission, while the node is in the roster.', (node) => ({
     kind: 'undrain',
     node,
   }));
   verb(
     'decommission',
-    'Take a node out of the cluster for good',
+    'Decommission a node',
     'What it holds moves to the others first. Refused when too few nodes would be left for the copies that are wanted.',
     (node, force) => ({ kind: 'decommission', node, force }),
   );
@@ -144,7 +144,7 @@ function nodeOperations(server: HttpServer, context: RouteContext): void {
           schema: {
             operationId,
             tags,
-            summary: `How far a ${name} is`,
+            summary: `Get the progress of a ${name}`,
             params: NodeParams,
             response: { 200: ref(schemas.NodeDuties) },
           },
@@ -282,7 +282,7 @@ function moveOperations(server: HttpServer, context: RouteContext): void {
           schema: {
             operationId,
             tags,
-            summary: name === 'pause' ? 'Send no copy on its way any more' : 'Let moves go on',
+            summary: name === 'pause' ? 'Pause replica moves' : 'Resume replica moves',
             description: `For the whole cluster, over restarts. What is under way arrives; draining goes on, decommissioning waits. ${anyNode}`,
             response: { 202: ref(schemas.MovesPaused) },
           },

@@ -30,7 +30,7 @@ export function routes(server: HttpServer, { engine, memoryFor, membership, plac
       server.get(url, { schema: { operationId: id, tags, summary, response: { 200: schema } } }, answer as never);
     }
   };
-  get('spaces', 'clusterSpaces', 'Where the spaces live', ref(schemas.PlacedSpaces), async (request, reply) => {
+  get('spaces', 'clusterSpaces', 'List the placement of spaces', ref(schemas.PlacedSpaces), async (request, reply) => {
     const list = await memoryFor(request).listSpaces({});
     return spacesAnswer(
       reply,
@@ -39,20 +39,20 @@ export function routes(server: HttpServer, { engine, memoryFor, membership, plac
       missingFields(list),
     );
   });
-  get('partitions', 'clusterPartitions', 'Where every partition lives', ref(schemas.Partitions), () =>
+  get('partitions', 'clusterPartitions', 'List the placement of partitions', ref(schemas.Partitions), () =>
     (placement.map()?.table ?? []).map(partitionFields),
   );
-  get('balance', 'clusterBalance', 'How evenly copies are spread', ref(schemas.Balance), () =>
+  get('balance', 'clusterBalance', 'Get the balance of replicas', ref(schemas.Balance), () =>
     balanceFields(placement, engine.nodeId),
   );
   get(
     'replication/status',
     'replicationStatus',
-    'How replication is, as this node sees it',
+    'Get the replication status, as this node sees it',
     ref(schemas.ReplicationStatus),
     () => replicationFields(placement, membership.mode === 'single'),
   );
-  get('replication/lag', 'replicationLag', 'How far other nodes are behind this one', ref(schemas.ReplicationLag), () =>
+  get('replication/lag', 'replicationLag', 'Get the replication lag of other nodes', ref(schemas.ReplicationLag), () =>
     lagFields(placement),
   );
 }

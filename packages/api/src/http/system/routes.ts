@@ -97,7 +97,7 @@ export function routes(
       schema: {
         operationId: 'systemStatus',
         tags,
-        summary: 'What `engram status` shows',
+        summary: 'Get the node status',
         response: { 200: ref(schemas.SystemStatus) },
       },
     },
@@ -114,7 +114,7 @@ export function routes(
       schema: {
         operationId: 'metrics',
         tags,
-        summary: 'Metrics in the Prometheus text format',
+        summary: 'Get metrics in the Prometheus text format',
         response: {
           200: {
             description: 'The metrics; docs/metrics.md explains each.',
