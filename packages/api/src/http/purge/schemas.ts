@@ -32,7 +32,7 @@ export const Purge = Type.Object(
       }),
     ),
   },
-  { $id: 'Purge', description: 'How far a purge is.' },
+  { $id: 'Purge', description: 'The progress of a purge.' },
 );
 
 export const purgeSchemas = [PurgeRequest, Purge] as const;
