@@ -166,3 +166,24 @@ test('a shorter time to live counts at once', async () => {
   lifetimes.set(notes, 50);
   expect(await expiry.round()).toBe(1);
 });
+
+test('a round spares the ids of a space that is deleted and filled again while it runs', async () => {
+  const ids = Array.from({ length: 501 }, (_, at) => parseMemoryId(`m${at}`));
+  let generation = 0;
+  const forgotten: MemoryId[] = [];
+  const expiry = new Expiry({
+    store: {
+      expired: () => new Map([[notes, ids]]),
+      lifetimes: new Map(),
+      list: () => ({ memories: [] }),
+      generationOf: () => generation,
+    },
+    leads: () => true,
+    forget: async (_, id) => {
+      if (forgotten.push(id) === 500) generation++;
+    },
+    believedMs: async () => 1,
+  });
+  await expiry.round();
+  expect(forgotten).toHaveLength(500);
+});

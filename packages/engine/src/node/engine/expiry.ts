@@ -3,7 +3,7 @@ import { pinnedTag, type Memory, type MemoryStore } from '@engram/memory';
 import { eachInTurns, paceOn, type Pace } from './pace.js';
 
 export interface ExpiryOptions {
-  readonly store: Pick<MemoryStore, 'expired' | 'lifetimes' | 'list'>;
+  readonly store: Pick<MemoryStore, 'expired' | 'generationOf' | 'lifetimes' | 'list'>;
   /** Whether this node takes the writes of a space. The others receive what it forgets. */
   readonly leads: (space: SpaceId) => boolean;
   readonly forget: (space: SpaceId, id: MemoryId) => Promise<unknown>;
@@ -53,10 +53,13 @@ export class Expiry {
     let forgotten = 0;
     let failure: unknown;
     const pace = paceOn(this.#options.clock);
-    for (const [space, ids] of store.expired(nowMs)) {
+    const due = [...store.expired(nowMs)].map(([space, ids]) => [space, ids, store.generationOf?.(space)] as const);
+    for (const [space, ids, generation] of due) {
       if (pace.isDue) await pace.step();
+      // Once the space is deleted, its ids may belong to other memories.
+      const goesOn = (): boolean => leads(space) && !this.#stopped && store.generationOf?.(space) === generation;
       try {
-        for (let at = 0; at < ids.length && leads(space) && !this.#stopped; at += pageMax)
+        for (let at = 0; at < ids.length && goesOn(); at += pageMax)
           forgotten += await this.#forget(space, ids.slice(at, at + pageMax));
       } catch (error) {
         failure ??= error;
