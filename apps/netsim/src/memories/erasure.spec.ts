@@ -39,6 +39,10 @@ class Story extends MemoryCluster {
     return this.ask(node, (operations) => erasureOf(operations).deleteSpace(space));
   }
 
+  forgetTag(node: EngramProcess, tag: string) {
+    return this.ask(node, (operations) => erasureOf(operations).forgetMatching(space, { tag, confirm: true }));
+  }
+
   /** Returns another node. */
   cutOff(node: EngramProcess): EngramProcess {
     const others = this.running.filter((other) => other !== node);
@@ -134,4 +138,37 @@ test('forgetting by filter goes on from its cursor after a failover, and names t
   const second = await step(other, first.next);
   expect([first.matched, second.matched, second.next, second.missingNodes]).toEqual([500, 100, undefined, [away.id]]);
   expect(await story.healed()).toEqual(onEach('text 7'));
+});
+
+test('forgetting by filter finds a store that has not reached its level, which then never appears', async () => {
+  const story = await Story.formed(5, 3);
+  const { primary } = story;
+  const away = story.holders(space).find((node) => node !== primary)!;
+  story.cutOff(away);
+  const draft = { space, id: 'hidden' as MemoryId, content: 'of ada', tags: ['ada'] };
+  await expect(story.ask(primary, (operations) => operations.store(draft, { ack: 'all' }))).rejects.toMatchObject({
+    details: { indeterminate: true },
+  });
+  await story.store(primary, 'other', 'stays');
+  expect(primary.node!.engine.list(space, { tag: 'ada', limit: 1 }).memories).toEqual([]);
+  expect(await story.forgetTag(primary, 'ada')).toMatchObject({ matched: 1 });
+  expect(await story.healed()).toEqual(onEach('stays'));
+});
+
+test.each(['checksum', 'key'])('forgetting by filter first repairs a memory whose %s is damaged', async (part) => {
+  const story = await Story.formed(6, 3);
+  const { primary } = story;
+  const id = 'damaged' as MemoryId;
+  await story.ask(primary, (operations) => operations.store({ space, id, content: 'of ada', tags: ['ada'] }));
+  await story.store(primary, 'other', 'stays');
+  await story.run(3_000);
+  const records = story.machines.find((machine) => machine.id === primary.id)!.tables.records.get(space)!;
+  if (part === 'checksum') records.set(id, { kind: 'memory', bytes: Buffer.alloc(30) });
+  else {
+    records.delete(id);
+    expect(() => primary.node!.engine.get(space, id)).toThrow('damaged');
+    await expect(primary.node!.engine.erasure.forgetMatching(space, { tag: 'ada' })).rejects.toThrow('damaged');
+  }
+  expect(await story.forgetTag(primary, 'ada')).toMatchObject({ matched: 1 });
+  expect(await story.healed()).toEqual(onEach('stays'));
 });

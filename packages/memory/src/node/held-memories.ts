@@ -1,10 +1,11 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { passes } from '../core/filters.js';
 import type { Memory } from '../core/index.js';
 import type { PendingRecord } from './overlay.js';
 import { memoryRecord } from './record-codec.js';
 import type { SpaceState } from './space-state.js';
 import type { SpaceTable } from './space-table.js';
-import type { LookupResult } from './store-contract.js';
+import type { ListOptions, LookupResult } from './store-contract.js';
 
 /**
  * Keeps operations from readers after they were applied. While an id is held, `list` and `recall` show what it had before, and
@@ -23,6 +24,8 @@ export interface HeldMemories {
   differs(space: SpaceId, id: MemoryId): boolean;
   /** What readers see of an id. */
   lookup(space: SpaceId, id: MemoryId): LookupResult;
+  /** The ids that are held, and whose stored memory passes the filters of a list. In no particular order. */
+  matching(space: SpaceId, filter: Omit<ListOptions, 'limit' | 'after'>): MemoryId[];
 }
 
 export function heldMemoriesOf(
@@ -62,6 +65,10 @@ export function heldMemoriesOf(
       if (held === undefined) return lookup(space, id);
       return held.shown ? { kind: 'memory', memory: held.shown } : { kind: 'absent' };
     },
+    matching: (space, { tag, ...filter }) =>
+      [...(spaces.get(space)?.held ?? [])].flatMap(([id, { stored: memory }]) =>
+        memory && (tag === undefined || memory.tags.includes(tag)) && passes(filter, memory) ? [id] : [],
+      ),
   };
 }
 

@@ -13,9 +13,10 @@ import {
   type ForgetMatchingRequest,
   type ForgottenStep,
 } from './erasure-operations.js';
+import { nextMatching } from './matching.js';
 
 export interface ErasureParts {
-  readonly store: Pick<MemoryStore, 'deletedSpaces' | 'generationOf' | 'list' | 'space'>;
+  readonly store: Pick<MemoryStore, 'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'space'>;
   readonly locks: KeyLocks;
   readonly commitLog: () => CommitLog;
   readonly partitionOf: (space: SpaceId) => number;
@@ -50,15 +51,15 @@ export class Erasure implements ErasureOperations {
     this.#checkWritable(space);
     if (this.#parts.hasDoubts(space)) throw inDoubt(space);
     if (store.space(space) === undefined) throw spaceNotFound(space);
-    const { memories, next } = store.list(space, {
+    const { ids, next } = nextMatching(store, space, {
       ...filter,
       limit: stepMax,
       ...(cursor !== undefined && { after: cursor }),
     });
-    const step = { matched: memories.length, ...(next !== undefined && { next }), missingNodes: [] };
+    const step = { matched: ids.length, ...(next !== undefined && { next }), missingNodes: [] };
     if (confirm !== true) return step;
     const [level, atMs] = [levelOf(space), wallClockMs()];
-    const writes = memories.map(({ id }) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
+    const writes = ids.map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
     const locks = writes.flatMap((write) => write.locks);
     // A step that is repeated finds nothing, but must still wait for the replicas to have the first attempt.
     return { ...step, durability: await this.#locked(locks, () => commit(space, writes, level)) };
