@@ -102,6 +102,24 @@ test('when replicas have different contents under one id, they agree on one and 
   }
 });
 
+test('a damaged record of a conflict is repaired, whether a read or a start finds it', async () => {
+  const cluster = await settledCluster(4);
+  const machine = damage(cluster, false, (records) => void records.set(c, records.get(a)!));
+  const engine = () => processOn(cluster, machine.id)?.node?.engine;
+  const listed = () => engine()?.listConflicts({ limit: 10 }).conflicts ?? [];
+  expect(await cluster.run(60_000, () => listed().length === 1)).toBe(true);
+  await cluster.run(10_000);
+  const whole = listed();
+  for (const restarts of [false, true]) {
+    if (restarts) machine.kill('process');
+    machine.tables.conflicts.get(space)!.set(c, Buffer.alloc(30));
+    if (restarts) machine.restart();
+    else expect([listed(), engine()!.status().damaged]).toEqual([[], 1]);
+    await cluster.run(10_000);
+    expect([listed(), engine()!.status().damaged]).toEqual([whole, 0]);
+  }
+});
+
 test('replicas that are equal are never repaired', async () => {
   const cluster = await settledCluster(5);
   await cluster.run(60_000);

@@ -1,34 +1,54 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Memory } from '../core/index.js';
 import type { Committer } from './committer.js';
+import type { DamagedMemories } from './damaged-memories.js';
 import type { StoreDatabase } from './database.js';
 import type { ConflictDecision, ConflictOperation } from './operation.js';
-import { conflictRecord, memoryRecord, type ConflictRecord } from './record-codec.js';
+import { conflictRecord, isIntact, memoryRecord, type ConflictRecord } from './record-codec.js';
 
 /** Maximum number of other memories kept for an id in conflict; the first ones are kept. */
 const othersMax = 16;
 /** Their content together. An operation with all of them must fit into a message between nodes. */
 const bytesMax = 2 * 2 ** 20;
 
+const suffix = '!conflict';
+
+/** Stands for the record of a conflict among damaged memories, and in the keys that replicas ask for. It is no id. */
+export const conflictId = (id: MemoryId): MemoryId => `${id}${suffix}` as MemoryId;
+
+/** The reverse. Undefined for any other id. */
+export const idInConflict = (id: MemoryId): MemoryId | undefined =>
+  id.endsWith(suffix) ? (id.slice(0, -suffix.length) as MemoryId) : undefined;
+
 /**
  * The ids under which different memories were stored. The store serves one of them; this table has the others, and what was
- * decided about them. They are read from disk when they are needed.
+ * decided about them. They are read from disk when they are needed. A record that is damaged there counts as empty until it is repaired.
  */
 export class ConflictTable {
   readonly #committer: Pick<Committer, 'overlay' | 'pendingConflict'>;
   readonly #database: Pick<StoreDatabase, 'conflict'>;
+  readonly #damaged: Pick<DamagedMemories, 'add' | 'has' | 'replaced'>;
   /** Whether each conflict is open, by space and id. */
   readonly #isOpen = new Map<SpaceId, Map<MemoryId, boolean>>();
 
+  /** @param opensDamaged Otherwise a damaged record throws. */
   constructor(
     committer: Pick<Committer, 'overlay' | 'pendingConflict'>,
     database: Pick<StoreDatabase, 'conflict' | 'allConflicts'>,
+    damaged: Pick<DamagedMemories, 'add' | 'has' | 'replaced'>,
+    opensDamaged: boolean,
   ) {
+    this.#damaged = damaged;
     this.#committer = committer;
     this.#database = database;
     for (const { space, id } of database.allConflicts()) {
       const bytes = database.conflict(space, id);
-      if (bytes !== undefined) this.#note(space, id, conflictRecord.decode(bytes, { space, id }));
+      if (bytes === undefined) continue;
+      this.#note(
+        space,
+        id,
+        opensDamaged ? this.#decode(space, id, bytes) : conflictRecord.decode(bytes, { space, id }),
+      );
     }
   }
 
@@ -50,12 +70,32 @@ export class ConflictTable {
       for (const id of this.idsOf(space)) yield { space, id, isOpen: this.#isOpen.get(space)!.get(id)! };
   }
 
+  has(space: SpaceId, id: MemoryId): boolean {
+    return this.#isOpen.get(space)?.has(id) === true;
+  }
+
   /** The other memories that were stored under an id. Almost no id has any. */
   get(space: SpaceId, id: MemoryId): ConflictRecord {
-    if (this.#isOpen.get(space)?.has(id) !== true) return { others: [] };
+    if (!this.has(space, id)) return { others: [] };
     const pending = this.#committer.pendingConflict(space, id);
     const bytes = pending.known ? pending.bytes : this.#database.conflict(space, id);
-    return bytes === undefined ? { others: [] } : conflictRecord.decode(bytes, { space, id });
+    return bytes === undefined ? { others: [] } : this.#decode(space, id, bytes);
+  }
+
+  /** As far as `get` has found. */
+  isDamaged(space: SpaceId, id: MemoryId): boolean {
+    return this.#damaged.has(space, conflictId(id));
+  }
+
+  /** Must be called when the whole conflict of another replica was added. An entry of the log may have only a part of it. */
+  repaired(space: SpaceId, id: MemoryId): void {
+    this.#damaged.replaced(space, conflictId(id));
+  }
+
+  #decode(space: SpaceId, id: MemoryId, bytes: Uint8Array): ConflictRecord {
+    if (isIntact(bytes)) return conflictRecord.decode(bytes, { space, id });
+    this.#damaged.add(space, conflictId(id), 'it does not match its checksum');
+    return { others: [] };
   }
 
   /** Adds memories that are not known yet, and the decision if it is newer. */
@@ -69,7 +109,9 @@ export class ConflictTable {
 
   /** Must be called when the id is forgotten. */
   forget(space: SpaceId, id: MemoryId): void {
-    if (this.#isOpen.get(space)?.delete(id) === true) this.#committer.overlay.putConflict(space, id, undefined);
+    if (this.#isOpen.get(space)?.delete(id) !== true) return;
+    this.#committer.overlay.putConflict(space, id, undefined);
+    this.#damaged.replaced(space, conflictId(id));
   }
 
   /** Must be called when the space is removed. */

@@ -1,5 +1,7 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Memory } from '../core/index.js';
+import { conflictId } from './conflict-table.js';
+import type { ConflictOperation } from './operation.js';
 import { isIntact, memoryRecord } from './record-codec.js';
 import { tombstoneFingerprint, type RecordDigests } from './record-digests.js';
 
@@ -13,8 +15,10 @@ interface StoredRecord {
 
 /** Finds the memories that are damaged on the disk of a store. Storing or forgetting one ends its damage. */
 export interface StoreIntegrity {
-  /** Those that were found so far, in one space or in all. */
+  /** Those that were found so far, in one space or in all. The record of a conflict has the id `<id>!conflict`, which `read` takes too. */
   damaged(space?: SpaceId): Iterable<MemoryKey>;
+  /** Whether merging this conflict of another replica would repair its record here, and leave the memory under its id as it is. */
+  wants(conflict: ConflictOperation): boolean;
   /**
    * Checks the checksums of the next records: at most 128 of them, or about 128 KiB.
    *
@@ -36,6 +40,8 @@ export interface DamagedMemoriesParts {
   readonly digests: RecordDigests;
   /** The current records of the memories of a space, by id. */
   memoriesOf(space: SpaceId, after: MemoryId | undefined): Iterable<StoredRecord>;
+  /** Undefined unless the id has an intact memory. */
+  memoryOf(space: SpaceId, id: MemoryId): Memory | undefined;
   /** The first space, or the one behind `after`. */
   nextSpace(after: SpaceId | undefined): SpaceId | undefined;
   /** The fingerprints of all records of a space. */
@@ -76,6 +82,12 @@ export class DamagedMemories implements StoreIntegrity {
   *damaged(only?: SpaceId): Iterable<MemoryKey> {
     for (const space of only === undefined ? this.#ids.keys() : [only])
       for (const id of this.#ids.get(space) ?? []) yield { space, id };
+  }
+
+  wants({ memory }: ConflictOperation): boolean {
+    const { space, id } = memory;
+    const kept = this.has(space, conflictId(id)) ? this.#parts.memoryOf(space, id) : undefined;
+    return kept !== undefined && Buffer.compare(memoryRecord.encode(kept), memoryRecord.encode(memory)) === 0;
   }
 
   watch(onFound: () => void): void {

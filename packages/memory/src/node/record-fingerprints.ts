@@ -1,5 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { inGeneration, type Operation } from './operation.js';
+import { idInConflict } from './conflict-table.js';
+import { inGeneration, type ConflictOperation, type Operation } from './operation.js';
 import type { PendingRecord } from './overlay.js';
 import { deletionFingerprint, memoryFingerprint, policyFingerprint, tombstoneFingerprint } from './record-digests.js';
 import type { SnapshotSource } from './snapshot.js';
@@ -54,6 +55,7 @@ export function readRecords(
   records: readonly Pick<RecordFingerprint, 'space' | 'id'>[],
   { policyOf, deletionOf }: Pick<SnapshotSource, 'policyOf' | 'deletionOf'>,
   lookup: (space: SpaceId, id: MemoryId) => LookupResult,
+  conflictOf: (space: SpaceId, id: MemoryId) => ConflictOperation | undefined,
 ): readonly Operation[] {
   return records.flatMap(({ space, id }) => {
     const operation = read(space, id);
@@ -65,6 +67,8 @@ export function readRecords(
     if (id === deletionId) return deletion && deletionOperation(space, deletion);
     // Even an empty policy would create a space that was deleted since the comparison.
     if (id === policyId) return policy && { kind: 'set-space-policy', space, policy };
+    const inConflict = idInConflict(id);
+    if (inConflict !== undefined) return conflictOf(space, inConflict);
     const found = lookup(space, id);
     if (found.kind === 'absent' || found.kind === 'damaged') return undefined;
     return found.kind === 'memory'

@@ -91,7 +91,9 @@ export class Repairs {
   #take(part: Uint8Array): number {
     if (this.#isStopped) return 0;
     const { store, log } = this.#parts;
-    const intact = decodeChunk(part).filter((each) => each.kind === 'store' && this.#isDamaged(each.memory));
+    const intact = decodeChunk(part).filter((each) =>
+      each.kind === 'conflict' ? store.integrity?.wants(each) : each.kind === 'store' && this.#isDamaged(each.memory),
+    );
     if (intact.length === 0) return 0;
     store.merge(intact);
     log?.warn({ memories: intact.length }, 'damaged memories were repaired from another replica; look at the disk');
