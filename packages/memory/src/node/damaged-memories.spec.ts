@@ -1,8 +1,11 @@
+import { setImmediate } from 'node:timers/promises';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { expect, test } from 'vitest';
+import { sumOf } from '../../test/fingerprints.js';
 import { simulatedDatabase, SimulatedTables } from '../testing/simulated-database.js';
 import type { VerifiedUntil } from './damaged-memories.js';
+import { recountedPerTurn } from './digest-recounts.js';
 import { openMemoryStore } from './memory-store.js';
 import type { Operation } from './operation.js';
 import type { MemoryStore } from './store-contract.js';
@@ -66,6 +69,42 @@ test.each(Object.keys(damages).flatMap((part) => Object.keys(ends).map((end) => 
     };
     expect(seen(store)).toEqual(seen(intact));
     await Promise.all([store.close(), intact.close()]);
+  },
+);
+
+test.each([false, true])(
+  'the digest of a large space is corrected a few records in each turn, while it changes (further damage: %s)',
+  async (isDamagedAgain) => {
+    const tables = new SimulatedTables();
+    const database = simulatedDatabase(tables, { clock: systemClock });
+    const store = await openMemoryStore({ directory: 'none', database });
+    const forget = (id: string): Operation => ({ kind: 'forget', space, id: id as MemoryId, atMs: 1 });
+    const damage = (id: string) =>
+      tables.records.get(space)!.set(id as MemoryId, { kind: 'memory', bytes: Buffer.alloc(30) });
+    store.merge(Array.from({ length: 3_000 }, (_, index) => storing(`m${index}`)));
+    await store.flush();
+    const memoriesOf = database.memoriesOf.bind(database);
+    const readByTurn = [0];
+    database.memoriesOf = function* (...range) {
+      for (const record of memoriesOf(...range)) {
+        readByTurn[0]!++;
+        yield record;
+      }
+    };
+    damage(id);
+    store.merge([forget(id)]);
+    for (let turn = 0; turn < 16; turn++) {
+      if (isDamagedAgain && turn === 2) damage('m1000');
+      if (isDamagedAgain && turn === 2) store.lookup(space, 'm1000' as MemoryId);
+      if (isDamagedAgain && turn === 4) store.merge([forget('m1000')]);
+      const policy: Operation = { kind: 'set-space-policy', space, policy: { ttlMs: 1_000 + turn } };
+      store.merge([storing(`a${turn}`), storing(`z${turn}`), forget(`m10${turn}5`), forget(`m9${turn}`), policy]);
+      readByTurn.unshift(0);
+      await setImmediate();
+    }
+    expect(Math.max(...readByTurn)).toBeLessThanOrEqual(recountedPerTurn + 1);
+    expect(store.digests.of(0)).toBe(sumOf(store.fingerprints([space], '', Infinity)));
+    await store.close();
   },
 );
 

@@ -1,6 +1,7 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Memory } from '../core/index.js';
 import { conflictId } from './conflict-table.js';
+import type { DigestRecounts } from './digest-recounts.js';
 import type { ConflictOperation } from './operation.js';
 import { isIntact, memoryRecord } from './record-codec.js';
 import { tombstoneFingerprint, type RecordDigests } from './record-digests.js';
@@ -38,14 +39,13 @@ export interface VerifiedUntil {
 
 export interface DamagedMemoriesParts {
   readonly digests: RecordDigests;
+  readonly recounts: Pick<DigestRecounts, 'restart'>;
   /** The current records of the memories of a space, by id. */
   memoriesOf(space: SpaceId, after: MemoryId | undefined): Iterable<StoredRecord>;
   /** Undefined unless the id has an intact memory. */
   memoryOf(space: SpaceId, id: MemoryId): Memory | undefined;
   /** The first space, or the one behind `after`. */
   nextSpace(after: SpaceId | undefined): SpaceId | undefined;
-  /** The fingerprints of all records of a space. */
-  fingerprintsOf(space: SpaceId): Iterable<number>;
   readonly onDamagedMemory: ((space: SpaceId, id: MemoryId, reason: string) => void) | undefined;
 }
 
@@ -61,8 +61,6 @@ const verifiedBytesMax = 128 * 1024;
 export class DamagedMemories implements StoreIntegrity {
   readonly #parts: DamagedMemoriesParts;
   readonly #ids = new Map<SpaceId, Set<MemoryId>>();
-  /** Spaces that have lost a damaged record. Its fingerprint came from its checksum, which may be the damaged part. */
-  readonly #miscounted = new Set<SpaceId>();
   #onFound: (() => void) | undefined;
 
   constructor(parts: DamagedMemoriesParts) {
@@ -99,6 +97,7 @@ export class DamagedMemories implements StoreIntegrity {
     this.#ids.set(space, (this.#ids.get(space) ?? new Set()).add(id));
     this.#parts.digests.add(space, markOf(space, id));
     this.#parts.digests.changedBeside(space);
+    this.#parts.recounts.restart(space);
     this.#parts.onDamagedMemory?.(space, id, reason);
     this.#onFound?.();
   }
@@ -130,29 +129,9 @@ export class DamagedMemories implements StoreIntegrity {
     this.#parts.digests.changedBeside(space);
   }
 
-  /** Must be called when a record that cannot be read leaves the index. */
-  removedUnread(space: SpaceId): void {
-    this.#miscounted.add(space);
-  }
-
-  /** Must be called after each operation. Sums a space up again once the last of its damaged records is gone. */
-  correctDigests(): void {
-    if (this.#miscounted.size === 0) return;
-    const { digests, fingerprintsOf } = this.#parts;
-    for (const space of this.#miscounted) {
-      if (this.#ids.has(space)) continue;
-      digests.remove(space);
-      for (const fingerprint of fingerprintsOf(space)) digests.add(space, fingerprint);
-      digests.changedBeside(space);
-      // The sum leaves out further damaged records.
-      if (!this.#ids.has(space)) this.#miscounted.delete(space);
-    }
-  }
-
   /** Must be called when a space is removed. */
   forget(space: SpaceId): void {
     this.#ids.delete(space);
-    this.#miscounted.delete(space);
   }
 
   /** Whether the record is damaged, which is noted. */

@@ -29,7 +29,14 @@ import {
   type IdempotencyRecord,
   type SpaceRecord,
 } from './record-codec.js';
-import { allDeletions, removeMostRecords, writeDeletions, type DeletionTables } from './stored-deletions.js';
+import {
+  allDeletions,
+  nextDeletionStep,
+  writeDeletionStep,
+  type DeletionStep,
+  type DeletionTables,
+  type UnfinishedDeletions,
+} from './stored-deletions.js';
 
 /** Not readonly, because the key type of lmdb is not. */
 type Key = [SpaceId, MemoryId];
@@ -69,6 +76,7 @@ export class Database {
   #state!: Table<Uint8Array, string>;
   #partitions!: Table<Uint8Array, number>;
   #deletionTables!: DeletionTables;
+  #unfinished: UnfinishedDeletions = new Map();
   #hasRemains = false;
   /** The new file while it is being written. It gets every commit too. */
   #copy: Database | undefined;
@@ -95,7 +103,7 @@ export class Database {
     this.#idempotency = root.openDB<Uint8Array, number>('idempotency', { encoding: 'binary' });
     this.#state = root.openDB<Uint8Array, string>('state', { encoding: 'binary' });
     this.#partitions = root.openDB<Uint8Array, number>('partitions', { encoding: 'binary' });
-    this.#deletionTables = { root, state: this.#state, records: [this.#memories, this.#conflicts, this.#tombstones] };
+    this.#deletionTables = { state: this.#state, records: [this.#memories, this.#conflicts, this.#tombstones] };
   }
 
   /** Throws EngramError `store_damaged`, `disk_full` or `invalid_config`; the message names the directory. */
@@ -124,17 +132,17 @@ export class Database {
   }
 
   memory(space: SpaceId, id: MemoryId): Uint8Array | undefined {
-    return this.#memories.get([space, id]);
+    return this.#unfinished.has(space) ? undefined : this.#memories.get([space, id]);
   }
 
   /** When the id was forgotten, in milliseconds since 1970 UTC; undefined if it was not. */
   tombstone(space: SpaceId, id: MemoryId): number | undefined {
-    const bytes = this.#tombstones.get([space, id]);
+    const bytes = this.#unfinished.has(space) ? undefined : this.#tombstones.get([space, id]);
     return bytes === undefined ? undefined : tombstoneRecord.decode(bytes);
   }
 
   conflict(space: SpaceId, id: MemoryId): Uint8Array | undefined {
-    return this.#conflicts.get([space, id]);
+    return this.#unfinished.has(space) ? undefined : this.#conflicts.get([space, id]);
   }
 
   *allConflicts(): Iterable<{ space: SpaceId; id: MemoryId }> {
@@ -153,6 +161,7 @@ export class Database {
   }
 
   *memoriesOf(space: SpaceId, after: MemoryId | undefined): Iterable<{ id: MemoryId; bytes: Uint8Array }> {
+    if (this.#unfinished.has(space)) return;
     const start = [space, after ?? beforeEveryId] as unknown as Key;
     const end = [space, afterEveryId] as unknown as Key;
     for (const {
@@ -164,6 +173,7 @@ export class Database {
   }
 
   *tombstonesOf(space: SpaceId, after: MemoryId | undefined): Iterable<{ id: MemoryId; atMs: number }> {
+    if (this.#unfinished.has(space)) return;
     const start = [space, after ?? beforeEveryId] as unknown as Key;
     const end = [space, afterEveryId] as unknown as Key;
     for (const {
@@ -212,20 +222,40 @@ export class Database {
    */
   async commit(overlay: Overlay): Promise<void> {
     await this.#inOrder(async () => {
-      try {
-        if (this.#isRenameUnsynced) await this.#syncRename();
-        const stale = overlay.cleared.size === 0 ? [] : await removeMostRecords(this.#deletionTables, overlay);
-        await this.#root.batch(() => {
-          writeDeletions(this.#deletionTables, overlay, stale);
-          this.#write(overlay);
-        });
-      } catch (error) {
-        throw await this.#commitFailure(error, overlay.bytes);
+      for (let isWritten = false; !isWritten; ) {
+        const step = await this.#transact(overlay);
+        const copy = this.#copy;
+        if (copy !== undefined)
+          await copy
+            .#inOrder(() => copy.#transact(overlay, step))
+            .catch((error: unknown) => (this.#copyFailure ??= error));
+        isWritten = step.admitsOverlay;
       }
+    });
+  }
+
+  /** @param given For a copy: what the original has done. */
+  async #transact(overlay: Overlay, given?: DeletionStep): Promise<DeletionStep> {
+    try {
+      if (this.#isRenameUnsynced) await this.#syncRename();
+      const step = given ?? nextDeletionStep(this.#deletionTables, this.#unfinished, overlay);
+      this.#hasRemains ||= step.stale.length > 0;
+      await this.#root.batch(() => {
+        writeDeletionStep(this.#deletionTables, step);
+        if (step.admitsOverlay) this.#write(overlay);
+      });
       // Later reads must see the commit, not the snapshot that an earlier read left open.
       this.#root.resetReadTxn();
-      await this.#copy?.commit(overlay).catch((error: unknown) => (this.#copyFailure ??= error));
-    });
+      this.#unfinished = step.unfinished;
+      return step;
+    } catch (error) {
+      throw await this.#commitFailure(error, overlay.bytes);
+    }
+  }
+
+  /** Whether the file still has records of deleted spaces. No read by space returns them, and each commit removes some. */
+  get hasDeletedRecords(): boolean {
+    return this.#unfinished.size > 0;
   }
 
   /** Whether the file, or the log that leads to it, may have text that was removed since the last `rewrite` began. */
@@ -387,9 +417,11 @@ export class Database {
   }
 }
 
+type OptionalMember = 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions';
+
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<Database, Exclude<keyof Database, 'hasRemains' | 'rewrite' | 'allDeletions'>> &
-  Partial<Pick<Database, 'hasRemains' | 'rewrite' | 'allDeletions'>>;
+export type StoreDatabase = Pick<Database, Exclude<keyof Database, OptionalMember>> &
+  Partial<Pick<Database, OptionalMember>>;
 
 function openRoot(directory: string): RootDatabase {
   // Event-turn batching would add writes whose failures no caller can await.

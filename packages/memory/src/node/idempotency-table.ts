@@ -10,6 +10,9 @@ import type { IdempotencyRecord, IdempotentResult } from './record-codec.js';
 const sweepPerMark = 2;
 /** Number of keys that are indexed in one turn. */
 const marksAtOnce = 8_192;
+/** Keys that one commit looks at after a deletion, and that it removes. */
+const seenAtOnce = 16_384;
+export const keysRemovedAtOnce = 2_048;
 const usualLifetimeMs = 24 * 3_600_000;
 
 interface Entry {
@@ -30,9 +33,19 @@ export class IdempotencyTable {
   readonly #keysMax: number;
   /** The lowest order in use. Keys from `merge`, which have no lsn, get negative orders. */
   #leastOrder = 0;
+  readonly #generationOf: (space: SpaceId) => number;
+  /** The search for keys of deleted spaces, and whether another must follow. */
+  #walk: Iterator<Entry, undefined> | undefined;
+  #isWalkOwed = false;
+  #walksEnded = 0;
 
   /** `persisted` must be in order of arrival. */
-  constructor(keysMax: number, persisted: Iterable<readonly [order: number, record: IdempotencyRecord]> = []) {
+  constructor(
+    keysMax: number,
+    persisted: Iterable<readonly [order: number, record: IdempotencyRecord]> = [],
+    generationOf: (space: SpaceId) => number = () => 0,
+  ) {
+    this.#generationOf = generationOf;
     this.#keysMax = keysMax;
     for (const [order, record] of persisted) {
       this.#entries.set(record.key, { order, record: { ...record, results: [...record.results] } });
@@ -45,8 +58,8 @@ export class IdempotencyTable {
   }
 
   find(key: string, nowMs: number): IdempotencyRecord | undefined {
-    const record = this.#entries.get(key)?.record;
-    return record !== undefined && nowMs < record.expiresAtMs ? record : undefined;
+    const entry = this.#entries.get(key);
+    return entry !== undefined && nowMs < entry.record.expiresAtMs && this.#isPresent(entry) ? entry.record : undefined;
   }
 
   /**
@@ -64,7 +77,7 @@ export class IdempotencyTable {
     const { key, fingerprint, expiresAtMs } = mark;
     // A hybrid clock that a wrong wall clock has pushed ahead stays there. By it, every key would have expired when it is added.
     const nowMs = stampMs < expiresAtMs ? stampMs : expiresAtMs - usualLifetimeMs;
-    const known = this.#entries.get(key);
+    const known = this.#presentEntry(key, changed);
     if (known !== undefined && nowMs < known.record.expiresAtMs && known.record.fingerprint === fingerprint) {
       // A repeated request is logged again, but its result is already recorded.
       if (has(known.record, result)) return;
@@ -75,7 +88,7 @@ export class IdempotencyTable {
       return;
     }
     if (known !== undefined) this.#drop(key, known, changed);
-    const record = { key, fingerprint, expiresAtMs, results: [result] };
+    const record = this.#newRecord(mark, result);
     this.#entries.set(key, { order: lsn, record });
     changed(lsn, record);
     this.#sweep(nowMs, changed);
@@ -90,8 +103,8 @@ export class IdempotencyTable {
     result: IdempotentResult,
     changed: (order: number, record: IdempotencyRecord | undefined) => void,
   ): void {
-    const { key, fingerprint, expiresAtMs } = mark;
-    const known = this.#entries.get(key);
+    const { key, fingerprint } = mark;
+    const known = this.#presentEntry(key, changed);
     if (known) {
       if (known.record.fingerprint !== fingerprint || has(known.record, result)) return;
       known.record.results.push(result);
@@ -99,22 +112,69 @@ export class IdempotencyTable {
     }
     // The key is not from an entry of the local log, so it is ordered before all keys that are.
     const order = (this.#leastOrder -= 1);
-    const record = { key, fingerprint, expiresAtMs, results: [result] };
+    const record = this.#newRecord(mark, result);
     this.#entries.set(key, { order, record });
     changed(order, record);
     this.#sweep(0, changed);
   }
 
-  /** Removes the keys of the requests that changed a space. */
-  removeSpace(space: SpaceId, changed: (order: number, record: undefined) => void): void {
-    for (const entry of this.#entries.values())
-      if (entry.record.results[0]?.space === space) this.#drop(entry.record.key, entry, changed);
+  /** Must be called when a space was deleted. Its keys count as absent at once, and `removeDeleted` frees them. */
+  spaceDeleted(): void {
+    this.#isWalkOwed = this.#entries.size > 0;
+  }
+
+  /** Whether `removeDeleted` has more to do. */
+  get mayHaveDeleted(): boolean {
+    return this.#isWalkOwed || this.#walk !== undefined;
+  }
+
+  /** The result says whether the keys of the spaces that are deleted by now are removed, whatever is deleted meanwhile. */
+  watchRemoval(): () => boolean {
+    const enough = this.#walksEnded + 2;
+    return () => !this.mayHaveDeleted || this.#walksEnded >= enough;
+  }
+
+  /** Removes the next few keys of deleted spaces. */
+  removeDeleted(changed: (order: number, record: undefined) => void): void {
+    if (!this.mayHaveDeleted) return;
+    if (this.#walk === undefined) [this.#walk, this.#isWalkOwed] = [this.#entries.values(), false];
+    for (let seen = 0, removed = 0; seen < seenAtOnce && removed < keysRemovedAtOnce; seen++) {
+      const { value: entry } = this.#walk.next();
+      if (entry === undefined) {
+        this.#walk = undefined;
+        this.#walksEnded++;
+        return;
+      }
+      if (this.#isPresent(entry)) continue;
+      this.#drop(entry.record.key, entry, changed);
+      removed++;
+    }
+  }
+
+  #isPresent({ record: { results, generation = 0 } }: Entry): boolean {
+    return results[0] === undefined || generation === this.#generationOf(results[0].space);
+  }
+
+  #newRecord({ key, fingerprint, expiresAtMs }: IdempotencyMark, result: IdempotentResult): Entry['record'] {
+    const generation = this.#generationOf(result.space);
+    const record = { key, fingerprint, expiresAtMs, results: [result] };
+    return generation === 0 ? record : { ...record, generation };
+  }
+
+  /** Removes the entry instead if its space was deleted. */
+  #presentEntry(key: string, changed: (order: number, record: undefined) => void): Entry | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined || this.#isPresent(entry)) return entry;
+    this.#drop(key, entry, changed);
+    return undefined;
   }
 
   /** Finds the marks of the operations in a space. */
   marksOf(space: SpaceId): FindMark {
     const index = new MarkIndex();
-    for (const { record } of this.#entries.values()) index.add(record, space);
+    for (const entry of this.#entries.values())
+      if (entry.record.results.some((result) => result.space === space) && this.#isPresent(entry))
+        index.add(entry.record, space);
     return index.of(space);
   }
 
@@ -124,8 +184,8 @@ export class IdempotencyTable {
    */
   *fill(index: MarkIndex): Generator<undefined, void> {
     let added = 0;
-    for (const { record } of this.#entries.values()) {
-      index.add(record);
+    for (const entry of this.#entries.values()) {
+      if (this.#isPresent(entry)) index.add(entry.record);
       if (++added % marksAtOnce === 0) yield undefined;
     }
   }

@@ -38,6 +38,8 @@ export interface IdempotencyRecord {
   readonly fingerprint: string;
   readonly expiresAtMs: number;
   readonly results: readonly IdempotentResult[];
+  /** How often the space of the results had been deleted. Absent for 0. */
+  readonly generation?: number;
 }
 
 /** The result of one operation of a request, kept to answer a retry. */
@@ -117,11 +119,18 @@ export const deletionRecord = {
 };
 
 export const idempotencyRecord = {
-  encode: ({ key, fingerprint, expiresAtMs, results }: IdempotencyRecord): Uint8Array =>
-    seal([recordVersion, key, fingerprint, expiresAtMs, results.flatMap(({ kind, space, id }) => [kind, space, id])]),
+  encode: ({ key, fingerprint, expiresAtMs, results, generation }: IdempotencyRecord): Uint8Array =>
+    seal([
+      recordVersion,
+      key,
+      fingerprint,
+      expiresAtMs,
+      results.flatMap(({ kind, space, id }) => [kind, space, id]),
+      ...(generation ? [generation] : []),
+    ]),
   decode(bytes: Uint8Array): IdempotencyRecord {
     const what = 'an idempotency record';
-    const [, key, fingerprint, expiresAtMs, flat] = open(bytes, 5, what);
+    const [, key, fingerprint, expiresAtMs, flat, generation] = open(bytes, 5, what, 1);
     if (!Array.isArray(flat) || flat.length % 3 !== 0) throw damaged(what, 'has results that are not triples');
     const results: IdempotentResult[] = [];
     for (let i = 0; i < flat.length; i += 3) {
@@ -136,6 +145,7 @@ export const idempotencyRecord = {
       fingerprint: text(fingerprint, what),
       expiresAtMs: finite(expiresAtMs, what),
       results,
+      ...(generation !== undefined && { generation: integer(generation, what) }),
     };
   },
 };

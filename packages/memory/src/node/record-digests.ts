@@ -24,6 +24,8 @@ export class RecordDigests {
   readonly #partitionOf: (space: SpaceId) => number;
   readonly #partitions = new Map<number, number>();
   readonly #spaces = new Map<SpaceId, number>();
+  /** For spaces that are summed up again: the sum of their records up to an id. */
+  readonly #recounts = new Map<SpaceId, { upTo: string; sum: number }>();
   readonly #marks = new Map<number, DigestMark[]>();
 
   constructor(partitionOf: (space: SpaceId) => number) {
@@ -40,20 +42,40 @@ export class RecordDigests {
     return this.#spaces.get(space) ?? 0;
   }
 
-  /** Adds the fingerprint of a new record. */
-  add(space: SpaceId, fingerprint: number): void {
-    this.#change(space, fingerprint);
+  /** Adds the fingerprint of a new record. @param id Absent for a policy or a deletion. */
+  add(space: SpaceId, fingerprint: number, id?: MemoryId): void {
+    this.#change(space, fingerprint, id);
   }
 
   /** Removes the fingerprint of a record that is replaced or forgotten. */
-  subtract(space: SpaceId, fingerprint: number): void {
-    this.#change(space, modulus - fingerprint);
+  subtract(space: SpaceId, fingerprint: number, id?: MemoryId): void {
+    this.#change(space, modulus - fingerprint, id);
   }
 
   /** Removes all records of a space. */
   remove(space: SpaceId): void {
     this.subtract(space, this.#spaces.get(space) ?? 0);
     this.#spaces.delete(space);
+    this.#recounts.delete(space);
+  }
+
+  /** Begins a second sum of a space, while it goes on changing. */
+  beginRecount(space: SpaceId): void {
+    this.#recounts.set(space, { upTo: '', sum: 0 });
+  }
+
+  /** Adds the next record, in the order of the ids, to the second sum. */
+  recounted(space: SpaceId, id: MemoryId, fingerprint: number): void {
+    const recount = this.#recounts.get(space)!;
+    [recount.upTo, recount.sum] = [id, (recount.sum + fingerprint) % modulus];
+  }
+
+  /** The second sum replaces the digest. */
+  endRecount(space: SpaceId): void {
+    const { sum } = this.#recounts.get(space)!;
+    this.remove(space);
+    this.add(space, sum);
+    this.changedBeside(space);
   }
 
   /** Must be called after each entry of the log. */
@@ -75,7 +97,9 @@ export class RecordDigests {
     return this.#marks.get(partition) ?? [];
   }
 
-  #change(space: SpaceId, by: number): void {
+  #change(space: SpaceId, by: number, id = ''): void {
+    const recount = this.#recounts.size === 0 ? undefined : this.#recounts.get(space);
+    if (recount !== undefined && id <= recount.upTo) recount.sum = (recount.sum + by) % modulus;
     const partition = this.#partitionOf(space);
     this.#partitions.set(partition, (this.of(partition) + by) % modulus);
     this.#spaces.set(space, ((this.#spaces.get(space) ?? 0) + by) % modulus);

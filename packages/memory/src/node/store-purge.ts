@@ -2,6 +2,7 @@ import { EngramError, type Clock, type SpaceId } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import type { Memory } from '../core/index.js';
 import type { StoreDatabase } from './database.js';
+import type { IdempotencyTable } from './idempotency-table.js';
 import type { SpaceTable } from './space-table.js';
 
 /** Takes forgotten memories off the disk of a store, while it is read and written. */
@@ -20,6 +21,7 @@ export interface StorePurge {
 export interface StorePurgeParts {
   readonly database: StoreDatabase;
   readonly spaces: SpaceTable;
+  readonly idempotency: Pick<IdempotencyTable, 'watchRemoval'>;
   readonly clock: Clock | undefined;
   /** @throws EngramError `shutting_down` */
   flush(): Promise<void>;
@@ -35,7 +37,7 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
   const { database } = parts;
   let latest: Promise<unknown> = Promise.resolve();
   const run = async (signal: AbortSignal): Promise<void> => {
-    await parts.flush();
+    await finishDeletions(parts, signal);
     await database.rewrite?.(signal);
     await rebuildIndexes(parts, signal);
   };
@@ -49,6 +51,16 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
       return next;
     },
   };
+}
+
+/** Each commit removes a part of what deleted spaces have left, and prepares the next. */
+async function finishDeletions({ database, idempotency, flush }: StorePurgeParts, signal: AbortSignal): Promise<void> {
+  const areKeysRemoved = idempotency.watchRemoval();
+  do {
+    signal.throwIfAborted();
+    await flush();
+  } while (database.hasDeletedRecords === true || !areKeysRemoved());
+  await flush();
 }
 
 async function rebuildIndexes(

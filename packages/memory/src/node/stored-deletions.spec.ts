@@ -4,12 +4,13 @@ import { setImmediate } from 'node:timers/promises';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { inTempDirectory } from '../../test/temp-directory.js';
-import { open } from 'lmdb';
 import { Database } from './database.js';
+import { keysRemovedAtOnce } from './idempotency-table.js';
 import { openMemoryStore } from './memory-store.js';
 import type { Operation } from './operation.js';
 import { Overlay } from './overlay.js';
-import { removeMostRecords } from './stored-deletions.js';
+import type { MemoryStore } from './store-contract.js';
+import { removedAtOnce } from './stored-deletions.js';
 
 const [large, neighbour] = ['large', 'large-too'] as [SpaceId, SpaceId];
 
@@ -25,34 +26,83 @@ function deleting(space: SpaceId): Overlay {
   return overlay;
 }
 
-test('a deletion that is interrupted between two transactions is finished after the next start', () =>
+const deletion: Operation = { kind: 'delete-space', space: large, generation: 1, atMs: 1 };
+const keyed = (operation: Operation, key: string): Operation =>
+  ({ ...operation, idempotency: { key, fingerprint: 'f', expiresAtMs: 2 ** 50 } }) as Operation;
+
+/** A store with 5 000 memories and keys in `large`, and one of each in its neighbour. It commits only when asked. */
+async function filled(directory: string): Promise<{ store: MemoryStore; left: () => number[] }> {
+  const database = await Database.open(directory);
+  const store = await openMemoryStore({ directory, database, flushEveryMs: 60_000 });
+  const many = Array.from({ length: 5_000 }, (_, id) => keyed(stored(large, `m${id}`), `k${id}`));
+  store.merge([keyed(stored(neighbour, 'stays'), 'stays'), ...many]);
+  await store.flush();
+  return { store, left: () => [[...database.allMemories()].length - 1, [...database.allIdempotency()].length - 1] };
+}
+
+test('a deleted space is gone at once, and each commit removes a bounded part of its records and keys', () =>
   inTempDirectory(async (directory) => {
-    const first = await openMemoryStore({ directory });
-    first.merge([stored(neighbour, 'stays'), ...Array.from({ length: 5_000 }, (_, id) => stored(large, `m${id}`))]);
+    const { store, left } = await filled(directory);
+    store.merge([deletion]);
+    const commits = [];
+    for (let commit = 0; commit < 4; commit++) {
+      expect([store.findIdempotencyRecord('k999', 0), store.lookup(large, 'm999' as MemoryId).kind]).toEqual([
+        undefined,
+        'absent',
+      ]);
+      expect(store.list(large).memories).toEqual([]);
+      await store.flush();
+      commits.push(left());
+    }
+    expect(commits).toEqual([
+      [5_000 - removedAtOnce, 5_000],
+      [5_000 - 2 * removedAtOnce, 5_000 - keysRemovedAtOnce],
+      [0, 5_000 - 2 * keysRemovedAtOnce],
+      [0, 0],
+    ]);
+    expect(store.backlog().operations).toBe(0);
+    await store.close();
+  }));
+
+test.each([0, 1, 2, 3])('a deletion that is interrupted after %i commits is finished after the next start', (commits) =>
+  inTempDirectory(async (directory) => {
+    const { store: first } = await filled(directory);
+    first.merge([deletion]);
+    for (let commit = 0; commit < commits; commit++) await first.flush();
     await first.close();
 
-    const root = open({ path: directory, maxDbs: 8 });
-    const tables = {
-      root,
-      state: root.openDB<Uint8Array, string>('state', { encoding: 'binary' }),
-      records: [root.openDB<Uint8Array, [SpaceId, MemoryId]>('memories', { encoding: 'binary' })],
-    };
-    expect(await removeMostRecords(tables, deleting(large))).toHaveLength(5_000 - 4_096);
-    await root.close();
-
     const second = await openMemoryStore({ directory });
-    expect(second.space(large)).toBeUndefined();
+    expect([second.space(large), second.findIdempotencyRecord('k4999', 0)]).toEqual([undefined, undefined]);
     expect(second.list(large).memories).toEqual([]);
-    second.merge([stored(large, 'm998'), stored(large, 'm999', 1)]);
+    second.merge([stored(large, 'm998'), keyed(stored(large, 'm999', 1), 'k4999')]);
+    await second.purge!.run();
     await second.close();
 
     const database = await Database.open(directory);
     expect([...database.allMemories()].map(({ id }) => id)).toEqual(['m999', 'stays']);
+    expect([...database.allIdempotency()].map(([, { key, generation }]) => [key, generation]).sort()).toEqual([
+      ['k4999', 1],
+      ['stays', undefined],
+    ]);
     expect([...database.allDeletions()]).toEqual([[large, { generation: 1, atMs: 1, isFinished: true }]]);
+    expect(database.hasRemains).toBe(false);
     await database.close();
-  }));
+  }),
+);
 
-test('a space that is deleted while the file is rewritten is not in the new file', () =>
+test.each([0, 1])('a name that is used again %i commits after its deletion has only the new records', (commits) =>
+  inTempDirectory(async (directory) => {
+    const { store, left } = await filled(directory);
+    store.merge([deletion]);
+    if (commits > 0) await store.flush();
+    store.merge([stored(large, 'm999', 1)]);
+    await store.flush();
+    expect([left()[0], store.list(large).memories.length]).toEqual([1, 1]);
+    await store.close();
+  }),
+);
+
+test('a deletion that begins while the file is rewritten goes on in the new file', () =>
   inTempDirectory(async (directory) => {
     const store = await openMemoryStore({ directory });
     store.merge(Array.from({ length: 5_000 }, (_, id) => stored(large, `m${id}`)));
@@ -65,5 +115,8 @@ test('a space that is deleted while the file is rewritten is not in the new file
     await database.commit(deleting(large));
     await rewritten;
     expect([...database.memoriesOf(large, undefined)]).toEqual([]);
+    expect([...database.allMemories()]).toHaveLength(5_000 - removedAtOnce);
+    while (database.hasDeletedRecords) await database.commit(new Overlay());
+    expect([[...database.allMemories()], database.hasRemains]).toEqual([[], true]);
     await database.close();
   }));

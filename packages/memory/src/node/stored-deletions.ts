@@ -1,25 +1,37 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import type { Database as Table, RootDatabase } from 'lmdb';
+import type { Database as Table } from 'lmdb';
 import type { Overlay } from './overlay.js';
 import { deletionRecord, type DeletionRecord } from './record-codec.js';
+import type { SpaceDeletion } from './space-deletions.js';
 
 type Key = [SpaceId, MemoryId];
 
 /** The tables that a deletion changes. */
 export interface DeletionTables {
-  readonly root: RootDatabase;
   /** Has the deletions, beside other keys. */
   readonly state: Table<Uint8Array, string>;
   /** Those that are keyed by space and id. */
   readonly records: readonly Table<Uint8Array, Key>[];
 }
 
-/** A record of a deleted space that is still in the file. */
-export type StaleRecord = readonly [table: Table<Uint8Array, Key>, key: Key];
+/** The deleted spaces of which the file still has records. All that it has of such a space is of an earlier generation. */
+export type UnfinishedDeletions = ReadonlyMap<SpaceId, SpaceDeletion | undefined>;
+
+/** What one transaction does for deletions. */
+export interface DeletionStep {
+  /** Records to remove, with the position of their table in `records`. */
+  readonly stale: readonly (readonly [table: number, key: Key])[];
+  /** Undefined removes one. */
+  readonly marks: ReadonlyMap<SpaceId, DeletionRecord | undefined>;
+  /** After the transaction. */
+  readonly unfinished: UnfinishedDeletions;
+  /** Whether the overlay can be written behind it. If not, it needs a transaction of its own, and another step follows. */
+  readonly admitsOverlay: boolean;
+}
 
 const prefix = 'deleted/';
 /** Records that one transaction removes. Finding them holds the event loop. */
-const removedAtOnce = 4_096;
+export const removedAtOnce = 2_048;
 
 export function* allDeletions({ state }: DeletionTables): Iterable<readonly [SpaceId, DeletionRecord]> {
   for (const { key, value } of state.getRange({ start: prefix, end: `${prefix}\x7f` }))
@@ -27,49 +39,45 @@ export function* allDeletions({ state }: DeletionTables): Iterable<readonly [Spa
 }
 
 /**
- * Removes the records of the spaces that an overlay deletes, until the rest fits into the transaction of the overlay, and returns
- * that rest. Meanwhile the deletions are stored as unfinished, so the next start goes on with them. The overlay comes last: until
- * then, all that the file has of such a space is of an earlier generation.
+ * Each commit removes some records of deleted spaces. Until the last is gone the deletion is stored as unfinished, so the next
+ * start goes on with it. Keys have no generation, so only an overlay that uses such a space again waits for all of them.
  */
-export async function removeMostRecords(tables: DeletionTables, overlay: Overlay): Promise<readonly StaleRecord[]> {
-  const { root, state } = tables;
-  // This also waits for the writes that a rewrite has queued, whose records the search below must find.
-  await root.batch(() => {
-    for (const space of overlay.cleared) {
-      const deletion = overlay.deletions.get(space);
-      if (deletion === undefined) void state.remove(prefix + space);
-      else void state.put(prefix + space, deletionRecord.encode({ ...deletion, isFinished: false }));
-    }
-  });
-  for (const left = new Set(overlay.cleared); ; ) {
-    root.resetReadTxn();
-    const stale = nextStale(tables, left);
-    if (stale.length < removedAtOnce) return stale;
-    await root.batch(() => {
-      for (const [table, key] of stale) void table.remove(key);
-    });
+export function nextDeletionStep(tables: DeletionTables, before: UnfinishedDeletions, overlay: Overlay): DeletionStep {
+  const unfinished = new Map(before);
+  for (const [space, deletion] of overlay.deletions)
+    if (before.has(space) || overlay.cleared.has(space)) unfinished.set(space, deletion ?? before.get(space));
+  const usedAgain = [...unfinished.keys()].filter((space) => isUsed(overlay, space));
+  const deletions = new Map(unfinished);
+  const stale: (readonly [number, Key])[] = [];
+  for (const space of new Set([...usedAgain, ...unfinished.keys()])) {
+    const range = { start: [space, '!'] as Key, end: [space, '\x7f'] as Key };
+    for (const [at, table] of tables.records.entries())
+      if (stale.length < removedAtOnce)
+        for (const key of table.getKeys({ ...range, limit: removedAtOnce - stale.length })) stale.push([at, key]);
+    if (stale.length === removedAtOnce) break;
+    unfinished.delete(space);
   }
+  const admitsOverlay = !usedAgain.some((space) => unfinished.has(space));
+  // Until the overlay is written, the other tables describe the earlier generation, so no deletion is finished.
+  const left = admitsOverlay ? unfinished : deletions;
+  const marks = new Map<SpaceId, DeletionRecord | undefined>();
+  for (const [space, deletion] of deletions)
+    if (deletion && (!left.has(space) || overlay.deletions.has(space)))
+      marks.set(space, { ...deletion, isFinished: !left.has(space) });
+  for (const [space, deletion] of admitsOverlay ? overlay.deletions : [])
+    if (!left.has(space)) marks.set(space, deletion && { ...deletion, isFinished: true });
+  return { stale, marks, unfinished: left, admitsOverlay };
 }
 
 /** Must come first in the transaction of the overlay, which may use the same keys again. */
-export function writeDeletions({ state }: DeletionTables, overlay: Overlay, stale: readonly StaleRecord[]): void {
-  for (const [table, key] of stale) void table.remove(key);
-  for (const [space, deletion] of overlay.deletions) {
-    if (deletion === undefined) void state.remove(prefix + space);
-    else void state.put(prefix + space, deletionRecord.encode({ ...deletion, isFinished: true }));
-  }
+export function writeDeletionStep({ state, records }: DeletionTables, { stale, marks }: DeletionStep): void {
+  for (const [table, key] of stale) void records[table]!.remove(key);
+  for (const [space, mark] of marks)
+    void (mark === undefined ? state.remove(prefix + space) : state.put(prefix + space, deletionRecord.encode(mark)));
 }
 
-/** Takes the spaces whose last records it returns out of `left`. */
-function nextStale({ records }: DeletionTables, left: Set<SpaceId>): readonly StaleRecord[] {
-  const stale: StaleRecord[] = [];
-  for (const space of left) {
-    const range = { start: [space, '!'] as Key, end: [space, '\x7f'] as Key };
-    for (const table of records) {
-      for (const key of table.getKeys({ ...range, limit: removedAtOnce - stale.length })) stale.push([table, key]);
-      if (stale.length === removedAtOnce) return stale;
-    }
-    left.delete(space);
-  }
-  return stale;
+/** A space that leaves the store counts too: no record may stay without its generation. */
+function isUsed({ memories, conflicts, spaces, deletions }: Overlay, space: SpaceId): boolean {
+  const leaves = deletions.has(space) && deletions.get(space) === undefined;
+  return leaves || memories.has(space) || conflicts.has(space) || spaces.get(space) !== undefined;
 }
