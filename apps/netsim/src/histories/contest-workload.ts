@@ -21,12 +21,14 @@ export async function runContest(
   const contest = new Contest({
     history,
     count,
+    send,
+    pause,
     spaces: Array.from({ length: spaces }, (_, n) => `netsim-${run}-${n}`),
   });
   const work = async (client: string, random: Random): Promise<void> => {
     while (nowMs() < forMs && !signal.aborted) {
       const nextMs = nowMs() + ((2_000 * clients) / rate) * random.float();
-      await contest.move(client, urls, random, send);
+      await contest.move(client, urls, random);
       await pause(Math.max(0, nextMs - nowMs()));
     }
   };

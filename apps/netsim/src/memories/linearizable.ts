@@ -5,7 +5,7 @@ import type { MemoryOperations } from '@engram/engine/node';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import { shortened } from '../checkers/checker.js';
 import { keysOf } from '../clusters/clients.js';
-import { isRepair } from '../clusters/fault.js';
+import { isRepair, nodesOf, type ClusterFault } from '../clusters/fault.js';
 import type { ClusterPlan, MemorySettings } from '../clusters/plan.js';
 import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
 import type { ClusterScenario } from '../clusters/scenario.js';
@@ -14,8 +14,10 @@ import { MemoryCluster } from './cluster.js';
 
 const formMs = 30_000;
 const faultsFromMs = 200;
-const faultsUntilMs = 6_000;
+const faultsUntilMs = 5_000;
 const budgetMs = 600;
+/** More than the check needs to judge a history. */
+const readBackLeast = 24;
 const otherKinds = [
   'partition',
   'power-cut',
@@ -31,13 +33,13 @@ const otherKinds = [
 export const memoriesLinearizable: ClusterScenario = {
   name: 'memories-linearizable',
   summary: 'Clients store, forget and get the same ids through cuts, crashes, pauses and clock drift.',
-  afterwardsMs: 1_200,
+  afterwardsMs: 300,
   // Each node leads a partition, so that every fault hits a primary.
-  memories: () => ({ nodes: 3, partitions: 3, clients: 20, pauseMsMax: 600, habits: [] }),
+  memories: () => ({ nodes: 3, partitions: 3, clients: 4, pauseMsMax: 600, habits: [] }),
   schedule(nodes, random, { faults } = {}) {
     const [victim, ...others] = random.shuffle(nodes) as [string, ...string[]];
     const atMs = faultsFromMs + random.below(400);
-    const healAtMs = atMs + 2_500 + random.below(1_500);
+    const healAtMs = atMs + 3_000 + random.below(1_200);
     const kinds = faults ?? random.shuffle(otherKinds).slice(0, 3);
     // Half of the runs leave the first failover undisturbed.
     const fromMs = random.chance(0.5) ? atMs : healAtMs - 500;
@@ -67,7 +69,14 @@ export async function playLinearizable(
   const facts: Record<string, number> = {};
   const count = (what: string): void => void (facts[what] = (facts[what] ?? 0) + 1);
   const history = new HistoryRecorder(() => cluster.nowMs);
-  const contest = new Contest({ history, spaces: keysOf(partitions), count });
+  const spaces = keysOf(partitions);
+  const contest = new Contest({
+    history,
+    spaces,
+    count,
+    send: (node, move) => send(cluster, node, move),
+    pause: (ms) => cluster.sleep(ms),
+  });
 
   if (await cluster.run(formMs, () => cluster.isReady)) {
     const formedAtMs = Math.ceil(cluster.nowMs);
@@ -76,10 +85,30 @@ export async function playLinearizable(
       for (;;) {
         await cluster.sleep(2 + random.below(pauseMsMax));
         if (cluster.nowMs >= formedAtMs + plan.quietAtMs) return;
-        await contest.move(client, plan.names, random, (node, move) => send(cluster, node, move));
+        await contest.move(client, plan.names, random);
       }
     };
-    await cluster.settle(Promise.all(Array.from({ length: clients }, (_, index) => work(`client${index + 1}`))));
+    // Requests are what a run costs. So a few clients work at random, and others write to a primary until a fault has hit it.
+    const strike = async (fault: ClusterFault, index: number): Promise<void> => {
+      await cluster.sleep(Math.max(0, fault.atMs - 60));
+      const victim = nodesOf(fault)[0]!;
+      const led = spaces.filter((_, partition) => cluster.map?.table[partition]?.primary === victim);
+      while (led.length > 0 && cluster.nowMs < formedAtMs + fault.atMs + 200) {
+        const isLast = cluster.nowMs >= formedAtMs + fault.atMs;
+        await contest.strike(`striker${index + 1}`, plan.names, random, victim, random.pick(led));
+        if (isLast) return;
+        await cluster.sleep(1 + random.below(40));
+      }
+    };
+    const faults = plan.schedule.filter((fault) => !isRepair(fault));
+    await cluster.settle(
+      Promise.all([
+        ...Array.from({ length: clients }, (_, index) => work(`client${index + 1}`)),
+        ...[...faults.slice(0, 1), ...faults].map(strike),
+      ]),
+    );
+    await cluster.run(formMs, () => cluster.isReady);
+    await cluster.settle(contest.readBack('reader', plan.names, random, readBackLeast), 300_000);
   }
 
   for (const fault of nemesis.caused) if (!isRepair(fault)) count(fault.of ?? fault.kind);
