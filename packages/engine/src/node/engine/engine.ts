@@ -26,14 +26,12 @@ import { backgroundClock, sleep, turnForShortWork } from '@engram/kernel/node';
 import type { DataDirectory } from '@engram/cluster/node';
 import {
   memoryDamaged,
-  spaceOfOperation,
   type Conflict,
   type LoggedOperation,
   type ListPage,
   type Memory,
   type MemoryDraft,
   type MemoryStore,
-  type Operation,
   type SpaceDirectory,
   type SpacePolicy,
   type SpaceSummary,
@@ -41,18 +39,13 @@ import {
 import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/replication';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
-import { checkRestorable } from '../backup/backup-source.js';
-import { deletionFormat, Erasure, notFinalized } from '../erasure/erasure.js';
+import { Erasure } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
-import { inSpaceOfItsTime } from '../provisional/after-deletion.js';
-import type { SpaceTerms } from '../provisional/space-terms.js';
 import { LocalPurge } from '../purge/local-purge.js';
-import { splitBatches } from './batch-parts.js';
-import type { CommitLog, CommitLogFactory, LogWrite } from './commit-log.js';
-import { operationsOf, type Resolution } from './conflict-resolution.js';
+import type { CommitLog, CommitLogFactory } from './commit-log.js';
+import type { Resolution } from './conflict-resolution.js';
 import type {
-  AckLevel,
   BatchResult,
   ConflictList,
   ConflictsRequest,
@@ -65,18 +58,14 @@ import type {
   StoreResult,
   WriteOptions,
 } from './engine-types.js';
-import { checkLifetime } from './expiry.js';
 import { gatherRecall, type RecallAnswer, type RecallRequest } from './gather-recall.js';
 import { GuardedClock } from './guarded-clock.js';
-import { itemKey } from './idempotency-key.js';
-import { idLock, KeyLocks, lockOf, policyLock } from './key-locks.js';
+import { KeyLocks } from './key-locks.js';
 import { MemoryState } from './memory-state.js';
-import { memoryNotFound, refusal, shuttingDown, spaceNotFound } from './refusals.js';
-import { levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
+import { memoryNotFound, shuttingDown, spaceNotFound } from './refusals.js';
 import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
 import { Repairs } from './repairs.js';
-import { lockAndReview, type ReviewedOperations } from './review.js';
 import { Scrub } from './scrub.js';
 import type { SpacePartitions } from './space-partitions.js';
 import { UnconfirmedFile } from './unconfirmed-file.js';
@@ -86,18 +75,9 @@ import { catalogOf, type LocalSpaces, type SpaceCatalog, type SpaceRange } from 
 import { spaceLimitWarning } from './space-limit.js';
 import { Warnings } from './warnings.js';
 import { WithoutPrimary } from './without-primary.js';
+import { WritePath } from './write-path.js';
 import { WriteAdmission } from './write-admission.js';
-import { newWrite, StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
-
-/** An item of a batch that is about to be appended. */
-interface AcceptedItem {
-  readonly index: number;
-  /** The same for all items of a space. */
-  readonly level: AckLevel;
-  readonly write: Write;
-  readonly outcome: 'stored' | 'already-stored';
-  readonly release: () => void;
-}
+import { StorePlanner } from './store-planner.js';
 
 /** The memories of one node: checks every write, and makes it durable before it is visible. */
 export class Engine {
@@ -148,6 +128,7 @@ export class Engine {
   readonly #admission: WriteAdmission;
   readonly #upkeep: Upkeep;
   readonly #state: MemoryState;
+  readonly #writes: WritePath;
   #commitLog!: CommitLog;
   /** Undefined if the commit log hides nothing. */
   #unconfirmedFile: UnconfirmedFile | undefined;
@@ -222,11 +203,27 @@ export class Engine {
       store: this.#store,
       partitionOf: (space) => this.#partitions.of(space),
       apply: (entries) => this.#apply(entries),
-      review: (operations) => this.#review(operations),
-      append: (operations) => this.#append(operations),
+      review: (operations) => this.#writes.review(operations),
+      append: (operations) => this.#writes.append(operations),
       observe: (hlc) => void this.#clock.observe(hlc, this.#wallClockMs()),
     });
     this.#acknowledgements = new AcknowledgementGate(this.#time);
+    this.#writes = new WritePath({
+      store,
+      locks: this.#locks,
+      partitions,
+      planner: this.#planner,
+      state: this.#state,
+      unconfirmed: this.unconfirmed,
+      acknowledgements: this.#acknowledgements,
+      clock: this.#clock,
+      commitLog: () => this.#commitLog,
+      checkOpen: () => this.#checkOpen(),
+      hidesWrites: () => this.#unconfirmedFile !== undefined,
+      mayWrite: (format) => this.mayWrite(format),
+      wallClockMs: this.#wallClockMs,
+      logger: options.log,
+    });
     this.backup = new BackupSource({
       store: this.#store,
       log: this.#log,
@@ -238,7 +235,7 @@ export class Engine {
       leads: (partition) => this.#commitLog.leads?.(partition) ?? true,
       position: (partition) =>
         this.#commitLog.position?.(partition) ?? this.#store.applied.partitions.get(partition) ?? { epoch: 0, seq: 0 },
-      append: (operations) => this.#restore(operations),
+      append: (operations) => this.#writes.restore(operations),
     });
     this.erasure = new Erasure({
       store,
@@ -247,9 +244,9 @@ export class Engine {
       partitionOf: (space) => this.#partitions.of(space),
       checkOpen: () => this.#checkOpen(),
       hasDoubts: (space) => this.unconfirmed.doubts(space).length > 0,
-      levelOf: (space) => this.#levelOf(space, undefined),
+      levelOf: (space) => this.#writes.levelOf(space, undefined),
       commit: (space, writes, level) =>
-        writes.length === 0 ? this.#confirm(space, level) : this.#commit(writes, level, () => {}),
+        writes.length === 0 ? this.#writes.confirm(space, level) : this.#writes.commit(writes, level, () => {}),
       wallClockMs: options.wallClockMs,
     });
     this.#startedAt = this.#time.now();
@@ -318,7 +315,7 @@ export class Engine {
         partitionOf: (space) => this.#partitions.of(space),
         primaries,
         defaultLevel: () => this.#commitLog.defaultLevel,
-        plan: (draft, idempotencyKey, terms = {}) => this.#plan(draft, idempotencyKey, terms),
+        plan: (draft, idempotencyKey, terms = {}) => this.#writes.plan(draft, idempotencyKey, terms),
         unconfirmed: this.unconfirmed,
         checkOpen: () => this.#checkOpen(),
         wallClockMs: this.#wallClockMs,
@@ -336,26 +333,8 @@ export class Engine {
    *   `embedding_dimension_mismatch`, `capacity_exhausted`, `disk_full`, `overloaded`, `log_failed`,
    *   `shutting_down`. Nothing was stored, except that after `log_failed` the write may still exist.
    */
-  async store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
-    const level = this.#levelOf(draft.space, options.ack);
-    for (;;) {
-      const prepared = this.#plan(draft, options.idempotencyKey);
-      switch (prepared.kind) {
-        case 'settled':
-          return {
-            outcome: 'already-stored',
-            memory: prepared.memory,
-            durability: await this.#confirm(draft.space, level),
-          };
-        case 'wait':
-          await prepared.until;
-          break;
-        case 'append': {
-          const durability = await this.#commit([prepared.write], level, this.#locks.acquire(prepared.write.locks));
-          return { outcome: prepared.outcome, memory: storedBy(prepared.write), durability };
-        }
-      }
-    }
+  store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
+    return this.#writes.store(draft, options);
   }
 
   /** An id for a memory that is stored later. */
@@ -367,50 +346,8 @@ export class Engine {
    * Stores many memories with few syncs of the disk. Each item has its own result, in order. A refused item does not
    * affect the others.
    */
-  async storeBatch(drafts: readonly MemoryDraft[], options: WriteOptions = {}): Promise<readonly BatchResult[]> {
-    const { firstItem = 0 } = options;
-    if (options.ack !== undefined) this.#commitLog.checkLevel(options.ack);
-    const results = new Array<BatchResult>(drafts.length);
-    const accepted: AcceptedItem[] = [];
-    const later: number[] = [];
-    for (const [index, draft] of drafts.entries()) {
-      try {
-        const level = this.#levelOf(draft.space, options.ack);
-        const prepared = this.#plan(draft, itemKey(options.idempotencyKey, firstItem + index));
-        // Items that are stored already, and items that must wait, are handled one by one below.
-        if (prepared.kind === 'settled' || prepared.kind === 'wait') later.push(index);
-        else
-          accepted.push({
-            index,
-            level,
-            write: prepared.write,
-            outcome: prepared.outcome,
-            release: this.#locks.acquire(prepared.write.locks),
-          });
-      } catch (error) {
-        results[index] = refusal(error);
-      }
-    }
-    await Promise.all(
-      splitBatches(accepted).map(async (part) => {
-        const settled = await this.#commit(
-          part.map(({ write }) => write),
-          part[0]!.level,
-          () => part.forEach(({ release }) => release()),
-        ).catch(refusal);
-        for (const { index, write, outcome } of part)
-          results[index] = 'outcome' in settled ? settled : { outcome, memory: storedBy(write), durability: settled };
-      }),
-    );
-    // An item whose id or key is being written, by this batch or another request, is decided after that write.
-    for (const index of later) {
-      const idempotencyKey = itemKey(options.idempotencyKey, firstItem + index);
-      results[index] = await this.store(
-        drafts[index]!,
-        idempotencyKey === undefined ? options : { ...options, idempotencyKey },
-      ).catch(refusal);
-    }
-    return results;
+  storeBatch(drafts: readonly MemoryDraft[], options: WriteOptions = {}): Promise<readonly BatchResult[]> {
+    return this.#writes.storeBatch(drafts, options);
   }
 
   /**
@@ -419,27 +356,8 @@ export class Engine {
    *
    * @throws EngramError `space_not_found`, `memory_not_found`, and the errors of a write (see `store`).
    */
-  async forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
-    const level = this.#levelOf(space, options.ack);
-    for (;;) {
-      this.#checkOpen();
-      const pending = this.#locks.whenReleased(idLock(id));
-      if (pending) {
-        await pending;
-        continue;
-      }
-      this.#commitLog.checkWritable(this.#partitions.of(space));
-      this.#checkSpace(space);
-      const found = this.#store.lookup(space, id);
-      if (found.kind === 'forgotten' && !this.#commitLog.isReplicated)
-        return { durability: await this.#confirm(space, level) };
-      if (found.kind === 'absent') throw memoryNotFound(space, id);
-      // The log of the partition may lack a tombstone that this store has, so it is appended again, like a repeated
-      // store.
-      const atMs = found.kind === 'forgotten' ? found.atMs : this.#wallClockMs();
-      const write = newWrite(this.#store, { kind: 'forget', space, id, atMs }, [idLock(id)]);
-      return { durability: await this.#commit([write], level, this.#locks.acquire(write.locks)) };
-    }
+  forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
+    return this.#writes.forget(space, id, options);
   }
 
   /** @throws EngramError `space_not_found`, `memory_not_found` (also for a forgotten memory), `shutting_down`. */
@@ -497,21 +415,8 @@ export class Engine {
    * @throws EngramError `precondition_failed` if there is no such conflict or another decision, `invalid_argument`, and the
    *   errors of a write (see `store`)
    */
-  async decideConflict(space: SpaceId, id: MemoryId, resolution: Resolution): Promise<Conflict> {
-    for (;;) {
-      this.#checkOpen();
-      this.#commitLog.checkWritable(this.#partitions.of(space));
-      const operations = operationsOf(this.#store, space, id, resolution, this.#wallClockMs());
-      const locks = [...new Set([idLock(id), ...operations.map(lockOf)])];
-      const pending = this.#locks.firstHeld(locks);
-      if (pending) {
-        await pending;
-        continue;
-      }
-      const writes = operations.map((operation) => newWrite(this.#store, operation, []));
-      if (writes.length > 0) await this.#commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
-      return this.#store.conflict(space, id) ?? { others: [] };
-    }
+  decideConflict(space: SpaceId, id: MemoryId, resolution: Resolution): Promise<Conflict> {
+    return this.#writes.decideConflict(space, id, resolution);
   }
 
   /** Vectors for memories that were stored without one. Only recalls on this node use them. */
@@ -569,24 +474,7 @@ export class Engine {
     space: SpaceId,
     policy: SpacePolicy,
   ): Promise<{ readonly summary: SpaceSummary; readonly durability: Durability }> {
-    this.#checkOpen();
-    checkLifetime(policy.ttlMs);
-    if (policy.ack !== undefined) this.#commitLog.checkLevel(policy.ack);
-    this.#commitLog.checkWritable(this.#partitions.of(space));
-    const level = levelOfPolicyChange(
-      this.#commitLog,
-      this.#partitions.of(space),
-      this.#store.space(space)?.policy.ack,
-    );
-    const write = newWrite(this.#store, { kind: 'set-space-policy', space, policy }, [policyLock(space)]);
-    this.#store.checkCapacity(write.operation);
-    for (
-      let pending = this.#locks.whenReleased(policyLock(space));
-      pending;
-      pending = this.#locks.whenReleased(policyLock(space))
-    )
-      await pending;
-    const durability = await this.#commit([write], level, this.#locks.acquire(write.locks));
+    const durability = await this.#writes.setSpacePolicy(space, policy);
     return { summary: this.space(space), durability };
   }
 
@@ -686,78 +574,6 @@ export class Engine {
     }
   }
 
-  #plan(draft: MemoryDraft, idempotencyKey: string | undefined, provisional?: SpaceTerms): StorePlan {
-    this.#checkOpen();
-    return this.#planner.plan(draft, idempotencyKey, provisional);
-  }
-
-  /** The level that the request names, else that of the space, else that of the commit log. */
-  #levelOf(space: SpaceId, requested: AckLevel | undefined): AckLevel {
-    const partition = this.#partitions.of(space);
-    if (requested === undefined)
-      return levelOfPolicy(this.#commitLog, space, partition, this.#store.space(space)?.policy.ack);
-    this.#commitLog.checkLevel(requested, partition);
-    return requested;
-  }
-
-  /** Appends writes of one partition. Resolves once they are visible and have reached the requested level. */
-  async #commit(writes: readonly Write[], level: AckLevel, release: () => void): Promise<Durability> {
-    try {
-      if (this.#unconfirmedFile) this.unconfirmed.sending(writes, level);
-      const durability = await this.#commitLog.write(
-        writes.map((write) => this.#logWriteOf(write)),
-        level,
-      );
-      this.unconfirmed.refresh(writes[0]!.space);
-      while (this.#acknowledgements.opened) await this.#acknowledgements.opened;
-      return durability;
-    } finally {
-      release();
-    }
-  }
-
-  /**
-   * Appends operations of a backup as they are. They are not compared with the store: their order decides, as it did in the
-   * log that they are from.
-   */
-  async #restore(operations: readonly Operation[]): Promise<void> {
-    if (operations.length === 0) return;
-    this.#checkOpen();
-    if (!this.mayWrite(deletionFormat) && operations.some(({ generation }) => generation))
-      throw notFinalized('This backup');
-    const locks = [...new Set(operations.map(lockOf))];
-    for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
-    for (const operation of operations) checkRestorable(this.#store, operation);
-    const writes = operations.map((operation) => writeOf(spaceOfOperation(operation), operation, []));
-    await this.#commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
-  }
-
-  /** Appends operations that other replicas have and this store lacks. */
-  async #append(operations: readonly Operation[]): Promise<void> {
-    if (operations.length === 0) return;
-    const dated = operations.map((operation) => inSpaceOfItsTime(operation, this.#store, this.#wallClockMs()));
-    const { operations: answers, release } = await this.#review(dated);
-    const writes = answers
-      .flatMap(({ operation, also }) => (also ? [operation, also] : [operation]))
-      .map((operation) => writeOf(spaceOfOperation(operation), operation, []));
-    await this.#commit(writes, this.#commitLog.defaultLevel, release);
-  }
-
-  #review(operations: readonly Operation[]): Promise<ReviewedOperations> {
-    return lockAndReview(operations, this.#store, this.#locks, this.#logger);
-  }
-
-  async #confirm(space: SpaceId, level: AckLevel): Promise<Durability> {
-    const durability = await this.#commitLog.confirm(this.#partitions.of(space), level);
-    while (this.#acknowledgements.opened) await this.#acknowledgements.opened;
-    return durability;
-  }
-
-  #logWriteOf({ space, operation, payload }: Write): LogWrite {
-    if (this.#commitLog.isReplicated) this.#state.remember(payload, operation);
-    return { partition: this.#partitions.of(space), hlc: this.#clock.tick(this.#wallClockMs()), payload, operation };
-  }
-
   #apply(entries: readonly LoggedOperation[]): void {
     try {
       // The log answers in the order of its entries. An entry out of order would be skipped as already applied.
@@ -795,9 +611,4 @@ export class Engine {
   #checkSpace(space: SpaceId): void {
     if (!this.#store.space(space)) throw spaceNotFound(space);
   }
-}
-
-function storedBy(write: Write): Memory {
-  assert(write.operation.kind === 'store', 'only a store yields a memory');
-  return write.operation.memory;
 }

@@ -1,0 +1,289 @@
+import { assert, type HybridClock, type MemoryId, type SpaceId } from '@engram/kernel';
+import {
+  spaceOfOperation,
+  type Conflict,
+  type Memory,
+  type MemoryDraft,
+  type MemoryStore,
+  type Operation,
+  type SpacePolicy,
+} from '@engram/memory';
+import type { AcknowledgementGate } from '../backup/index.js';
+import { checkRestorable } from '../backup/backup-source.js';
+import { deletionFormat, notFinalized } from '../erasure/erasure.js';
+import { inSpaceOfItsTime } from '../provisional/after-deletion.js';
+import type { SpaceTerms } from '../provisional/space-terms.js';
+import { splitBatches } from './batch-parts.js';
+import type { CommitLog, LogWrite } from './commit-log.js';
+import { operationsOf, type Resolution } from './conflict-resolution.js';
+import type { AckLevel, BatchResult, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
+import { checkLifetime } from './expiry.js';
+import { itemKey } from './idempotency-key.js';
+import { idLock, type KeyLocks, lockOf, policyLock } from './key-locks.js';
+import type { MemoryState } from './memory-state.js';
+import { memoryNotFound, refusal, spaceNotFound } from './refusals.js';
+import { levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
+import { lockAndReview, type ReviewedOperations } from './review.js';
+import type { SpacePartitions } from './space-partitions.js';
+import type { UnconfirmedWrites } from './unconfirmed-writes.js';
+import { newWrite, type StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
+
+/** What a `WritePath` works with. */
+export interface WritePathParts {
+  readonly store: MemoryStore;
+  readonly locks: KeyLocks;
+  readonly partitions: SpacePartitions;
+  readonly planner: StorePlanner;
+  readonly state: MemoryState;
+  readonly unconfirmed: UnconfirmedWrites;
+  readonly acknowledgements: AcknowledgementGate;
+  readonly clock: HybridClock;
+  readonly logger: EngineLog | undefined;
+  commitLog(): CommitLog;
+  /** Throws the reason for which the node takes no write now. */
+  checkOpen(): void;
+  /** Whether readers are kept from writes that have not reached their level. */
+  hidesWrites(): boolean;
+  mayWrite(format: number): boolean;
+  wallClockMs(): number;
+}
+
+/** An item of a batch that is about to be appended. */
+interface AcceptedItem {
+  readonly index: number;
+  /** The same for all items of a space. */
+  readonly level: AckLevel;
+  readonly write: Write;
+  readonly outcome: 'stored' | 'already-stored';
+  readonly release: () => void;
+}
+
+/** Takes each write of an `Engine` from its checks and locks to the commit log, and waits for its ack level. */
+export class WritePath {
+  readonly #parts: WritePathParts;
+  readonly #store: MemoryStore;
+  readonly #locks: KeyLocks;
+  readonly #partitions: SpacePartitions;
+
+  constructor(parts: WritePathParts) {
+    this.#parts = parts;
+    this.#store = parts.store;
+    this.#locks = parts.locks;
+    this.#partitions = parts.partitions;
+  }
+
+  get #commitLog(): CommitLog {
+    return this.#parts.commitLog();
+  }
+
+  async store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
+    const level = this.levelOf(draft.space, options.ack);
+    for (;;) {
+      const prepared = this.plan(draft, options.idempotencyKey);
+      switch (prepared.kind) {
+        case 'settled':
+          return {
+            outcome: 'already-stored',
+            memory: prepared.memory,
+            durability: await this.confirm(draft.space, level),
+          };
+        case 'wait':
+          await prepared.until;
+          break;
+        case 'append': {
+          const durability = await this.commit([prepared.write], level, this.#locks.acquire(prepared.write.locks));
+          return { outcome: prepared.outcome, memory: storedBy(prepared.write), durability };
+        }
+      }
+    }
+  }
+
+  async storeBatch(drafts: readonly MemoryDraft[], options: WriteOptions = {}): Promise<readonly BatchResult[]> {
+    const { firstItem = 0 } = options;
+    if (options.ack !== undefined) this.#commitLog.checkLevel(options.ack);
+    const results = new Array<BatchResult>(drafts.length);
+    const accepted: AcceptedItem[] = [];
+    const later: number[] = [];
+    for (const [index, draft] of drafts.entries()) {
+      try {
+        const level = this.levelOf(draft.space, options.ack);
+        const prepared = this.plan(draft, itemKey(options.idempotencyKey, firstItem + index));
+        // Items that are stored already, and items that must wait, are handled one by one below.
+        if (prepared.kind === 'settled' || prepared.kind === 'wait') later.push(index);
+        else
+          accepted.push({
+            index,
+            level,
+            write: prepared.write,
+            outcome: prepared.outcome,
+            release: this.#locks.acquire(prepared.write.locks),
+          });
+      } catch (error) {
+        results[index] = refusal(error);
+      }
+    }
+    await Promise.all(
+      splitBatches(accepted).map(async (part) => {
+        const settled = await this.commit(
+          part.map(({ write }) => write),
+          part[0]!.level,
+          () => part.forEach(({ release }) => release()),
+        ).catch(refusal);
+        for (const { index, write, outcome } of part)
+          results[index] = 'outcome' in settled ? settled : { outcome, memory: storedBy(write), durability: settled };
+      }),
+    );
+    // An item whose id or key is being written, by this batch or another request, is decided after that write.
+    for (const index of later) {
+      const idempotencyKey = itemKey(options.idempotencyKey, firstItem + index);
+      results[index] = await this.store(
+        drafts[index]!,
+        idempotencyKey === undefined ? options : { ...options, idempotencyKey },
+      ).catch(refusal);
+    }
+    return results;
+  }
+
+  async forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
+    const level = this.levelOf(space, options.ack);
+    for (;;) {
+      this.#parts.checkOpen();
+      const pending = this.#locks.whenReleased(idLock(id));
+      if (pending) {
+        await pending;
+        continue;
+      }
+      this.#commitLog.checkWritable(this.#partitions.of(space));
+      if (!this.#store.space(space)) throw spaceNotFound(space);
+      const found = this.#store.lookup(space, id);
+      if (found.kind === 'forgotten' && !this.#commitLog.isReplicated)
+        return { durability: await this.confirm(space, level) };
+      if (found.kind === 'absent') throw memoryNotFound(space, id);
+      // The log of the partition may lack a tombstone that this store has, so it is appended again, like a repeated
+      // store.
+      const atMs = found.kind === 'forgotten' ? found.atMs : this.#parts.wallClockMs();
+      const write = newWrite(this.#store, { kind: 'forget', space, id, atMs }, [idLock(id)]);
+      return { durability: await this.commit([write], level, this.#locks.acquire(write.locks)) };
+    }
+  }
+
+  async decideConflict(space: SpaceId, id: MemoryId, resolution: Resolution): Promise<Conflict> {
+    for (;;) {
+      this.#parts.checkOpen();
+      this.#commitLog.checkWritable(this.#partitions.of(space));
+      const operations = operationsOf(this.#store, space, id, resolution, this.#parts.wallClockMs());
+      const locks = [...new Set([idLock(id), ...operations.map(lockOf)])];
+      const pending = this.#locks.firstHeld(locks);
+      if (pending) {
+        await pending;
+        continue;
+      }
+      const writes = operations.map((operation) => newWrite(this.#store, operation, []));
+      if (writes.length > 0) await this.commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
+      return this.#store.conflict(space, id) ?? { others: [] };
+    }
+  }
+
+  async setSpacePolicy(space: SpaceId, policy: SpacePolicy): Promise<Durability> {
+    this.#parts.checkOpen();
+    checkLifetime(policy.ttlMs);
+    if (policy.ack !== undefined) this.#commitLog.checkLevel(policy.ack);
+    this.#commitLog.checkWritable(this.#partitions.of(space));
+    const level = levelOfPolicyChange(
+      this.#commitLog,
+      this.#partitions.of(space),
+      this.#store.space(space)?.policy.ack,
+    );
+    const write = newWrite(this.#store, { kind: 'set-space-policy', space, policy }, [policyLock(space)]);
+    this.#store.checkCapacity(write.operation);
+    for (
+      let pending = this.#locks.whenReleased(policyLock(space));
+      pending;
+      pending = this.#locks.whenReleased(policyLock(space))
+    )
+      await pending;
+    return this.commit([write], level, this.#locks.acquire(write.locks));
+  }
+
+  plan(draft: MemoryDraft, idempotencyKey: string | undefined, provisional?: SpaceTerms): StorePlan {
+    this.#parts.checkOpen();
+    return this.#parts.planner.plan(draft, idempotencyKey, provisional);
+  }
+
+  /** The level that the request names, else that of the space, else that of the commit log. */
+  levelOf(space: SpaceId, requested: AckLevel | undefined): AckLevel {
+    const partition = this.#partitions.of(space);
+    if (requested === undefined)
+      return levelOfPolicy(this.#commitLog, space, partition, this.#store.space(space)?.policy.ack);
+    this.#commitLog.checkLevel(requested, partition);
+    return requested;
+  }
+
+  /** Appends writes of one partition. Resolves once they are visible and have reached the requested level. */
+  async commit(writes: readonly Write[], level: AckLevel, release: () => void): Promise<Durability> {
+    try {
+      if (this.#parts.hidesWrites()) this.#parts.unconfirmed.sending(writes, level);
+      const durability = await this.#commitLog.write(
+        writes.map((write) => this.#logWriteOf(write)),
+        level,
+      );
+      this.#parts.unconfirmed.refresh(writes[0]!.space);
+      while (this.#parts.acknowledgements.opened) await this.#parts.acknowledgements.opened;
+      return durability;
+    } finally {
+      release();
+    }
+  }
+
+  /**
+   * Appends operations of a backup as they are. They are not compared with the store: their order decides, as it did in the
+   * log that they are from.
+   */
+  async restore(operations: readonly Operation[]): Promise<void> {
+    if (operations.length === 0) return;
+    this.#parts.checkOpen();
+    if (!this.#parts.mayWrite(deletionFormat) && operations.some(({ generation }) => generation))
+      throw notFinalized('This backup');
+    const locks = [...new Set(operations.map(lockOf))];
+    for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
+    for (const operation of operations) checkRestorable(this.#store, operation);
+    const writes = operations.map((operation) => writeOf(spaceOfOperation(operation), operation, []));
+    await this.commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
+  }
+
+  /** Appends operations that other replicas have and this store lacks. */
+  async append(operations: readonly Operation[]): Promise<void> {
+    if (operations.length === 0) return;
+    const dated = operations.map((operation) => inSpaceOfItsTime(operation, this.#store, this.#parts.wallClockMs()));
+    const { operations: answers, release } = await this.review(dated);
+    const writes = answers
+      .flatMap(({ operation, also }) => (also ? [operation, also] : [operation]))
+      .map((operation) => writeOf(spaceOfOperation(operation), operation, []));
+    await this.commit(writes, this.#commitLog.defaultLevel, release);
+  }
+
+  review(operations: readonly Operation[]): Promise<ReviewedOperations> {
+    return lockAndReview(operations, this.#store, this.#locks, this.#parts.logger);
+  }
+
+  async confirm(space: SpaceId, level: AckLevel): Promise<Durability> {
+    const durability = await this.#commitLog.confirm(this.#partitions.of(space), level);
+    while (this.#parts.acknowledgements.opened) await this.#parts.acknowledgements.opened;
+    return durability;
+  }
+
+  #logWriteOf({ space, operation, payload }: Write): LogWrite {
+    if (this.#commitLog.isReplicated) this.#parts.state.remember(payload, operation);
+    return {
+      partition: this.#partitions.of(space),
+      hlc: this.#parts.clock.tick(this.#parts.wallClockMs()),
+      payload,
+      operation,
+    };
+  }
+}
+
+function storedBy(write: Write): Memory {
+  assert(write.operation.kind === 'store', 'only a store yields a memory');
+  return write.operation.memory;
+}
