@@ -98,7 +98,7 @@ test('a shutdown is answered before it begins, and a page of another site cannot
 });
 
 test('an unexpected failure is answered in the common error format, without its internal message', async () => {
-  const spaces = vi.spyOn(node.engine, 'spaces').mockImplementation(() => {
+  const spaces = vi.spyOn(node.engine, 'listSpaces').mockImplementation(() => {
     throw new TypeError('secret path');
   });
   try {
