@@ -175,3 +175,22 @@ test.each(['forgotten', 'deleted'])('the patterns of %s memories go, also on nod
   await story.expectPurged();
   expect(await cluster.run(30_000, () => inPatterns() > 0, 500)).toBe(false);
 });
+
+test('when a purge is done, no replica has the late vector of a memory whose forget was hidden', async () => {
+  const story = await Story.begin();
+  const vectors = story.cluster.running.map(({ node }) => node!.engine.lateVectors);
+  for (const each of vectors) each.add({ space, id: secret, content: text }, Float32Array.of(1, 0));
+  const had = story.cluster.running.map(({ node }) => {
+    const seen: boolean[] = [];
+    node!.engine.purge.include(async () => void seen.push(node!.engine.lateVectors.has(space, secret)));
+    return seen;
+  });
+  expect(vectors.map((each) => each.has(space, secret))).toEqual([true, true, true]);
+  story.cutOff(story.follower);
+  await expect(story.ask((operations) => operations.forget(space, secret, { ack: 'all' }))).rejects.toMatchObject({
+    details: { indeterminate: true },
+  });
+  story.cluster.world.network.heal();
+  await story.expectPurged();
+  expect(had.map((seen) => seen.at(-1))).toEqual([false, false, false]);
+});

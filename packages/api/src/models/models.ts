@@ -84,6 +84,12 @@ export async function openModels(
     return model;
   }
 
+  let knowsFile = false;
+  // Other nodes ask for a purge while this one still waits for its embedder.
+  node.purge.include(async () => {
+    if (!knowsFile) throw new Error('the file of late vectors waits for the embedder');
+    await filling?.purge();
+  });
   try {
     const embedder = await begin('embedder', settings.embedder_wait_ms, (of) => [of.isKnownModel, of.openEmbedder]);
     const file = join(node.dataDirectory, 'late-vectors');
@@ -91,7 +97,7 @@ export async function openModels(
       filling = await keepFilling(embedder, { vectors: node.lateVectors, model: settings.embedder!, file, leads }, log);
     // Nobody would remove the vectors of forgotten memories from it.
     else await removePath(file, { force: true });
-    node.purge.include(async () => filling?.purge());
+    knowsFile = true;
     const reranker = await begin('reranker', 0, (of) => [of.isKnownReranker, of.openReranker]);
     const { reranker_timeout_ms: timeoutMs, reranker_hits: hits } = settings;
     return {

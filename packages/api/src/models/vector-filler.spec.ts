@@ -1,14 +1,17 @@
 /** With a real engine and file, and a model that is replaced by a rule. */
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { serialize } from 'node:v8';
+import type { Embedder } from '@engram/embedder';
 import { openEngine, type Engine } from '@engram/engine/node';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { openMemoryStore } from '@engram/memory';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { keepFilling } from './keep-filling.js';
+import { LateModel } from './late-model.js';
 import { VectorFiller, type VectorFillerOptions } from './vector-filler.js';
 
 const space = parseSpaceId('notes');
@@ -218,3 +221,30 @@ test('the model rests at least as long as it has worked, and a stop ends the fil
   expect(rests[0]).toBeGreaterThan(20);
   expect(engine.lateVectors.missing()).toBe(1);
 });
+
+test.each(['ready', 'missing'])(
+  'a purge takes a forgotten vector off the disk while the model is %s',
+  async (state) => {
+    await (await filler()).fill();
+    await running!.close();
+    running = undefined;
+    const embedder = { dimension: 2, embed, close: async () => undefined } as Embedder;
+    const model = new LateModel(
+      'embedder',
+      async () => (state === 'ready' ? embedder : Promise.reject(new Error('no network'))),
+      { onReady: () => undefined, onFailed: () => undefined },
+    );
+    await engine.close();
+    await open();
+    await model.firstTry.catch(() => undefined);
+    const options = { vectors: engine.lateVectors, model: 'rule', file: file(), leads: () => true };
+    const filling = await keepFilling(model, options, { warn: () => undefined });
+    engine.purge.include(() => filling.purge());
+    await forget('ferry');
+    expect(inFile(boat)).toBe(true);
+    await engine.purge.runIfOwed();
+    expect(engine.purge.owedSeconds).toBe(0);
+    expect(existsSync(file()) && [inFile(boat), inFile(land)]).toEqual(state === 'ready' && [false, true]);
+    await Promise.all([filling.stop(), model.close()]);
+  },
+);

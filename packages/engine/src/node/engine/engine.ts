@@ -286,6 +286,8 @@ export class Engine {
       wallClockMs: options.wallClockMs,
       logger: options.log,
     });
+    // The late vector of a memory stays until its forget is shown.
+    this.purge.include(async () => this.unconfirmed.refresh());
     this.purge.include(() => this.consolidator.purge());
     this.purge.include(async () => this.withoutPrimary?.purge());
     this.warnings.add('purge', () => this.purge.warning);
