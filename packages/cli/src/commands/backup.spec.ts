@@ -12,7 +12,7 @@ import {
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseSpaceId } from '@engram/kernel';
+import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { backupServices, type BackupServicesOptions } from '@engram/api/test/backup-services';
 import { httpNode, type HttpNode } from '@engram/api/test/http-node';
@@ -97,6 +97,36 @@ test('a backup with a deleted space is in format 2, and none is restored where s
 
   for (const { space } of target.engine.spaces()) await target.engine.erasure.deleteSpace(space);
   expect((await engram(target, 'restore', '--from', before)).err).toContain('Spaces were deleted here');
+});
+
+test('spaces that are deleted and created again before and during a backup are restored whole', async () => {
+  const node = await start({ partBytesMax: 4_096 });
+  const { engine } = node;
+  const spaces = ['one', 'two', 'three', 'default'].map((name) => parseSpaceId(name));
+  let lives = 0;
+  /** Each life uses the same ids, with other texts, vectors, tombstones and policies. */
+  const renew = async (space: (typeof spaces)[number]): Promise<void> => {
+    const life = ++lives;
+    if (life > spaces.length) await engine.erasure.deleteSpace(space);
+    await engine.setSpacePolicy(space, { ttlMs: life * 86_400_000 });
+    const embedding = new Float32Array(life).fill(1);
+    const ids = Array.from({ length: 40 - life }, (_, at) => parseMemoryId(`m${at}`));
+    await engine.storeBatch(
+      ids.map((id) => ({ space, id, content: `${life} ${'x'.repeat(200)}`, tags: [], embedding })),
+    );
+    await engine.forget(space, ids[life]!);
+  };
+  for (const space of [...spaces, ...spaces.slice(1)]) await renew(space);
+  const nextPart = engine.backup.nextPart.bind(engine.backup);
+  engine.backup.nextPart = async (backup) => {
+    if (lives < 16) await renew(spaces[lives % 3]!);
+    return nextPart(backup);
+  };
+  const directory = join(root, 'backups', (await engram(node, 'backup', 'create')).out.split(':')[0]!);
+  const target = await start();
+  expect([lives, await engram(target, 'restore', '--from', directory)]).toMatchObject([16, { code: 0 }]);
+  const contentsOf = ({ engine: of }: HttpNode) => [of.spaces(), spaces.map((space) => of.list(space, { limit: 100 }))];
+  expect(contentsOf(target)).toEqual(contentsOf(node));
 });
 
 test('a restore that is interrupted continues after its last complete part', async () => {

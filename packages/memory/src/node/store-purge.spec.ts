@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { open as openLmdb } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
+import { rawTables } from './database-copy.js';
 import { completeDraft } from './draft.js';
 import { openMemories } from './memories.js';
 import { openMemoryStore } from './memory-store.js';
-import type { Operation } from './operation.js';
+import type { Operation, StoreOperation } from './operation.js';
 import { appliedRecord } from './record-codec.js';
 import type { MemoryStore } from './store-contract.js';
 
@@ -99,6 +100,39 @@ test('a purge removes forgotten text from the file, and keeps what is written me
   expect(expected.summary).toMatchObject({ memories: 500, forgotten: 1_500 + Math.min(written, 200) });
   await store.close();
   expect(contents(await opened(directory))).toEqual(expected);
+});
+
+test('a rewrite keeps every record of every table, also where keys are prefixes of others', async () => {
+  const directory = newDirectory();
+  const store = await opened(directory);
+  const marked = (number: number) => ({ idempotency: { key: `k${number}`, fingerprint: 'f', expiresAtMs: 1e9 } });
+  const { memory } = stored(1, 'kept') as StoreOperation;
+  // Merged keys of requests have negative numbers in their table, and logged ones positive.
+  store.merge(range(0, 6_000).map((number) => ({ ...forgotten(number), ...marked(number) })));
+  apply(store, [
+    ...range(6_000, 7_000).map((number) => ({ ...stored(number, 'public'), ...marked(number) })),
+    { kind: 'delete-space', space: parseSpaceId('travel-too'), generation: 1, atMs: 1 },
+    { kind: 'set-space-policy', space, policy: { ttlMs: 1_000 } },
+    ...range(1, 129).map((length): Operation => {
+      const id = parseMemoryId('x'.repeat(length));
+      return { kind: 'conflict', memory: { ...memory, id }, others: [{ ...memory, id, content: 'lost' }] };
+    }),
+  ]);
+  await store.close();
+  const records = async (): Promise<string[]> => {
+    const root = openLmdb({ path: directory, maxDbs: 8 });
+    const all = [...rawTables(root)].flatMap(([name, table]) =>
+      [...table.getKeys({})].map((key) => `${name} ${JSON.stringify(key)} ${table.get(key)?.toString('base64')}`),
+    );
+    await root.close();
+    return all.filter((record) => !record.startsWith('state "clean"'));
+  };
+  const before = await records();
+  const again = await opened(directory);
+  await again.purge!.run();
+  await again.close();
+  expect(new Set(before.map((record) => record.split(' ')[0])).size).toBe(7);
+  expect(await records()).toEqual(before);
 });
 
 test('a store remembers across restarts whether it owes a purge', async () => {
