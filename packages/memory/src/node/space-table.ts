@@ -1,6 +1,7 @@
 import type { SpaceId } from '@engram/kernel';
 import { UnreadTexts } from '../core/index.js';
 import type { SpaceRecord } from './record-codec.js';
+import { SortedNames } from './sorted-names.js';
 import { SpaceState, type SpaceHost, type VectorsGone } from './space-state.js';
 
 /** Sums over spaces. */
@@ -35,7 +36,7 @@ export interface SpaceDirectory {
 type Sums = { -readonly [Key in keyof SpaceTotals]: number };
 
 interface Partition extends Sums {
-  readonly names: SpaceId[];
+  readonly names: SortedNames<SpaceId>;
 }
 
 /** The spaces of a store: by name, in the order of their names, and by partition. */
@@ -43,7 +44,7 @@ export class SpaceTable implements SpaceDirectory {
   /** The spaces without a complete index. */
   readonly unindexed = new Set<SpaceState>();
   readonly #states = new Map<SpaceId, SpaceState>();
-  readonly #names: SpaceId[] = [];
+  readonly #names = new SortedNames<SpaceId>();
   readonly #partitions = new Map<number, Partition>();
   readonly #totals: Sums = { spaces: 0, memories: 0, bytes: 0 };
   readonly #partitionOf: (space: SpaceId) => number;
@@ -86,12 +87,11 @@ export class SpaceTable implements SpaceDirectory {
   }
 
   spacesOf(partition: number): SpaceId[] {
-    return [...(this.#partitions.get(partition)?.names ?? [])];
+    return this.#partitions.get(partition)?.names.after() ?? [];
   }
 
   names(after = '', limit = Infinity): SpaceId[] {
-    const from = firstAfter(this.#names, after);
-    return this.#names.slice(from, from + limit);
+    return this.#names.after(after, limit);
   }
 
   has(space: SpaceId): boolean {
@@ -114,8 +114,8 @@ export class SpaceTable implements SpaceDirectory {
     const state = new SpaceState(space, this.#partitionOf(space), this.#host, record);
     this.#states.set(space, state);
     if (!this.#partitions.has(state.partition))
-      this.#partitions.set(state.partition, { names: [], spaces: 0, memories: 0, bytes: 0 });
-    for (const names of this.#listsWith(state)) names.splice(firstAfter(names, space), 0, space);
+      this.#partitions.set(state.partition, { names: new SortedNames(), spaces: 0, memories: 0, bytes: 0 });
+    for (const names of this.#listsWith(state)) names.add(space);
     this.#count(state.partition, 1, 0, 0);
     return state;
   }
@@ -125,12 +125,12 @@ export class SpaceTable implements SpaceDirectory {
     const state = this.#states.get(space);
     if (state === undefined) return;
     this.#count(state.partition, -1, -state.memories, -state.bytes);
-    for (const names of this.#listsWith(state)) names.splice(firstAfter(names, space) - 1, 1);
+    for (const names of this.#listsWith(state)) names.delete(space);
     state.release();
     this.#states.delete(space);
   }
 
-  #listsWith({ partition }: SpaceState): SpaceId[][] {
+  #listsWith({ partition }: SpaceState): SortedNames<SpaceId>[] {
     return [this.#names, this.#partitions.get(partition)!.names];
   }
 
@@ -144,15 +144,4 @@ function addTo(sums: Sums, spaces: number, memories: number, bytes: number): voi
   sums.spaces += spaces;
   sums.memories += memories;
   sums.bytes += bytes;
-}
-
-/** The position of the first of the sorted names that comes after `name`. */
-function firstAfter(names: readonly string[], name: string): number {
-  let [low, high] = [0, names.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (names[middle]! <= name) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
