@@ -27,9 +27,13 @@ const reader = new MemoryTerms();
 let vocabulary = new Vocabulary();
 const vocabularySizeMax = 65_536;
 
+export function renewVocabulary(): void {
+  vocabulary = new Vocabulary();
+}
+
 export function analysed(memory: Memory): AnalysedMemory {
   const { id, whenMs, confidence, content, tags, metadata } = memory;
-  if (vocabulary.size > vocabularySizeMax) vocabulary = new Vocabulary();
+  if (vocabulary.size > vocabularySizeMax) renewVocabulary();
   const read = reader.read({ content, tags, fields: fieldsOf(metadata) }, vocabulary);
   const terms: CountedTerm[] = [];
   let repetitions = 0;

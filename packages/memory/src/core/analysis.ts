@@ -117,6 +117,12 @@ const known = new KnownWords();
 const words = new TermCache(wordOf, known.slots);
 const tokens = new Tokens(readFoldedWord);
 
+/** Empties the caches of the analysis. */
+export function clearAnalysedWords(): void {
+  words.clear();
+  tokens.clear();
+}
+
 /** Only words that need no splitting get one of the slots that `KnownWords` reads. */
 function readFoldedWord(written: string): Word {
   const cut = written.slice(0, analysisLimits.wordCharactersMax);

@@ -3,7 +3,7 @@ import { cueWordsMax } from './cue-words.js';
 import { namedRanges } from './dates.js';
 import { withLastResult } from './last-result.js';
 import { looksLike } from './look-alikes.js';
-import { keyOf, numberedMax } from './numbered-terms.js';
+import { NumberedTerms, numberedMax } from './numbered-terms.js';
 import type { TermChoice } from './packed-memories.js';
 import { eachRelated, isEnglish } from './related-terms.js';
 import { kindOf } from './vocabulary.js';
@@ -25,6 +25,7 @@ export class CueReach implements TermChoice {
   readonly #judged = new Map<string, boolean>();
   /** 1, -1, or 0 until the term is met. */
   readonly #judgedNumbers = new Int8Array(numberedMax);
+  readonly #numbers = NumberedTerms.latest;
 
   constructor(text: string) {
     const terms = cueTerms(text);
@@ -45,8 +46,9 @@ export class CueReach implements TermChoice {
     return isReached;
   }
 
-  includesNumbered(number: number): boolean {
-    return (this.#judgedNumbers[number] ||= this.#reaches(keyOf(number)) ? 1 : -1) === 1;
+  includesNumbered(number: number, numbers: NumberedTerms): boolean {
+    if (numbers !== this.#numbers) return this.includes(numbers.keyOf(number));
+    return (this.#judgedNumbers[number] ||= this.#reaches(numbers.keyOf(number)) ? 1 : -1) === 1;
   }
 
   /** True for all tags and fields, because other parts of the cue read them. */

@@ -113,6 +113,11 @@ export class LazyIndex {
     return isRemoved;
   }
 
+  /** Must be called after `clearWordCaches`. Returns how many characters it has rewritten. */
+  renumber(): number {
+    return this.#held instanceof PackedMemories ? this.#held.renumber() : 0;
+  }
+
   /** Must be called before it is dropped. */
   release(): void {
     this.#table?.release();

@@ -1,11 +1,11 @@
 import type { MemoryId } from '@engram/kernel';
 import type { AnalysedMemory, CountedTerm } from './analysed-memory.js';
-import { keyOf, numberFor, numberOf } from './numbered-terms.js';
+import { NumberedTerms } from './numbered-terms.js';
 
-/** Chooses among terms, by their keys or by their numbers in `numbered-terms.ts`. */
+/** Chooses among terms, by their keys or by their numbers. */
 export interface TermChoice {
   includes(key: string): boolean;
-  includesNumbered(number: number): boolean;
+  includesNumbered(number: number, numbers: NumberedTerms): boolean;
 }
 
 const allTerms: TermChoice = { includes: () => true, includesNumbered: () => true };
@@ -27,6 +27,7 @@ export class PackedMemories {
    * Before one that occurs several times are `repeated` and its count.
    */
   #terms = '';
+  #numbers = NumberedTerms.latest;
   #size = 0;
 
   get size(): number {
@@ -48,14 +49,15 @@ export class PackedMemories {
 
   /** False only if no memory has the term. */
   mayContain(key: string): boolean {
-    const number = numberOf(key);
+    const number = this.#numbers.numberOf(key);
     return this.#terms.includes(number === undefined ? key : String.fromCharCode(...codesOf(number)));
   }
 
   add({ id, whenMs, confidence, words, traits, stopWords, older, terms }: AnalysedMemory): void {
     const head = [id, whenMs, confidence, words, traits, stopWords, ...(older === undefined ? [] : [older])];
     this.#heads = [this.#heads, JSON.stringify(head)].join('\n');
-    this.#terms = [this.#terms, packed(terms)].join('');
+    this.renumber();
+    this.#terms = [this.#terms, packed(terms, this.#numbers)].join('');
     this.#size++;
   }
 
@@ -64,12 +66,21 @@ export class PackedMemories {
     const heads = this.#heads.split('\n');
     const line = heads.findIndex((head) => head.startsWith(`["${id}",`));
     this.#heads = heads.toSpliced(line, 1).join('\n');
-    this.#terms = this.terms(allTerms)
-      .toSpliced(line - 1, 1)
-      .map(packed)
-      .join('');
+    this.#pack(this.terms(allTerms).toSpliced(line - 1, 1));
     this.#size--;
     return true;
+  }
+
+  /** Changes to the latest numbering. Returns how many characters it has rewritten. */
+  renumber(): number {
+    if (this.#numbers === NumberedTerms.latest) return 0;
+    this.#pack(this.terms(allTerms));
+    return this.#terms.length;
+  }
+
+  #pack(terms: readonly (readonly CountedTerm[])[]): void {
+    this.#numbers = NumberedTerms.latest;
+    this.#terms = terms.map((own) => packed(own, this.#numbers)).join('');
   }
 
   /** For each memory, those of its terms that are wanted. */
@@ -91,7 +102,7 @@ export class PackedMemories {
         if (wanted.includes(key)) own.push([key, count]);
       } else {
         const number = ((code - firstNumbered) << 8) | text.charCodeAt(at++);
-        if (wanted.includesNumbered(number)) own.push([keyOf(number), count]);
+        if (wanted.includesNumbered(number, this.#numbers)) own.push([this.#numbers.keyOf(number), count]);
       }
       count = 1;
     }
@@ -112,12 +123,12 @@ function codesOf(number: number): [number, number] {
   return [firstNumbered + (number >> 8), number & 0xff];
 }
 
-function packed(terms: readonly CountedTerm[]): string {
+function packed(terms: readonly CountedTerm[], numbers: NumberedTerms): string {
   const codes: number[] = [];
   const parts: string[] = [];
   for (const [key, count] of terms) {
     if (count > 1) codes.push(repeated, count);
-    const number = numberFor(key);
+    const number = numbers.numberFor(key);
     if (number === undefined) parts.push(String.fromCharCode(...codes.splice(0), spelled, key.length), key);
     else codes.push(...codesOf(number));
   }

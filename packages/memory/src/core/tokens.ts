@@ -74,13 +74,15 @@ export class Tokens {
     let words = this.#kept.get(token);
     if (words !== undefined) return words;
     words = this.#split(token);
-    if (this.#keptWords >= keptWordsMax) {
-      this.#kept.clear();
-      this.#keptWords = 0;
-    }
+    if (this.#keptWords >= keptWordsMax) this.clear();
     this.#kept.set(ownCopy(token), words);
     this.#keptWords += words.length + 1;
     return words;
+  }
+
+  clear(): void {
+    this.#kept.clear();
+    this.#keptWords = 0;
   }
 
   #split(token: string): TokenWord[] {

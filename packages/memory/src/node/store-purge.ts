@@ -1,6 +1,7 @@
 import { EngramError, type Clock, type SpaceId } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import type { Memory } from '../core/index.js';
+import { clearWordCaches } from '../core/word-caches.js';
 import type { StoreDatabase } from './database.js';
 import type { IdempotencyTable } from './idempotency-table.js';
 import type { SpaceTable } from './space-table.js';
@@ -74,6 +75,7 @@ async function rebuildIndexes(
     await new Promise<void>((resolve) => clock.soon(resolve));
     signal.throwIfAborted();
   };
+  clearWordCaches();
   for (const state of spaces.values()) {
     try {
       if (state.isSparse) for (const length of state.rebuildIndex(pagesOf(state.space))) await spend(length);
@@ -81,6 +83,6 @@ async function rebuildIndexes(
       // The old index serves as well, and the next purge tries again.
       if (!(error instanceof EngramError) || error.details['damaged'] !== true) throw error;
     }
-    await spend(charactersPerTurn / spacesPerTurn);
+    await spend(state.index.renumber() + charactersPerTurn / spacesPerTurn);
   }
 }
