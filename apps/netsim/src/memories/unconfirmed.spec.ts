@@ -133,6 +133,9 @@ test('a linearizable read does not trust a lease that seems to last, as after a 
   ]);
   const forgetting = ask(primary, (memory) => memory.forget(space, 'new' as MemoryId), linearizable);
   expect(await cluster.settle(forgetting)).toBe('unavailable');
+  const conflicting = { space, id: 'old' as MemoryId, content: 'coffee', tags: [] };
+  const batch = ask(primary, (memory) => memory.storeBatch([conflicting]), linearizable);
+  expect(await cluster.settle(batch)).toMatchObject([{ outcome: 'refused', error: { code: 'unavailable' } }]);
 });
 
 test('linearizable reads at the same time share their rounds, and default reads need none', async () => {

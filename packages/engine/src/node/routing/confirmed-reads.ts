@@ -22,6 +22,8 @@ const findings: ReadonlySet<string> = new Set([
   'idempotency_conflict',
 ]);
 
+export const isFinding = (error: unknown): boolean => error instanceof EngramError && findings.has(error.code);
+
 /** The writes that the local replica hides from a read although they may have been acknowledged. */
 export function doubtsOf({ engine }: OperationsParts, { space, id }: ReadTarget): readonly UnconfirmedWrite[] {
   return engine.unconfirmed?.doubts(space, id) ?? [];
@@ -135,7 +137,7 @@ async function withConfirmedRefusal<Result>(
   try {
     return await work();
   } catch (error) {
-    if (error instanceof EngramError && findings.has(error.code)) await confirm();
+    if (isFinding(error)) await confirm();
     throw error;
   }
 }

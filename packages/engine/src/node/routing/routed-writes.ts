@@ -10,6 +10,7 @@ import { storeResultOf } from '../messages/from-message.js';
 import { draftMessage } from '../messages/to-message.js';
 import { refusedLater } from '../requests/forward-failures.js';
 import { provisionalHeader } from '../requests/forwarded.js';
+import { checkLinearizable, isFinding } from './confirmed-reads.js';
 import type { OperationName } from './operation-names.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import { isWithoutPrimary, mayTryAgain } from './retry.js';
@@ -93,6 +94,8 @@ export async function storeBatch(
   given: readonly MemoryDraft[],
   options: WriteOptions,
 ): Promise<readonly BatchResult[]> {
+  const isLinearizable = context.consistency === 'linearizable';
+  if (isLinearizable) checkLinearizable(context.parts);
   const drafts = given.map((draft) => repeatableDraft(context, draft, options));
   const { engine, router, batchInFlightMax } = context.parts;
   const endsAtMs = router.nowMs() + context.budgetMs();
@@ -145,8 +148,13 @@ export async function storeBatch(
     for (const [place, index] of ours.entries()) results[index] = stored[place]!;
     for (const result of stored) if (result.outcome !== 'refused') context.wrote(result);
     // The primary may have changed before the items were acknowledged. They are held, forwarded, or accepted provisionally.
-    const moved = ours.filter((index) => context.mayForward && isMoved(results[index]!, drafts[index]!, engine));
-    await forEachConcurrent(batchInFlightMax, moved, alone);
+    // A linearizable item that was refused goes the way of a single write too, on which a quorum confirms the refusal.
+    const again = ours.filter((index) => {
+      const result = results[index]!;
+      if (isLinearizable && result.outcome === 'refused' && isFinding(result.error)) return true;
+      return context.mayForward && isMoved(result, drafts[index]!, engine);
+    });
+    await forEachConcurrent(batchInFlightMax, again, alone);
   };
   await Promise.all([
     together(),
