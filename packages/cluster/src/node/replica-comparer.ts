@@ -211,14 +211,14 @@ export class ReplicaComparer implements Primaries {
   // ── Records that are damaged here ────────────────────────────────────────────────────────────────────────────────
 
   async fetch(partition: number, all: readonly string[], take: (part: Uint8Array) => number): Promise<void> {
-    const { self, map, isAlive } = this.#parts;
-    const placement = map()?.table[partition];
+    const { self, map, isAlive, position } = this.#parts;
+    const [placement, at] = [map()?.table[partition], position(partition)];
     const peers = placement ? replicasOf(placement).filter((node) => node !== self && isAlive(node)) : [];
     for (const keys of inParts(all)) {
       let lacking = keys.length;
       // All are asked at once, so that one that hangs delays no read. A node of 38f1757c answers only its primary.
       const answers = peers.map(async (peer) => {
-        const taken = take(await this.#call(peer, methods.read, jsonOf({ partition, keys })));
+        const taken = take(await this.#call(peer, methods.read, jsonOf({ partition, keys, at })));
         this.#stats.repaired += taken;
         if ((lacking -= taken) > 0) throw new EngramError('unavailable', `Node ${peer} lacks some of the records.`);
       });
@@ -403,8 +403,10 @@ export class ReplicaComparer implements Primaries {
     if (method === methods.digests)
       return jsonOf((asked as readonly Candidate[]).map((candidate) => this.#isEqual(candidate, from)));
     if (method === methods.read) {
-      const { partition, keys } = asked as { partition: number; keys: readonly string[] };
+      const { partition, keys, at } = asked as { partition: number; keys: readonly string[]; at?: Position };
       this.#checkReplicas(partition, from);
+      // A deposed primary can have another memory under the same id, until it has caught up.
+      if (at !== undefined) await this.#catchUp({ partition, epoch: at.epoch, seq: at.seq });
       return Buffer.from(contents.read(partition, keys.slice(0, recordsAtOnce)));
     }
     return jsonOf(await this.#compareRange(asked as RecordsRequest, from));
@@ -424,9 +426,13 @@ export class ReplicaComparer implements Primaries {
   async #compareRange({ token, ...range }: RecordsRequest, from: NodeId): Promise<RangeAnswer> {
     const { partition } = token;
     this.#checkPrimary(partition, from);
-    if (!(await this.#parts.awaitPosition(token, applyMs)))
-      throw new EngramError('unavailable', `The replica of partition ${partition} is behind.`);
+    await this.#catchUp(token);
     return answerRange((after, limit) => this.#parts.contents.fingerprints(partition, after, limit), range);
+  }
+
+  async #catchUp(token: SessionToken): Promise<void> {
+    if (!(await this.#parts.awaitPosition(token, applyMs)))
+      throw new EngramError('unavailable', `The replica of partition ${token.partition} is behind.`);
   }
 
   #checkReplicas(partition: number, from: NodeId): void {

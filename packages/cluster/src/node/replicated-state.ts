@@ -12,8 +12,12 @@ import type { ReplicaContents } from './replica-contents.js';
 export interface ReplicatedState {
   /** Applies durable entries in log order. A node whose state machine throws here takes no more writes. */
   apply(entries: readonly AppliedEntry[]): void;
-  /** The state of a partition at this moment, for a new replica of it. */
-  openSnapshot(partition: number): StateSnapshot;
+  /**
+   * The state of a partition at this moment, for a new replica of it.
+   *
+   * @param seq Entries after this one may be left out, because the replica gets them from the log.
+   */
+  openSnapshot(partition: number, seq?: number): StateSnapshot;
   /** Adds a part of a snapshot to the state and removes nothing. @throws when the part cannot be read */
   merge(partition: number, part: Uint8Array): void;
   /** Removes the state of a partition that this node no longer replicates. Resolves to whether there was any. */

@@ -129,7 +129,7 @@ export class ReplicationPerformer {
       case 'close-stream':
         return this.#streams.closeStream(effect.stream, effect.reason);
       case 'open-snapshot':
-        return void this.#snapshots.set(effect.id, this.#parts.state.openSnapshot(effect.partition));
+        return void this.#snapshots.set(effect.id, this.#parts.state.openSnapshot(effect.partition, effect.seq));
       case 'read-snapshot':
         return this.#run(this.#readSnapshot(effect));
       case 'close-snapshot':

@@ -156,8 +156,10 @@ export interface MemoryStore extends DeprecatedStoreMethods {
    * the start, and returns at least one operation if any is left, and otherwise at most `bytesMax` bytes of content.
    * Changes made after the first part may be missing. Throws `invalid_argument` for a cursor that this method did not
    * return.
+   *
+   * @param earlier Replaces what is stored under these ids.
    */
-  readSnapshot(spaces: readonly SpaceId[], cursor: string, bytesMax: number): SnapshotPart;
+  readSnapshot(spaces: readonly SpaceId[], cursor: string, bytesMax: number, earlier?: EarlierStates): SnapshotPart;
   /**
    * The parts of the same snapshot one after another, for a backup of many spaces. Writes may happen between two parts.
    * What they change may be missing or not, so the log since the first part must be applied on top. A part can be empty.
@@ -283,3 +285,6 @@ export interface PatternBasis {
   /** The age of what `patterns(space, 'recent')` returns: 0 if it is current, undefined until the space was read. */
   recentAgeMs(space: SpaceId): number | undefined;
 }
+
+/** By space and id, the memory that an id had before its latest operations, or undefined if it had none. */
+export type EarlierStates = ReadonlyMap<SpaceId, ReadonlyMap<MemoryId, Memory | undefined>>;

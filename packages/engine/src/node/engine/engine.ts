@@ -198,6 +198,7 @@ export class Engine {
     });
     this.#state = new MemoryState({
       verify: () => this.scrub.now(),
+      unconfirmed: this.unconfirmed,
       spacesOf: (partition) => this.spaceDirectory.spacesOf(partition),
       nodeId: this.nodeId,
       store: this.#store,

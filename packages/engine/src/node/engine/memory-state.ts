@@ -17,6 +17,7 @@ import type {
 } from '@engram/cluster/node';
 import type { ReviewedOperations } from './review.js';
 import { decodeChunk, encodeChunk } from './snapshot-chunk.js';
+import type { UnconfirmedWrites } from './unconfirmed-writes.js';
 
 /** What a `MemoryState` works with. */
 export interface MemoryStateParts {
@@ -48,6 +49,8 @@ export interface MemoryStateParts {
   append(operations: readonly Operation[]): Promise<void>;
   /** Reads all memories from the disk, to find those that are damaged. */
   readonly verify?: () => Promise<void>;
+  /** Writes that may still vanish. A replica that got one outside the log would show it. @internal */
+  readonly unconfirmed?: Pick<UnconfirmedWrites, 'hides' | 'statesAt'>;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */
   observe(hlc: Hlc): void;
 }
@@ -115,11 +118,12 @@ export class MemoryState implements ReplicatedState {
     return { entries, release };
   }
 
-  openSnapshot(partition: number): StateSnapshot {
+  openSnapshot(partition: number, seq = Infinity): StateSnapshot {
     const spaces = this.#spacesOf(partition);
     return {
       read: (cursor, bytesMax) => {
-        const { operations, next } = this.#parts.store.readSnapshot(spaces, cursor, bytesMax);
+        const earlier = this.#parts.unconfirmed?.statesAt(partition, seq);
+        const { operations, next } = this.#parts.store.readSnapshot(spaces, cursor, bytesMax, earlier);
         return { bytes: encodeChunk(operations), next };
       },
     };
@@ -145,7 +149,8 @@ export class MemoryState implements ReplicatedState {
   #recordsOf(partition: number, keys: readonly string[]): readonly { space: SpaceId; id: MemoryId }[] {
     return keys.flatMap((key) => {
       const [space, id] = key.split(' ') as [SpaceId, MemoryId];
-      return this.#parts.partitionOf(space) === partition ? [{ space, id }] : [];
+      const isLeftOut = this.#parts.partitionOf(space) !== partition || this.#parts.unconfirmed?.hides(space, id);
+      return isLeftOut ? [] : [{ space, id }];
     });
   }
 

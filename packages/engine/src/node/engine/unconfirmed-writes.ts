@@ -8,8 +8,10 @@
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import {
   spaceOfOperation,
+  type EarlierStates,
   type HeldMemories,
   type LoggedOperation,
+  type Memory,
   type Operation,
   type Position,
 } from '@engram/memory';
@@ -27,6 +29,8 @@ export interface UnconfirmedWrite {
   /** Undefined if its effect cannot be hidden, so that its space cannot be read. */
   readonly target: Target | undefined;
   readonly bytes: number;
+  /** Whether its position in the log and the state of its id before it are known. */
+  isTraced: boolean;
   isOver: boolean;
 }
 
@@ -121,6 +125,8 @@ export class UnconfirmedWrites {
   restore(entry: LoggedOperation): void {
     if (entry.operation === undefined) return;
     this.#add(entry, entry.operation, undefined, ({ space, id }) => (this.#parts.held.hide(space, id), true));
+    const write = this.#partitions.get(entry.partition)?.writes.at(-1);
+    if (write) write.isTraced = false;
   }
 
   /** Shows an operation that is applied. Earlier ones that it makes irrelevant are no longer waited for. */
@@ -172,6 +178,30 @@ export class UnconfirmedWrites {
     return this.#examined(partition)?.doubts ?? none;
   }
 
+  /**
+   * For a snapshot up to `seq`: what the ids had then that later unconfirmed writes have changed. An id is left out if that is not
+   * certain, because the snapshot must not lack an acknowledged write.
+   */
+  statesAt(partition: number, seq: number): EarlierStates {
+    const states = new Map<SpaceId, Map<MemoryId, Memory | undefined>>();
+    const { writes = none } = this.#examined(partition) ?? {};
+    const progress = this.#parts.progress(partition);
+    const isPlain = ({ isTraced, position, target }: UnconfirmedWrite): boolean =>
+      isTraced && progress?.has(position) === true && target!.operation.kind !== 'conflict';
+    for (const { target, position } of writes) {
+      if (!target || position.seq <= seq) continue;
+      const { space, id, operation } = target;
+      const ofId = this.#byId.get(keyOf(target)) ?? none;
+      if (!ofId.every(isPlain) || (operation.generation ?? 0) < this.#parts.generationOf(space)) continue;
+      // The snapshot can cover a write that is still hidden here, such as one that waits for this very replica.
+      const covered = ofId.filter((write) => write.position.seq <= seq).map((write) => write.target!.operation);
+      if (covered.some(({ kind }) => kind === 'forget')) continue;
+      const state = covered.at(-1) ?? this.#parts.held.lookup(space, id);
+      states.set(space, (states.get(space) ?? new Map()).set(id, 'memory' in state ? state.memory : undefined));
+    }
+    return states;
+  }
+
   /** By partition, the first entry of the log that is not confirmed. */
   firstLsns(): readonly (readonly [partition: number, lsn: number])[] {
     this.refresh();
@@ -210,6 +240,7 @@ export class UnconfirmedWrites {
       space: hasRoom ? space : undefined,
       target,
       bytes,
+      isTraced: true,
       isOver: false,
     };
     ofPartition.writes.push(write);
@@ -232,7 +263,7 @@ export class UnconfirmedWrites {
       if (write.isOver) continue;
       if (write.position.epoch !== primaryIn) write.level = undefined;
       // An entry that had diverged is in the log again, somewhere before its end.
-      if (!hasDiverged && !progress.has(write.position)) write.position = position;
+      if (!hasDiverged && !progress.has(write.position)) [write.position, write.isTraced] = [position, false];
       if (!hasReached(write.position, write.level, progress) || (hasDiverged && !write.space)) continue;
       write.isOver = true;
       if (write.target) this.show(write.target.operation, write.lsn);

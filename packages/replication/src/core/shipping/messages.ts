@@ -297,10 +297,10 @@ export type ReplicationEffect =
       readonly theirs: string;
     }
   /**
-   * A snapshot holds at least what was applied before this effect, and may hold more. It is read in chunks with
-   * `read-snapshot`. A cursor stays valid after the snapshot is closed.
+   * A snapshot holds at least the entries up to `seq` (without it, all that were applied), and may hold more. It is read in
+   * chunks with `read-snapshot`. A cursor stays valid after the snapshot is closed.
    */
-  | { readonly kind: 'open-snapshot'; readonly id: number; readonly partition: number }
+  | { readonly kind: 'open-snapshot'; readonly id: number; readonly partition: number; readonly seq?: number }
   /** Read a chunk from `cursor` on; empty for the beginning. Answer: snapshot-read or snapshot-read-failed. */
   | { readonly kind: 'read-snapshot'; readonly id: number; readonly cursor: string; readonly bytesMax: number }
   | { readonly kind: 'close-snapshot'; readonly id: number }

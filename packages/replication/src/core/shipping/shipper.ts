@@ -410,7 +410,7 @@ export class Shipper {
     };
     peer.snapshot = snapshot;
     this.#shared.counters.snapshotsSent++;
-    this.#shared.effects.push({ kind: 'open-snapshot', id, partition: copy.partition });
+    this.#shared.effects.push({ kind: 'open-snapshot', id, partition: copy.partition, seq: at.seq });
     this.#peers.send(peer, {
       kind: 'snapshot-begin',
       partition: copy.partition,
