@@ -185,7 +185,7 @@ async function expectAnswer(
   }
 }
 
-/** Forgetting by filter writes format 1, which the rollback that follows must read. */
+/** Forgetting by filter and a purge write format 1, which the rollback that follows must read. */
 async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProcess[]): Promise<void> {
   for (const id of ['kept', 'tagged'])
     await expectAnswer(`storing ${id}`, 201, first!, 'POST memory', {
@@ -199,6 +199,16 @@ async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProces
     confirm: true,
   });
   await expectAnswer('deleting a space before finalizing', preconditionFailed, second!, 'DELETE spaces/doomed');
+  const response = await fetch(`${first!.url}/api/v1/cluster/purge`, {
+    method: 'POST',
+    body: JSON.stringify({ wait_ms: 20_000 }),
+    headers: { 'content-type': 'application/json' },
+  });
+  const report = (await response.json()) as { state?: string };
+  console.log(
+    `purging before the rollback: ${report.state === 'done' ? 'done' : `NOT DONE: ${JSON.stringify(report)}`}`,
+  );
+  if (report.state !== 'done') process.exitCode = 1;
 }
 
 async function checkFinalizing(nodes: ClusterNodeProcess[]): Promise<void> {
