@@ -49,3 +49,19 @@ test('a memory that is forgotten while it is held is found until it is released'
   expect(seen()).toEqual({ listed: [], recalled: [], stored: 0 });
   expect(held.hold(space, old)).toBe(false);
 });
+
+test('patterns that are first computed during a hold lose what was forgotten, and get what was stored', async () => {
+  const { store, held } = await opened();
+  const dated = (id: string, content: string, day: number): Operation => ({
+    kind: 'store',
+    memory: completeDraft({ space, content, tags: [], whenMs: day * 86_400_000 }, id as MemoryId, 1),
+  });
+  store.merge(Array.from({ length: 100 }, (_, at) => dated(`m${at}`, at < 4 ? 'ferry harbour' : `filler${at}`, at)));
+  const gone = 'm0' as MemoryId;
+  for (const id of [gone, fresh]) held.hold(space, id);
+  store.merge([{ kind: 'forget', space, id: gone, atMs: 2 }, dated(fresh, 'ferry harbour', 200)]);
+  await store.patterns(space);
+  for (const id of [gone, fresh]) held.release(space, id);
+  const patterns = JSON.stringify(await store.patterns(space));
+  expect([patterns.includes('"m0"'), patterns.includes('"fresh"')]).toEqual([false, true]);
+});

@@ -93,3 +93,16 @@ export function withShownRecords(
   for (const id of state.held.keys()) if (after === undefined || id > after) records.set(id, shownRecord(state, id)!);
   return [...records].sort(([a], [b]) => (a < b ? -1 : 1));
 }
+
+/**
+ * The pages of a list, with what is stored under the ids that are held when the first is read. For a reader that follows the
+ * operations from then on: it would never hear of those that are held already.
+ */
+export function* withHeldAsStored(
+  state: SpaceState | undefined,
+  pages: Iterable<readonly Memory[]>,
+): Iterable<readonly Memory[]> {
+  const held = new Map([...(state?.held ?? [])].map(([id, { stored }]) => [id, stored]));
+  for (const stored of held.values()) if (stored) yield [stored];
+  for (const page of pages) yield page.filter(({ id }) => !held.has(id));
+}
