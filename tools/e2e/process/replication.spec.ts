@@ -2,8 +2,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { ReplicatedSpace, type Answer } from '../harness/replicated-space.js';
+import { EngramClient } from '@engram/client';
+import { createMemoryClient } from '@engram/rpc';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { ReplicatedSpace, type Answer, type ReplicaNode } from '../harness/replicated-space.js';
 
 const limitMs = 60_000;
 let copies: ReplicatedSpace;
@@ -101,6 +103,27 @@ test('ack=all with a node down is answered as indeterminate; repeated with its k
   const { body } = await repeat();
   copies.acknowledged.set(body.id!, 'on all of them');
   await copies.waitForReplicas(copies.nodes);
+});
+
+test('both clients read linearizably through every node, and are refused by a node that is left alone', async () => {
+  const { space } = copies;
+  const id = (await copies.store(copies.nodes, 'in one order')).answer.body.id!;
+  /** The content over HTTP and over gRPC, or `refused`. */
+  const read = ({ process }: ReplicaNode, consistency: 'primary' | 'linearizable', timeoutMs: number) => {
+    const http = new EngramClient({ url: process.url, space, consistency, timeoutMs });
+    const grpc = createMemoryClient({ address: process.grpcAddress, consistency, deadlineMs: timeoutMs });
+    onTestFinished(() => grpc.close());
+    const memories = [http.get(id), grpc.get({ memorySpace: space, id }).then(({ memory }) => memory)];
+    const refused = ({ code }: { code: string }) => (/^(unavailable|deadline_exceeded)$/.test(code) ? 'refused' : code);
+    return Promise.all(memories.map((memory) => memory.then((found) => found?.content, refused)));
+  };
+  const both = ['in one order', 'in one order'];
+  for (const node of copies.nodes)
+    await expect.poll(() => read(node, 'linearizable', 10_000), { timeout: limitMs }).toEqual(both);
+  const alone = await copies.primary();
+  await Promise.all(copies.others(alone).map(({ process }) => process.kill('SIGKILL')));
+  expect(await read(alone, 'linearizable', 1_000)).toEqual(['refused', 'refused']);
+  expect(await read(alone, 'primary', 10_000)).toEqual(both);
 });
 
 test('all three are stopped and restarted, and have everything', async () => {
