@@ -2,7 +2,7 @@
  * What one node does for a backup of its cluster. It keeps its log, reads its partitions while writes go on, and notes
  * the log positions at which the backup ends.
  */
-import { EngramError, msBetween, nowMs, type Clock, type Instant } from '@engram/kernel';
+import { EngramError, msBetween, nowMs, type Clock, type Instant, type SpaceId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { spaceOfOperation, type MemoryStore, type Operation, type Position } from '@engram/memory';
 import type { Lsn, ReadEntry, WriteAheadLog } from '@engram/replication';
@@ -11,6 +11,7 @@ import { encodeChunk } from '../engine/snapshot-chunk.js';
 import type { AcknowledgementGate } from './acknowledgement-gate.js';
 import { LeftOut, type Damage } from './left-out.js';
 import { encodeLogChunk, type BackedUpEntry } from './log-chunk.js';
+import { scannedSpaces } from './scanned-spaces.js';
 
 /** What a `BackupSource` reads and calls. */
 export interface BackupSourceParts {
@@ -77,8 +78,8 @@ export interface LogPart {
 }
 
 interface Scan {
-  /** In the order in which they are read. */
-  readonly spaces: readonly string[];
+  /** In the order in which they are read. Empty until the first parts have chosen them. */
+  spaces: readonly string[];
   spacesRead: number;
   readonly positions: readonly PartitionPosition[];
   readonly parts: Iterator<readonly Operation[], void>;
@@ -189,12 +190,16 @@ export class BackupSource {
     const positions = [...led].map((partition) => this.#positionOf(partition));
     const directory = store.spaceDirectory;
     const names = directory?.names() ?? store.spaces().map(({ space }) => space);
-    const existing = names.filter((space) => led.has(directory?.partitionOf(space) ?? partitionOf(space)));
+    const isRead = (space: SpaceId): boolean => led.has(directory?.partitionOf(space) ?? partitionOf(space));
     // The log of the backup may have a late write to a deleted space, which only that deletion keeps out.
     const deleted = [...led].flatMap((partition) => store.deletedSpaces?.spacesOf(partition) ?? []);
-    const spaces = deleted.length === 0 ? existing : [...new Set([...existing, ...deleted])].sort();
-    const leftOut = damage && new LeftOut(damage, (space) => led.has(partitionOf(space)));
-    lease.scan = { spaces, spacesRead: 0, positions, parts: store.snapshotParts(spaces, bytesMax), leftOut };
+    function* parts(): Generator<readonly Operation[], void> {
+      const spaces = (scan.spaces = yield* scannedSpaces(names, deleted, isRead));
+      yield* { [Symbol.iterator]: () => store.snapshotParts(spaces, bytesMax) };
+    }
+    const leftOut = damage && new LeftOut(damage, isRead);
+    const scan: Scan = { spaces: [], spacesRead: 0, positions, parts: parts(), leftOut };
+    lease.scan = scan;
     return positions;
   }
 
@@ -213,7 +218,7 @@ export class BackupSource {
       lease.workMs = nowMs(clock) - beganMs;
       const [last] = value.slice(-1);
       while (last && scan.spaces[scan.spacesRead]! < spaceOfOperation(last)) scan.spacesRead += 1;
-      return { chunk, isEnd: false, share: scan.spacesRead / scan.spaces.length, lost: [] };
+      return { chunk, isEnd: false, share: scan.spacesRead / Math.max(1, scan.spaces.length), lost: [] };
     }
     const repaired = await scan.leftOut?.next();
     if (repaired !== undefined) return { chunk: chunkOfState(repaired), isEnd: false, share: 1, lost: [] };
