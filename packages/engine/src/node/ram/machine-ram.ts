@@ -1,6 +1,7 @@
 /** The RAM of this process, on any operating system. */
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
+import { setImmediate } from 'node:timers/promises';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { avoidWebAssembly } from '@engram/memory/core';
@@ -24,6 +25,7 @@ const limitsLastMs = 10_000;
 const outsideV8Bytes = 64 * MiB;
 /** A collection stops the process. With a larger live heap it would take long enough to cost a lease. */
 const collectedHeapBytesMax = 512 * MiB;
+const shrunkHeapBytesMax = 256 * MiB;
 
 /**
  * Measures this process against the least of its cgroup, its rlimits, the physical RAM and `configuredBytes`, and its heap
@@ -47,6 +49,7 @@ export function machineRam(configuredBytes = Infinity, read: ReadText = readText
     limitBytes: Math.min(...readings().map(({ limitBytes }) => limitBytes)),
     read: () => [...readings(), heapReading()],
     collectGarbage,
+    shrink,
   };
 }
 
@@ -74,6 +77,19 @@ function heapReading(): RamReading {
   const named = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
   const whole = getHeapStatistics().heap_size_limit;
   return { kind: 'heap', usedBytes, limitBytes: Math.min(limitIn(Number(named) * MiB), whole) };
+}
+
+/** Without a flag, only the inspector can ask V8 for that. A session within the process opens no port. */
+async function shrink(): Promise<void> {
+  // The heap may belong to a program around the node.
+  if (!process.features.inspector || getHeapStatistics().used_heap_size > shrunkHeapBytesMax) return;
+  const { Session } = await import('node:inspector');
+  const session = new Session();
+  session.connect();
+  await new Promise((resolve) => session.post('HeapProfiler.collectGarbage', resolve));
+  // The session ends only after V8 has left its callback.
+  await setImmediate();
+  session.disconnect();
 }
 
 type Collect = (options?: { readonly type: 'minor' }) => void;

@@ -26,6 +26,8 @@ export interface RamHost {
   read(indexes: Pick<RecallIndexes, 'ramBytes'>): readonly RamReading[];
   /** Frees what is no longer used, so that the next reading does not count it. */
   collectGarbage(): void;
+  /** The same, and returns the free pages of the heap to the system. The process stands still for longer. */
+  shrink?(): Promise<void>;
 }
 
 /** How a node stands with its RAM. */
@@ -39,6 +41,10 @@ export interface RamStatus {
 /** For what grows without the store: requests, patterns and models. The store reports its own growth. */
 const checkEveryMs = 1_000;
 const checkEveryMsWhenShort = 100;
+
+/** Shrinking takes time for all that remains, so it is only for a node that had much data, and has little now. */
+const shrinksFromDataBytes = 16 * 2 ** 20;
+const shrinksAtDataBytes = 4 * 2 ** 20;
 
 const limitNames: Readonly<Record<RamLimitKind, string>> = {
   configured: 'its configuration',
@@ -57,6 +63,7 @@ export class RamGuard implements RamKeeper {
   #indexes: RecallIndexes | undefined;
   #readings: readonly RamReading[] = [];
   #isRebuilding = false;
+  #dataBytesMost = 0;
   #timer: { readonly everyMs: number; readonly stop: () => void } | undefined;
 
   constructor(host: RamHost, clock: Clock, log: Log | undefined) {
@@ -109,6 +116,14 @@ export class RamGuard implements RamKeeper {
     this.#schedule(this.#indexes!);
   }
 
+  /** Must be called after a purge. V8 would keep the garbage of forgotten memories until the heap grows again. */
+  async purged(): Promise<void> {
+    const { dataBytes } = this.#indexes!;
+    if (this.#dataBytesMost < shrinksFromDataBytes || dataBytes > shrinksAtDataBytes) return;
+    this.#dataBytesMost = dataBytes;
+    await this.#host.shrink?.();
+  }
+
   close(): void {
     this.#timer?.stop();
   }
@@ -143,6 +158,7 @@ export class RamGuard implements RamKeeper {
   #observe(indexes: RecallIndexes): RamStep {
     const readings = (this.#readings = this.#host.read(indexes));
     const { dataBytes, missing: unindexed } = indexes;
+    this.#dataBytesMost = Math.max(this.#dataBytesMost, dataBytes);
     return this.#budget.observe({ readings, dataBytes, unindexed, nowMs: nowMs(this.#clock) });
   }
 
