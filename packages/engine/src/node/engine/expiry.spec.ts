@@ -5,7 +5,7 @@ import { parseMemoryId, parseNodeId, parseSpaceId, Random, type MemoryId, type S
 import { pinnedTag, type Memory } from '@engram/memory';
 import { expect, test } from 'vitest';
 import { openEngine } from './open-engine.js';
-import { Expiry } from './expiry.js';
+import { Expiry, pageMax } from './expiry.js';
 
 const notes = parseSpaceId('notes');
 const dayMs = 86_400_000;
@@ -168,7 +168,7 @@ test('a shorter time to live counts at once', async () => {
 });
 
 test('a round spares the ids of a space that is deleted and filled again while it runs', async () => {
-  const ids = Array.from({ length: 501 }, (_, at) => parseMemoryId(`m${at}`));
+  const ids = Array.from({ length: pageMax + 1 }, (_, at) => parseMemoryId(`m${at}`));
   let generation = 0;
   const forgotten: MemoryId[] = [];
   const expiry = new Expiry({
@@ -180,10 +180,10 @@ test('a round spares the ids of a space that is deleted and filled again while i
     },
     leads: () => true,
     forget: async (_, id) => {
-      if (forgotten.push(id) === 500) generation++;
+      if (forgotten.push(id) === pageMax) generation++;
     },
     believedMs: async () => 1,
   });
   await expiry.round();
-  expect(forgotten).toHaveLength(500);
+  expect(forgotten).toHaveLength(pageMax);
 });

@@ -19,7 +19,8 @@ interface Visit {
   readonly atMs: number;
 }
 
-const pageMax = 500;
+/** Memories that are forgotten together. They leave the index in one turn, which takes longer the larger their space is. */
+export const pageMax = 64;
 
 /**
  * Forgets the memories whose own time has come, and those of spaces whose policy has a time to live. They are forgotten like any others: through the log, on all replicas.
