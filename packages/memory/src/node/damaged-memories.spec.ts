@@ -7,7 +7,7 @@ import { simulatedDatabase, SimulatedTables } from '../testing/simulated-databas
 import type { VerifiedUntil } from './damaged-memories.js';
 import { recountedPerTurn } from './digest-recounts.js';
 import { openMemoryStore } from './memory-store.js';
-import type { Operation } from './operation.js';
+import type { Operation, StoreOperation } from './operation.js';
 import type { MemoryStore } from './store-contract.js';
 
 const space = 'notes' as SpaceId;
@@ -125,4 +125,23 @@ test('an idempotency key lasts although the hybrid clock is a year ahead', async
   ]);
   expect(store.findIdempotencyRecord('key', 1)?.results).toHaveLength(1);
   await store.close();
+});
+
+test('a damaged record of a conflict is in no snapshot, stops no operation, and goes with its id', async () => {
+  const { store, tables } = await filled();
+  const [{ memory }, { memory: other }] = [storing(id), storing(id, 'other')] as [StoreOperation, StoreOperation];
+  const conflict = { kind: 'conflict', memory, others: [other] } as const;
+  store.merge([conflict]);
+  await store.flush();
+  tables.conflicts.get(space)!.set(id, Buffer.alloc(30));
+
+  expect(store.readSnapshot([space], '', Infinity).operations.map(({ kind }) => kind)).not.toContain('conflict');
+  const damaged = [...store.integrity!.damaged()];
+  expect([damaged, store.read(damaged)]).toEqual([[{ space, id: `${id}!conflict` }], []]);
+  // A replica that is behind may still keep the other memory.
+  const behind = { ...conflict, memory: other, others: [memory] };
+  expect([store.integrity!.wants(conflict), store.integrity!.wants(behind)]).toEqual([true, false]);
+  store.merge([storing(id, 'a third'), ends['forgotten']!]);
+  await store.close();
+  expect([store.damaged(), tables.conflicts.get(space)?.has(id) ?? false]).toEqual([0, false]);
 });
