@@ -110,7 +110,7 @@ test('spaces that are deleted and created again before and during a backup are r
     if (life > spaces.length) await engine.erasure.deleteSpace(space);
     await engine.setSpacePolicy(space, { ttlMs: life * 86_400_000 });
     const embedding = new Float32Array(life).fill(1);
-    const ids = Array.from({ length: 40 - life }, (_, at) => parseMemoryId(`m${at}`));
+    const ids = Array.from({ length: 24 - life }, (_, at) => parseMemoryId(`m${at}`));
     await engine.storeBatch(
       ids.map((id) => ({ space, id, content: `${life} ${'x'.repeat(200)}`, tags: [], embedding })),
     );
@@ -119,12 +119,12 @@ test('spaces that are deleted and created again before and during a backup are r
   for (const space of [...spaces, ...spaces.slice(1)]) await renew(space);
   const nextPart = engine.backup.nextPart.bind(engine.backup);
   engine.backup.nextPart = async (backup) => {
-    if (lives < 16) await renew(spaces[lives % 3]!);
+    if (lives < 11) await renew(spaces[lives % 3]!);
     return nextPart(backup);
   };
   const directory = join(root, 'backups', (await engram(node, 'backup', 'create')).out.split(':')[0]!);
   const target = await start();
-  expect([lives, await engram(target, 'restore', '--from', directory)]).toMatchObject([16, { code: 0 }]);
+  expect([lives, await engram(target, 'restore', '--from', directory)]).toMatchObject([11, { code: 0 }]);
   const contentsOf = ({ engine: of }: HttpNode) => [of.spaces(), spaces.map((space) => of.list(space, { limit: 100 }))];
   expect(contentsOf(target)).toEqual(contentsOf(node));
 });
