@@ -2,7 +2,8 @@ import { Ledger, Nemesis, type Cluster } from '@engram/cluster/internal/simulati
 import { simulateCluster, type History, type SimulatedEvent } from '@engram/cluster/testing';
 import { EngramError } from '@engram/kernel';
 import { SimFailure } from '@engram/kernel/sim';
-import { memoriesLinearizable, playLinearizable } from '../memories/linearizable.js';
+import { memoriesLinearizable } from '../memories/linearizable-scenario.js';
+import { playLinearizable } from '../memories/linearizable.js';
 import { MemoryRun } from '../memories/play.js';
 import type { CheckResult, Verdict } from '../run-plan.js';
 import { clusterChecks } from './checks/index.js';

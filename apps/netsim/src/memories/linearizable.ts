@@ -1,5 +1,5 @@
 /** Whole nodes whose clients contest a few ids. Only their answers are checked, so a run is short. */
-import { Nemesis, randomFaults } from '@engram/cluster/internal/simulation';
+import { Nemesis } from '@engram/cluster/internal/simulation';
 import { checkLinearizability, HistoryRecorder, type Result } from '@engram/cluster/testing';
 import type { MemoryOperations } from '@engram/engine/node';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
@@ -8,48 +8,13 @@ import { keysOf } from '../clusters/clients.js';
 import { isRepair, nodesOf, type ClusterFault } from '../clusters/fault.js';
 import type { ClusterPlan, MemorySettings } from '../clusters/plan.js';
 import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
-import type { ClusterScenario } from '../clusters/scenario.js';
 import { Contest, type Answer, type Move } from '../histories/contest.js';
 import { MemoryCluster } from './cluster.js';
 
 const formMs = 30_000;
-const faultsFromMs = 200;
-const faultsUntilMs = 5_000;
 const budgetMs = 600;
 /** More than the check needs to judge a history. */
 const readBackLeast = 24;
-const otherKinds = [
-  'partition',
-  'power-cut',
-  'kill',
-  'stop',
-  'blackout',
-  'one-way',
-  'pause',
-  'slow-disk',
-  'drift',
-] as const;
-
-export const memoriesLinearizable: ClusterScenario = {
-  name: 'memories-linearizable',
-  summary: 'Clients store, forget and get the same ids through cuts, crashes, pauses and clock drift.',
-  afterwardsMs: 300,
-  // Each node leads a partition, so that every fault hits a primary.
-  memories: () => ({ nodes: 3, partitions: 3, clients: 4, pauseMsMax: 600, habits: [] }),
-  schedule(nodes, random, { faults } = {}) {
-    const [victim, ...others] = random.shuffle(nodes) as [string, ...string[]];
-    const atMs = faultsFromMs + random.below(400);
-    const healAtMs = atMs + 3_000 + random.below(1_200);
-    const kinds = faults ?? random.shuffle(otherKinds).slice(0, 3);
-    // Half of the runs leave the first failover undisturbed.
-    const fromMs = random.chance(0.5) ? atMs : healAtMs - 500;
-    return [
-      { atMs, kind: 'partition', groups: [[victim], others.sort()], of: 'partition' },
-      { atMs: healAtMs, kind: 'heal' },
-      ...randomFaults(random, { nodes, kinds, fromMs, untilMs: faultsUntilMs, everyMs: 1_200, lastsMsMax: 3_000 }),
-    ];
-  },
-};
 
 /** The times of the plan count from when the cluster has formed. */
 export async function playLinearizable(

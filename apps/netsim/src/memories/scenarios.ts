@@ -8,7 +8,7 @@ import { cleanSplit } from '../scenarios/clean-split.js';
 import { congestion } from '../scenarios/congestion.js';
 import { flapping } from '../scenarios/flapping.js';
 import { allHabits } from './habits.js';
-import { memoriesLinearizable } from './linearizable.js';
+import { memoriesLinearizable } from './linearizable-scenario.js';
 
 /** A lease expires within two seconds, so a fifth of the time that membership needs is enough. */
 const pace = 5;
