@@ -417,11 +417,12 @@ export class Database {
   }
 }
 
-type OptionalMember = 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions';
-
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<Database, Exclude<keyof Database, OptionalMember>> &
-  Partial<Pick<Database, OptionalMember>>;
+export type StoreDatabase = Pick<
+  Database,
+  Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions'>
+> &
+  Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions'>>;
 
 function openRoot(directory: string): RootDatabase {
   // Event-turn batching would add writes whose failures no caller can await.
