@@ -4,11 +4,15 @@ import { expect, test } from 'vitest';
 import { mapOf, node, placed } from '../../test/maps.js';
 import { Failovers } from './failovers.js';
 
-/** A controller whose voters report every lease as expired, and whose replicas answer as far as a test allows. */
+/** A controller whose voters and replicas answer as far as a test allows. */
 class Steward {
   readonly said: string[] = [];
   readonly takeovers: Failovers;
   answering: readonly NodeId[] = [];
+  readonly fencedEpochs = new Set<number>();
+  leaseMs = 0;
+  /** Runs before the next proposal, which is then refused. */
+  overtake: (() => void) | undefined;
   #now = 0 as Instant;
   #due: (() => void)[] = [];
 
@@ -16,11 +20,18 @@ class Steward {
     this.takeovers = new Failovers({
       inquire: (to, request) => this.#due.push(() => this.#leaseAnswered(to, request)),
       fence: (copy, partition, epoch) => {
+        this.fencedEpochs.add(epoch);
         if (this.answering.includes(copy))
           this.#due.push(() => this.takeovers.fenced(partition, epoch, copy, { epoch: 1, seq: 5 }, this.#now));
       },
       change: (_expectedEpoch, content, then) =>
-        this.#due.push(() => then(true, (this.map = { ...map, ...content }), this.#now)),
+        this.#due.push(() => {
+          const { overtake } = this;
+          this.overtake = undefined;
+          if (overtake) overtake();
+          else this.map = { ...map, ...content };
+          then(!overtake, this.map, this.#now);
+        }),
       isSettled: () => true,
       notice: (level, what, { node: gone, promoted = '-', waiting = '-' }) =>
         this.said.push(`${level} ${what}: ${gone} promoted=${promoted} waiting=${waiting}`),
@@ -40,7 +51,7 @@ class Steward {
     if (request.kind === 'inquire')
       this.takeovers.leaseAnswered(
         to,
-        { kind: 'state', attempt: request.attempt, node: request.node, runsOutInMs: 0 },
+        { kind: 'state', attempt: request.attempt, node: request.node, runsOutInMs: this.leaseMs },
         this.#now,
       );
   }
@@ -71,4 +82,28 @@ test('a node that returned and fails again is reported again', () => {
   steward.look([], 2_000);
   steward.look(['a'], 5_000);
   expect(steward.said).toEqual([begins, waits, begins, waits]);
+});
+
+/** A failover of `a` whose first proposal loses to a new epoch of `a`. The lease then lasts `leaseMs`. */
+function overtakenByPrimary(leaseMs: number): Steward {
+  const steward = new Steward(map);
+  steward.answering = [node('b'), node('c')];
+  steward.overtake = () => {
+    steward.map = { ...map, version: 8, table: map.table.with(0, placed('a', ['b', 'c'], { epoch: 3 })) };
+    steward.leaseMs = leaseMs;
+  };
+  return steward;
+}
+
+test('a primary that opens a new epoch and renews its lease is not fenced again', () => {
+  const steward = overtakenByPrimary(700);
+  steward.look(['a'], 5_000);
+  expect([...steward.fencedEpochs]).toEqual([2]);
+  expect(steward.map.table[0]).toMatchObject({ primary: 'a', epoch: 3 });
+});
+
+test('a primary that opened a new epoch before it died is replaced without a pause', () => {
+  const steward = overtakenByPrimary(0);
+  steward.look(['a'], 200);
+  expect(steward.map.table[0]).toMatchObject({ primary: 'b', epoch: 4 });
 });

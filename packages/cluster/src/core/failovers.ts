@@ -37,6 +37,8 @@ interface FenceRound {
 
 interface Failover {
   readonly promotion: NodeFailover;
+  /** The map under which the voters were asked about the lease. Undefined if the failover does not wait for the lease. */
+  readonly inquiredUnder: ClusterMap | undefined;
   /** The fence requests of the current round, by replica. */
   readonly seals: Map<NodeId, FenceRound>;
   /** When replicas that have not answered at all are asked again. The first request may have found no connection. */
@@ -174,7 +176,8 @@ export class Failovers {
     const promotion = new NodeFailover(node, map, { sealTimeoutMs, partitions }, (deposed) =>
       this.#ports.isSettled(deposed, now),
     );
-    this.#underWay.set(node, { promotion, seals: new Map(), askAgainAt: undefined, sealedAt: now });
+    const inquiredUnder = partitions ? undefined : map;
+    this.#underWay.set(node, { promotion, inquiredUnder, seals: new Map(), askAgainAt: undefined, sealedAt: now });
     if (!this.#lastReported.has(node)) {
       this.#lastReported.set(node, undefined);
       this.#ports.notice('info', notice, { node });
@@ -240,9 +243,16 @@ export class Failovers {
       expectedEpoch,
       content,
       (made, map, at) => {
-        const promotion = this.#underWay.get(node)?.promotion;
-        if (promotion)
-          this.#perform(node, promotion.handle({ kind: made ? 'map-changed' : 'change-refused', map }, at), at);
+        const failover = this.#underWay.get(node);
+        if (!failover) return;
+        const { promotion, inquiredUnder } = failover;
+        // A live primary answers each fence with a new epoch, which refuses the next proposal too. So the voters are
+        // asked again before anything more is fenced. For a dead primary, that costs one round trip.
+        if (!made && inquiredUnder && hasOpenedEpoch(node, inquiredUnder, map)) {
+          this.#underWay.delete(node);
+          return this.#begin(node, map, at);
+        }
+        this.#perform(node, promotion.handle({ kind: made ? 'map-changed' : 'change-refused', map }, at), at);
       },
       now,
     );
@@ -279,4 +289,9 @@ export class Failovers {
     this.#underWay.delete(node);
     this.#notBefore.set(node, plusMs(now, retryMs));
   }
+}
+
+/** Whether a node is primary of a partition in an epoch that the earlier map did not have. */
+function hasOpenedEpoch(node: NodeId, before: ClusterMap, after: ClusterMap): boolean {
+  return after.table.some(({ primary, epoch }, at) => primary === node && epoch > (before.table[at]?.epoch ?? 0));
 }
