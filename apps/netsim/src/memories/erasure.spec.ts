@@ -121,7 +121,7 @@ test('a node without a replica loses the patterns of a deleted space, and its pr
 test('forgetting by filter goes on from its cursor after a failover, and names the node that is away', async () => {
   const story = await Story.formed(4, 3);
   const away = story.primary;
-  const drafts = Array.from({ length: 601 }, (_, at) => ({
+  const drafts = Array.from({ length: 121 }, (_, at) => ({
     space,
     id: `m${at}` as MemoryId,
     content: `text ${at}`,
@@ -136,7 +136,7 @@ test('forgetting by filter goes on from its cursor after a failover, and names t
   const other = story.cutOff(away);
   await story.run(15_000);
   const second = await step(other, first.next);
-  expect([first.matched, second.matched, second.next, second.missingNodes]).toEqual([500, 100, undefined, [away.id]]);
+  expect([first.matched, second.matched, second.next, second.missingNodes]).toEqual([100, 20, undefined, [away.id]]);
   expect(await story.healed()).toEqual(onEach('text 7'));
 });
 

@@ -32,7 +32,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'Count or forget the memories that match a filter',
         description:
-          'One request is one step of at most 500 memories. Repeat it with `next` as `cursor` until there is none; a step may match nothing and still have a next one. Any node continues from a cursor, and a step can be repeated.',
+          'One request is one step of at most 100 memories. Repeat it with `next` as `cursor` until there is none; a step may match nothing and still have a next one. Any node continues from a cursor, and a step can be repeated.',
         params: SpaceParams,
         body: ref(schemas.ForgetMatching),
         response: { 200: { ...ref(schemas.ForgottenStep), ...tellsSession } },

@@ -34,7 +34,7 @@ export interface ErasureParts {
 /** The format that came with the deletion of spaces. */
 export const deletionFormat = 2;
 /** Memories that one step forgets. All replicas apply them in one turn. */
-const stepMax = 500;
+const stepMax = 100;
 
 /** Deletes spaces and forgets by filter, on the node that may write the space. */
 export class Erasure implements ErasureOperations {
