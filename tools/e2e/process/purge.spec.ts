@@ -4,9 +4,10 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { ReplicatedSpace } from '../harness/replicated-space.js';
-import { engramCommand, startServerProcess } from '../harness/server-process.js';
+import { engramCommand, nodeOfAgents, startServerProcess } from '../harness/server-process.js';
 
 const secret = 'swordfish';
 
@@ -98,4 +99,28 @@ test('a node that stops when nobody calls purges first what it had forgotten bef
   onTestFinished(async () => void (await second.kill('SIGKILL')));
   await expect.poll(second.hasEnded, { timeout: 60_000 }).toBe(true);
   expect(filesWithSecret(dataDirectory)).toEqual([]);
+});
+
+test('a purge that names no node reaches the node of the agents as well as the one that runs here', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'engram-purge-'));
+  onTestFinished(() => rmSync(home, { recursive: true, force: true, maxRetries: 10 }));
+  const env = { PATH: process.env['PATH'], HOME: home, LOCALAPPDATA: home, XDG_DATA_HOME: home };
+  const run = (...argv: readonly string[]) =>
+    promisify(execFile)(process.execPath, [...engramCommand('build'), ...argv], { cwd: home, env });
+  const ofAgents = join(home, process.platform === 'darwin' ? 'Library/Application Support/engram' : 'engram');
+  // With keys, a node is found through ./data instead of at the default port.
+  const environment = { ENGRAM_SERVER_AUTH_MODE: 'optional' };
+  const here = await startServerProcess({ dataDirectory: join(home, 'data'), from: 'build', environment });
+  onTestFinished(async () => void (await here.kill('SIGKILL')));
+  for (const directory of [ofAgents, join(home, 'data')]) {
+    await run('store', secret, '--id', 'gone', '--data-dir', directory);
+    if (directory === ofAgents) onTestFinished(() => void process.kill(nodeOfAgents(ofAgents), 'SIGKILL'));
+    await run('forget', 'gone', '--data-dir', directory);
+    expect(filesWithSecret(directory)).not.toEqual([]);
+  }
+
+  const { stdout } = await run('purge');
+  expect(stdout).toContain('the node of your agents');
+  expect(stdout).toContain(here.url);
+  expect(filesWithSecret(home)).toEqual([]);
 });

@@ -90,7 +90,8 @@ export function readinessWithoutMajorityOf(
   const { ready, reasons } = readinessOf(engine, membership, placement);
   if (!lacksQuorum(membership, placement)) return { ready, reasons };
   const unready = [formationBlocker(membership), obstacle].filter((reason) => reason !== undefined);
-  return { ready: engine.ready && unready.length === 0, reasons: [...new Set([...reasons, ...unready])] };
+  // The missing majority is no obstacle to these writes.
+  return { ready: engine.ready && unready.length === 0, reasons: [...new Set([...engine.reasons, ...unready])] };
 }
 
 export interface NodeDurability {

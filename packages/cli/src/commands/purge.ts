@@ -1,9 +1,11 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
+import { isOfAgents } from '../agents/own-certificate.js';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, harmless, jsonText, print, type Cli } from './cli.js';
-import { readDuration, withClient, withDefault, withRemoteOptions, type RemoteOptions } from './remote.js';
+import { userDirectory } from './mcp.js';
+import { namesNode, readDuration, withClient, withDefault, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
 
 interface PurgeOptions extends RemoteOptions {
@@ -19,16 +21,42 @@ export function purgeCommand(program: Command, cli: Cli, exit: (code: number) =>
   withRemoteOptions(program.command('purge'))
     .description('take the text of forgotten memories off the disks of all nodes; exits 3 if one is not done')
     .addOption(withDefault('--wait <duration>', 'how long to wait for the nodes', readDuration, '10m'))
-    .action((options: PurgeOptions) =>
-      withClient(cli, options, async (client) => {
-        const purge = await follow(cli, client, options);
-        print(cli.stdout, options.json === true ? jsonText(purge) : describe(purge));
-        if (purge.state === 'done') return;
-        const left = purge.nodes.filter(({ state }) => state !== 'purged').map(({ node }) => node);
-        print(cli.stderr, harmless(`not done: forgotten text may still be on the disk of ${left.join(', ')}`));
-        exit(exitCodes.degraded);
-      }),
-    );
+    .addHelpText('after', '\nIf no node is named, the node of your agents is purged as well.')
+    .action(async (options: PurgeOptions) => {
+      const purges = await purgeAll(cli, options);
+      const nodes = purges.flatMap(({ purge }) => purge.nodes);
+      const { purge: worst } = purges.find(({ purge }) => purge.state !== 'done') ?? purges[0]!;
+      print(cli.stdout, options.json === true ? jsonText({ ...worst, nodes }) : purges.map(describe).join('\n'));
+      if (worst.state === 'done') return;
+      const left = nodes.filter(({ state }) => state !== 'purged').map(({ node }) => node);
+      print(cli.stderr, harmless(`not done: forgotten text may still be on the disk of ${left.join(', ')}`));
+      exit(exitCodes.degraded);
+    });
+}
+
+interface Purged {
+  /** Which node was asked, in the words of the user. */
+  readonly asked: string;
+  readonly purge: Purge;
+}
+
+/** Whoever names no node means all of theirs: a purge of only one would report success while the secret is on the other. */
+async function purgeAll(cli: Cli, options: PurgeOptions): Promise<readonly Purged[]> {
+  const run = (at: PurgeOptions, name?: string): Promise<Purged> =>
+    withClient(cli, at, async (client) => ({
+      asked: name ?? `the node at ${client.url}`,
+      purge: await follow(cli, client, options),
+    }));
+  const dataDir = userDirectory(cli.env);
+  if (namesNode(cli, options) || !(await isOfAgents(dataDir))) return [await run(options)];
+  const ofAgents = await run({ ...options, dataDir }, 'the node of your agents');
+  try {
+    return [ofAgents, await run(options)];
+  } catch (error) {
+    if ((error as { readonly cause?: NodeJS.ErrnoException }).cause?.code === 'ECONNREFUSED') return [ofAgents];
+    print(cli.stderr, describe(ofAgents));
+    throw error;
+  }
 }
 
 async function follow(cli: Cli, client: ApiClient, { wait, timeout }: PurgeOptions): Promise<Purge> {
@@ -60,9 +88,9 @@ function ask(client: ApiClient, request: Wire<'PurgeRequest'>): Promise<Purge> {
   });
 }
 
-function describe({ state, nodes }: Purge): string {
+function describe({ asked, purge: { state, nodes } }: Purged): string {
   if (state === 'done')
-    return `purged: ${nodes.length === 1 ? 'the disk of the node has' : `the disks of all ${nodes.length} nodes have`} no forgotten text; backups keep theirs`;
+    return `purged: ${nodes.length === 1 ? `the disk of ${asked} has` : `the disks of all ${nodes.length} nodes have`} no forgotten text; backups keep theirs`;
   return renderTable(
     ['node', 'state', 'reason'],
     nodes.map((node) => [node.node, node.state, node.reason ?? '']),

@@ -45,6 +45,11 @@ export function withRemoteOptions(command: Command): Command {
     .option('--json', 'print JSON for scripts');
 }
 
+/** Whether an option or a variable says which node is meant. */
+export function namesNode({ env }: Cli, { url, dataDir, apiKeyFile }: RemoteOptions): boolean {
+  return [url, dataDir, apiKeyFile, env['ENGRAM_URL'], env['ENGRAM_KEY'], env['ENGRAM_NODE_DATA_DIR']].some(Boolean);
+}
+
 /** Runs `action` with a client and closes the client afterwards, also after an error. */
 export async function withClient<T>(
   cli: Cli,

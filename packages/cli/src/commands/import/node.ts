@@ -6,7 +6,7 @@ import type { ApiClient } from '../api-client.js';
 import { harmless, print, type Cli } from '../cli.js';
 import type { ImportForm, ImportOptions } from '../import.js';
 import { userDirectory } from '../mcp.js';
-import { defaultUrl, withClient } from '../remote.js';
+import { defaultUrl, namesNode, withClient } from '../remote.js';
 
 type Action = (node: ApiClient | undefined) => Promise<number>;
 
@@ -17,11 +17,9 @@ type Action = (node: ApiClient | undefined) => Promise<number>;
  * A dry run needs no node, and creates no data directory. `action` then gets undefined.
  */
 export async function withNode(cli: Cli, options: ImportOptions, form: ImportForm, action: Action): Promise<number> {
-  const { url, dataDir, apiKeyFile, dryRun = false } = options;
+  const { dataDir, dryRun = false } = options;
   if (dryRun && dataDir !== undefined && !existsSync(dataDir)) return action(undefined);
-  const { ENGRAM_URL, ENGRAM_KEY, ENGRAM_NODE_DATA_DIR } = cli.env;
-  const isNamed = [url, dataDir, apiKeyFile, ENGRAM_URL, ENGRAM_KEY, ENGRAM_NODE_DATA_DIR].some(Boolean);
-  const mayGoToAgents = !isNamed && form !== 'engram';
+  const mayGoToAgents = !namesNode(cli, options) && form !== 'engram';
   const ofAgents = userDirectory(cli.env);
   let hasAnswered = false;
   let isDefault = false;
@@ -45,7 +43,7 @@ export async function withNode(cli: Cli, options: ImportOptions, form: ImportFor
       return withNode(cli, { ...options, dataDir: ofAgents }, form, action);
     }
     if (!dryRun) throw error;
-    if (isNamed) print(cli.stderr, harmless(`note: ${error.message}`));
+    if (namesNode(cli, options)) print(cli.stderr, harmless(`note: ${error.message}`));
     return action(undefined);
   }
 }

@@ -34,6 +34,13 @@ test('a full node takes as much as it has forgotten, although its readings stay'
   expect([1_000, 990, 940, 999, 1_000].map((data) => levelAt(82, data)).join(' ')).toBe('full full low low full');
 });
 
+test('a reading that rises while memories are forgotten does not stop the node before it holds as much as it did', () => {
+  const { levelAt } = budgetOf();
+  expect([levelAt(74, 1_000), levelAt(80, 750), levelAt(81, 999), levelAt(81, 1_000)].join(' ')).toBe(
+    'low low low full',
+  );
+});
+
 test('if the forgotten RAM is not used again, the readings stop the node', () => {
   const { levelAt } = budgetOf();
   expect([levelAt(82, 1_000), levelAt(82, 500), levelAt(90, 600)]).toEqual(['full', 'low', 'full']);

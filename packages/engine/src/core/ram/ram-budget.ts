@@ -53,6 +53,8 @@ export class RamBudget {
   #level: RamLevel = 'ok';
   /** The data at which the node became full. Undefined once the readings have come down. */
   #dataBytesWhenFull: number | undefined;
+  /** The most data since the readings were last below `low`. Its RAM stays with the process when it is forgotten. */
+  #dataBytesMost = 0;
   /** The lowest share since the last collection. Undefined directly after it. */
   #shareCollected: number | undefined = 0;
   #shareDropped = 0;
@@ -117,12 +119,13 @@ export class RamBudget {
   }
 
   #nextLevel(share: number, { dataBytes }: RamObservation, isOverLimit: boolean): RamLevel {
+    this.#dataBytesMost = share < ramShares.low ? dataBytes : Math.max(this.#dataBytesMost, dataBytes);
     if (isOverLimit) {
       this.#dataBytesWhenFull = Math.max(this.#dataBytesWhenFull ?? 0, dataBytes);
       return 'full';
     }
     if (share < ramShares.full - hysteresis) this.#dataBytesWhenFull = undefined;
-    else if (share >= ramShares.full) this.#dataBytesWhenFull ??= dataBytes;
+    else if (share >= ramShares.full) this.#dataBytesWhenFull ??= this.#dataBytesMost;
     const allowed = this.#level === 'full' ? 1 - forgottenMin : 1;
     if (dataBytes >= allowed * (this.#dataBytesWhenFull ?? Infinity)) return 'full';
     return share >= ramShares.low - (this.#level === 'ok' ? 0 : hysteresis) ? 'low' : 'ok';

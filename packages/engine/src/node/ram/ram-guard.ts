@@ -88,6 +88,8 @@ export class RamGuard implements RamKeeper {
   get shortage(): string | undefined {
     const { level, unindexed } = this.status();
     if (level === 'ok') return undefined;
+    if (level === 'low' && shareOf(tightestOf(this.#readings)) >= ramShares.full)
+      return `RAM is running low: ${this.#usage()}; stores only reuse the room of forgotten memories`;
     if (level === 'low')
       return `RAM is running low: ${this.#usage()}; stores are refused at ${percent(ramShares.full)}`;
     if (unindexed === 0) return `RAM is full: ${this.#usage()}; stores are refused`;
@@ -97,7 +99,7 @@ export class RamGuard implements RamKeeper {
 
   refusal(): EngramError {
     return new EngramError('capacity_exhausted', `${this.shortage}.`, {
-      hint: 'Forget memories, give the node more RAM, or add nodes. Reads, forgetting and export still work.',
+      hint: 'Forget memories and run `engram purge`, give the node more RAM, or add nodes. Reads, forgetting and export still work.',
       details: { limit: tightestOf(this.#readings).limitBytes, resource: 'ram' },
     });
   }
