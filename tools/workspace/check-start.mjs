@@ -3,6 +3,7 @@
  * directory are separate, so that a node which already runs on this machine is not affected.
  */
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,6 +22,8 @@ const flags = ['--data-dir', data, '--http-port', `${httpPort}`, '--grpc-port', 
 // On Windows npm is a batch file, which only a shell can start.
 const [command, ...args] = isWindows ? [`npm start -- "${flags.join('" "')}"`] : ['npm', 'start', '--', ...flags];
 const node = new Terminal(command, args, { cwd: root, shell: isWindows });
+// The node shares the pipes of npm, so they close only when it has exited too.
+const exited = new Promise((settle) => node.process.once('close', settle));
 
 try {
   await node.banner();
@@ -45,6 +48,8 @@ try {
   if (isWindows) spawnSync('taskkill', ['/pid', `${node.process.pid}`, '/t', '/f']);
   else node.process.kill('SIGTERM');
   expect('stopping npm stops the node', await gone(), `${url} still answers`);
+  // The node releases its port first, and then still writes to its data directory.
+  await Promise.race([exited, once(AbortSignal.timeout(15_000), 'abort')]);
   rmSync(data, { recursive: true, force: true, maxRetries: 10 });
 }
 
