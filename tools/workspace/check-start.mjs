@@ -22,8 +22,6 @@ const flags = ['--data-dir', data, '--http-port', `${httpPort}`, '--grpc-port', 
 // On Windows npm is a batch file, which only a shell can start.
 const [command, ...args] = isWindows ? [`npm start -- "${flags.join('" "')}"`] : ['npm', 'start', '--', ...flags];
 const node = new Terminal(command, args, { cwd: root, shell: isWindows });
-// The node shares the pipes of npm, so they close only when it has exited too.
-const exited = new Promise((settle) => node.process.once('close', settle));
 
 try {
   await node.banner();
@@ -48,8 +46,8 @@ try {
   if (isWindows) spawnSync('taskkill', ['/pid', `${node.process.pid}`, '/t', '/f']);
   else node.process.kill('SIGTERM');
   expect('stopping npm stops the node', await gone(), `${url} still answers`);
-  // The node releases its port first, and then still writes to its data directory.
-  await Promise.race([exited, once(AbortSignal.timeout(15_000), 'abort')]);
+  // The node releases its port first, and then still writes to its data directory. It shares the pipes of npm.
+  await Promise.race([node.ended, once(AbortSignal.timeout(15_000), 'abort')]);
   rmSync(data, { recursive: true, force: true, maxRetries: 10 });
 }
 
