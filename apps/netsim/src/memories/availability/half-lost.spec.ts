@@ -126,9 +126,9 @@ test('a node without a replica writes to the space that was created after a dele
 
 test.each([
   { isCreatedAgain: false, aheadMs: 0, expected: undefined },
-  { isCreatedAgain: true, aheadMs: 0, expected: ['after'] },
-  { isCreatedAgain: true, aheadMs: 86_400_000, expected: [] },
-])('of the writes of a node that has missed a deletion, only those to a new space stay: %j', async (given) => {
+  { isCreatedAgain: true, aheadMs: 0, expected: [] },
+  { isCreatedAgain: true, aheadMs: 5_000, expected: [] },
+])('a node that has missed a deletion brings nothing back, whatever its clock says: %j', async (given) => {
   const cluster = await sixAvailable(7);
   const stranger = await isolateStranger(cluster);
   cluster.machines.find(({ id }) => id === stranger.id)!.skew(given.aheadMs);

@@ -11,7 +11,6 @@ import {
 import type { AcknowledgementGate } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
 import { deletionFormat, notFinalized } from '../erasure/erasure.js';
-import { inSpaceOfItsTime } from '../provisional/after-deletion.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, LogWrite } from './commit-log.js';
@@ -254,8 +253,7 @@ export class WritePath {
   /** Appends operations that other replicas have and this store lacks. */
   async append(operations: readonly Operation[]): Promise<void> {
     if (operations.length === 0) return;
-    const dated = operations.map((operation) => inSpaceOfItsTime(operation, this.#store, this.#parts.wallClockMs()));
-    const { operations: answers, release } = await this.review(dated);
+    const { operations: answers, release } = await this.review(operations);
     const writes = answers
       .flatMap(({ operation, also }) => (also ? [operation, also] : [operation]))
       .map((operation) => writeOf(spaceOfOperation(operation), operation, []));
