@@ -5,6 +5,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseClusterId, parseNodeId } from '@engram/kernel';
 import { encodePacket, packetHeader, parseAddress, type ClaimedMetadata, type WireMessage } from '@engram/swim/core';
@@ -140,12 +141,15 @@ test.skipIf(process.platform !== 'linux')(
     const port = Number(new URL(one.process.url).port);
     const open: { destroy(): unknown }[] = [];
     const almostAll = Buffer.alloc(bytes - 1, ' ');
+    const sending: Promise<unknown>[] = [];
+    const sendAlmostAll = (stream: Writable): void =>
+      void sending.push(new Promise((settle) => stream.once('close', settle).write(almostAll, settle)));
     for (let index = 0; index < 250; index += 1) {
       const socket: Socket = connect(port, '127.0.0.1').on('error', () => undefined);
       socket.write(
         `POST /api/v1/recall HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${bytes}\r\n\r\n`,
       );
-      socket.write(almostAll);
+      sendAlmostAll(socket);
       open.push(socket);
     }
     const prefix = Buffer.alloc(5);
@@ -163,11 +167,12 @@ test.skipIf(process.platform !== 'linux')(
           })
           .on('error', () => undefined);
         call.write(prefix);
-        call.write(almostAll);
+        sendAlmostAll(call);
       }
     }
     try {
-      await pause(3_000);
+      // Until then, a probe would also wait for this process, which is busy sending.
+      await Promise.all([pause(3_000), ...sending]);
       // 2 GB were sent. The server may keep 256 MiB of them, and garbage is only collected after a while.
       expect(residentBytes(one) - before).toBeLessThan(900 * mebibyte);
       expect(await longestSilence(one, pause(500))).toBeLessThan(patienceMs);
