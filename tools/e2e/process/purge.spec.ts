@@ -104,7 +104,9 @@ test('a node that stops when nobody calls purges first what it had forgotten bef
 test('a purge that names no node reaches the node of the agents as well as the one that runs here', async () => {
   const home = mkdtempSync(join(tmpdir(), 'engram-purge-'));
   onTestFinished(() => rmSync(home, { recursive: true, force: true, maxRetries: 10 }));
-  const env = { PATH: process.env['PATH'], HOME: home, LOCALAPPDATA: home, XDG_DATA_HOME: home };
+  // The code cache would lie in the data directory, and has the words of the program, the secret among them.
+  const homes = { HOME: home, LOCALAPPDATA: home, XDG_DATA_HOME: home };
+  const env = { PATH: process.env['PATH'], NODE_DISABLE_COMPILE_CACHE: '1', ...homes };
   const run = (...argv: readonly string[]) =>
     promisify(execFile)(process.execPath, [...engramCommand('build'), ...argv], { cwd: home, env });
   const ofAgents = join(home, process.platform === 'darwin' ? 'Library/Application Support/engram' : 'engram');
@@ -122,5 +124,5 @@ test('a purge that names no node reaches the node of the agents as well as the o
   const { stdout } = await run('purge');
   expect(stdout).toContain('the node of your agents');
   expect(stdout).toContain(here.url);
-  expect(filesWithSecret(home)).toEqual([]);
+  expect([ofAgents, join(home, 'data')].flatMap(filesWithSecret)).toEqual([]);
 });
