@@ -164,7 +164,9 @@ export async function startEtcdMember(
     await body.dump();
     if (statusCode !== 200) throw new Error(`it answers ${statusCode}`);
   };
-  return start(command, address, isHealthy, cleanUp);
+  // A variable `ETCD_…` of the user would change its configuration.
+  const { PATH, ETCD_UNSUPPORTED_ARCH } = environment;
+  return start(command, address, isHealthy, cleanUp, { PATH, ETCD_UNSUPPORTED_ARCH, HOME: dataDirectory });
 }
 
 /** How long a server may take until its first answer. */
@@ -175,8 +177,9 @@ async function start(
   address: string,
   asked: () => Promise<unknown>,
   cleanUp: () => void = () => undefined,
+  env: NodeJS.ProcessEnv = environment,
 ): Promise<LocalServer> {
-  const child = spawn(program, args, { env: environment, stdio: ['ignore', 'ignore', 'pipe'] });
+  const child = spawn(program, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
   endWithThisProcess(child);
   let output = '';
   child.stderr.on('data', (text: Buffer) => (output = (output + text.toString()).slice(-8_192)));
