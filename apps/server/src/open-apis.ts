@@ -73,7 +73,11 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     models: models.status,
     isLocal: isLoopback(config.server.http_bind.host),
     effectiveConfig: () => printableConfig(loaded),
-    ...(replicated && { placement: replicated, operator: replicated }),
+    ...(replicated && {
+      placement: replicated,
+      operator: replicated,
+      addressOf: (id) => replicated.addressOf(id, 'http'),
+    }),
     backups: backup.backups,
     restores: backup.restores,
     purges: node.purges,

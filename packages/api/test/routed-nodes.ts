@@ -222,7 +222,15 @@ export class RoutedNodes {
       { write: (line: string) => void logged.push(JSON.parse(line) as Record<string, unknown>) },
     );
     const http = await listenLazily(() =>
-      createHttpServer({ engine, operationsFor, placement, log, metrics, onShutdownRequested: () => undefined }),
+      createHttpServer({
+        engine,
+        operationsFor,
+        placement,
+        addressOf: (node) => this.#nodes.get(node)?.httpAddress,
+        log,
+        metrics,
+        onShutdownRequested: () => undefined,
+      }),
     );
     const url = `http://${http.address}`;
     const grpc = await startGrpcServer({

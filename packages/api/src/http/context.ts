@@ -19,6 +19,7 @@ import type { ModelStatus } from '../models/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import type { Backups, Restores } from '@engram/backup/node';
 import type { HttpLimits } from './limits.js';
+import type { PrimaryHeader } from './primary-header.js';
 import type { RequestValidators } from './validation.js';
 
 /** A key of the configuration with its effective value. */
@@ -82,6 +83,7 @@ export interface RouteContext {
   readonly memoryFor: (request: FastifyRequest, signal?: AbortSignal) => MemoryOperations;
   readonly membership: Membership;
   readonly placement: PlacementView;
+  readonly primaries: PrimaryHeader;
   /** Executes admin commands of the cluster. */
   readonly operator: ClusterAdmin;
   /** Undefined where a test needs none. */

@@ -1,8 +1,9 @@
 import type { MemoryOperations, OperationName } from '@engram/engine/node';
-import { EngramError } from '@engram/kernel';
+import { EngramError, type SpaceId } from '@engram/kernel';
 import { partialHeader, sessionHeader } from '@engram/rpc';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { RouteContext } from './context.js';
+import { primaryHeader } from './primary-header.js';
 
 /** The full path of a cluster route and its short alias for scripts, each with its operation id. */
 export const routesOf = (name: string, operationId: string) =>
@@ -46,6 +47,12 @@ type Reply = { header(name: string, value: string): unknown };
 /** Sends the session token in a header. With it, the client can read its own write on any node. */
 export function tellSession(reply: Reply, { session }: { readonly session?: string | undefined }): void {
   if (session !== undefined) reply.header(sessionHeader, session);
+}
+
+/** Names in a header the other nodes that are primaries of the spaces. */
+export function tellPrimaries(reply: Reply, { primaries }: RouteContext, spaces: Iterable<SpaceId>): void {
+  const value = primaries.valueFor(spaces);
+  if (value !== undefined) reply.header(primaryHeader, value);
 }
 
 /** Sends in a header why the result of a read may lack the latest writes. */

@@ -104,6 +104,17 @@ export const tellsSession = {
     ),
   },
 };
+/** The headers of a response to a store request. */
+export const tellsSessionAndPrimary = {
+  headers: {
+    ...tellsSession.headers,
+    'X-Engram-Primary': {
+      type: 'string',
+      description:
+        '`FINGERPRINT HOST:PORT SPACE...` for each other node that is the primary of a space of the request, joined by commas. Requests that go there are not forwarded. Before you send a key to that address, check that its `GET /` returns the fingerprint. Reads of one space have this header too.',
+    },
+  },
+};
 /** Headers of requests that read a space. */
 export const ReadHeaders = {
   ...SessionHeader,

@@ -4,7 +4,7 @@
  */
 import { OpenConnections } from '../open-connections.js';
 import { randomBytes } from 'node:crypto';
-import { EngramError } from '@engram/kernel';
+import { EngramError, type NodeId } from '@engram/kernel';
 import { DEFAULT_PARTITIONS, partitionOf } from '@engram/placement';
 import { unsplit, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
 import {
@@ -38,6 +38,7 @@ import { KnownHosts } from './known-hosts.js';
 import { faultOfEmbedding, faultOfMcpOrigin } from './cross-origin.js';
 import { resolveHttpLimits, type HttpLimits } from './limits.js';
 import { lingerOnClose } from './linger.js';
+import { PrimaryHeader } from './primary-header.js';
 import { allSchemas, resources } from './resources.js';
 import { isVerbose } from '../verbose.js';
 import { wellFormedJson } from '../well-formed-json.js';
@@ -84,6 +85,8 @@ export interface HttpServerOptions {
   readonly models?: RouteContext['models'];
   /** Which node has which partitions. @default this node has all of them */
   readonly placement?: PlacementView;
+  /** The HTTP address of a node, as `host:port`. @default responses name no primaries */
+  readonly addressOf?: (node: NodeId) => string | undefined;
   /** @default refuses every admin command, because the node runs alone */
   readonly operator?: ClusterAdmin;
   /** Makes backups, and restores them. @default the routes for it answer that this node cannot */
@@ -259,6 +262,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     memoryFor,
     membership,
     placement,
+    primaries: new PrimaryHeader(engine.nodeId, placement, options.addressOf ?? (() => undefined)),
     operator,
     backups: options.backups,
     restores: options.restores,

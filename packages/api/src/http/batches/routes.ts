@@ -15,8 +15,16 @@ import { readJson, readShortJson } from '../json-body.js';
 import { readLines, type Line } from '../lines.js';
 import { draftOf } from '../memories/fields.js';
 import { MemoryDraft as DraftSchema } from '../memories/schemas.js';
-import { tellSession } from '../route-helpers.js';
-import { AckQuery, IdempotencyHeader, ref, SessionHeader, SpaceHeader, SpaceQuery, tellsSession } from '../schemas.js';
+import { tellPrimaries, tellSession } from '../route-helpers.js';
+import {
+  AckQuery,
+  IdempotencyHeader,
+  ref,
+  SessionHeader,
+  SpaceHeader,
+  SpaceQuery,
+  tellsSessionAndPrimary,
+} from '../schemas.js';
 import { validationError, type Validate } from '../validation.js';
 import { batchFields } from './fields.js';
 import * as schemas from './schemas.js';
@@ -161,7 +169,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
           response: {
             200: {
               description: 'What became of each item.',
-              ...tellsSession,
+              ...tellsSessionAndPrimary,
               content: {
                 'application/json': { schema: Type.Array(ref(schemas.BatchResult)) },
                 [NDJSON]: { schema: ref(schemas.LineResult) },
@@ -208,6 +216,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
           await work.step();
         }
         tellSession(reply, { session });
+        tellPrimaries(reply, context, new Set(results.flatMap(({ memory_space }) => (memory_space as SpaceId) ?? [])));
         metrics.succeeded('store_batch', (performance.now() - started) / 1_000);
         return results;
       },

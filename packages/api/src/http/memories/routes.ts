@@ -3,7 +3,7 @@ import { Type } from 'typebox';
 import { historyOf, versionsMax } from '../../history.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { spaceOf, writeOptionsOf } from '../fields.js';
-import { measured, tellDoubt, tellSession } from '../route-helpers.js';
+import { measured, tellDoubt, tellPrimaries, tellSession } from '../route-helpers.js';
 import {
   AckQuery,
   closed,
@@ -16,6 +16,7 @@ import {
   SpaceQuery,
   tellsPartial,
   tellsSession,
+  tellsSessionAndPrimary,
 } from '../schemas.js';
 import { draftOf, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
 import * as schemas from './schemas.js';
@@ -71,8 +72,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
         querystring: Type.Object({ ...SpaceQuery, ...AckQuery, ...schemas.IncludeQuery }, closed),
         body: ref(schemas.MemoryDraft),
         response: {
-          201: { ...ref(schemas.StoredMemory), ...tellsSession },
-          200: { ...ref(schemas.StoredMemory), ...tellsSession },
+          201: { ...ref(schemas.StoredMemory), ...tellsSessionAndPrimary },
+          200: { ...ref(schemas.StoredMemory), ...tellsSessionAndPrimary },
         },
       },
     },
@@ -83,6 +84,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         const memory = memoryFor(request);
         const result = await memory.store(draftOf(body, space), writeOptionsOf(query.ack, headers['idempotency-key']));
         tellSession(reply, memory);
+        tellPrimaries(reply, context, [space]);
         reply.code(result.outcome === 'stored' ? 201 : 200);
         return storedFields(result, query.include);
       }),
@@ -125,6 +127,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
           ...(cursor === undefined ? {} : { after: parseMemoryId(cursor) }),
         });
         tellDoubt(reply, memory);
+        tellPrimaries(reply, context, [space]);
         if (next !== undefined)
           reply.header('link', nextPage({ space, limit, tag, after, before, metadata, include, cursor: next }));
         const marked = new Set(superseded);
@@ -159,6 +162,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         const memory = memoryFor(request);
         const found = await memory.get(space, parseMemoryId(params.id));
         tellDoubt(reply, memory);
+        tellPrimaries(reply, context, [space]);
         return memoryFields(found, query.include);
       }),
   );
@@ -188,6 +192,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         const memory = memoryFor(request);
         const { memories, missing } = await historyOf(memory, space, parseMemoryId(params.id));
         tellDoubt(reply, memory);
+        tellPrimaries(reply, context, [space]);
         return { memories: memories.map((version) => memoryFields(version, undefined)), missing: [...missing] };
       }),
   );

@@ -8,7 +8,7 @@ import { errorFields } from '../errors.js';
 import { spaceOf } from '../fields.js';
 import { jsonInTurns } from './json-in-turns.js';
 import { filterIn } from '../memories/fields.js';
-import { measured } from '../route-helpers.js';
+import { measured, tellPrimaries } from '../route-helpers.js';
 import { ReadHeaders, ref } from '../schemas.js';
 import type { Wire } from '../types.js';
 import { cueOf, recallFields } from './fields.js';
@@ -62,9 +62,11 @@ export function routes(server: HttpServer, context: RouteContext): void {
   const querySchema = { ...common, querystring: schemas.RecallGetQuery };
 
   const answer = (request: FastifyRequest, reply: FastifyReply, recall: Recall): Promise<Wire<'RecallAnswer'>> =>
-    measured(context, 'recall', async () =>
-      writeInTurns(reply, recallFields(await memoryFor(request).recall(recall), includeOf(recall))),
-    );
+    measured(context, 'recall', async () => {
+      const found = await memoryFor(request).recall(recall);
+      if (recall.spaces !== '*' && recall.spaces.length === 1) tellPrimaries(reply, context, recall.spaces);
+      return writeInTurns(reply, recallFields(found, includeOf(recall)));
+    });
   const stream = async (request: FastifyRequest, reply: FastifyReply, recall: Recall): Promise<never> => {
     const gone = new AbortController();
     reply.raw.once('close', () =>

@@ -8,12 +8,15 @@ const links = { docs: '/docs', openapi: '/openapi.json', ready: '/readyz', metri
 export const permissions: RoutePermissions = { root: 'nothing' };
 
 /** The page for people, and the entry for programs that know only the address. */
-export function routes(server: HttpServer, { engine }: RouteContext): void {
+export function routes(server: HttpServer, { engine, primaries }: RouteContext): void {
   const Root = Type.Object(
     {
       name: Type.Literal('engram'),
       version: Type.String(),
       node: Type.String(),
+      fingerprint: Type.Optional(
+        Type.String({ description: 'Identifies this node of this cluster, as in the header `X-Engram-Primary`.' }),
+      ),
       links: Type.Record(Type.String(), Type.String()),
     },
     { description: 'What answers here, and where to go on.' },
@@ -43,7 +46,9 @@ export function routes(server: HttpServer, { engine }: RouteContext): void {
       const { accept = '' } = request.headers;
       reply.header('vary', 'accept');
       if (accept.includes('text/html')) return sendPage(reply as FastifyReply, 'html') as never;
-      if (accept.includes('json')) return { name: 'engram' as const, version, node: nodeId, links };
+      const { fingerprint } = primaries;
+      if (accept.includes('json'))
+        return { name: 'engram' as const, version, node: nodeId, ...(fingerprint && { fingerprint }), links };
       reply.type('text/plain; charset=utf-8').serializer(String);
       return `Engram ${version}, node ${nodeId}\n\n${Object.entries(links)
         .map(([name, path]) => `  ${name.padEnd(8)} ${path}\n`)
