@@ -12,6 +12,18 @@ export const routesOf = (name: string, operationId: string) =>
     [`/cluster/${name}`, `${operationId}Alias`],
   ] as const;
 
+/** The errors of every route that writes to a space. */
+export const writeErrors = [
+  'overloaded',
+  'disk_full',
+  'log_failed',
+  'shutting_down',
+  'not_primary',
+  'unavailable',
+  'deadline_exceeded',
+  'runs_alone',
+] as const;
+
 /** For routes whose body is optional: a missing one counts as an empty one. */
 export function allowNoBody(request: FastifyRequest, _reply: FastifyReply, done: () => void): void {
   request.body ??= {};

@@ -3,22 +3,12 @@ import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { durabilityFields, filterOf } from '../memories/fields.js';
-import { measured, refuseBody, tellSession } from '../route-helpers.js';
+import { measured, refuseBody, tellSession, writeErrors } from '../route-helpers.js';
 import { ref, SpaceParams, tellsSession } from '../schemas.js';
 import * as schemas from './schemas.js';
 
 const tags = ['Spaces'];
-const errors = [
-  'space_not_found',
-  'overloaded',
-  'disk_full',
-  'log_failed',
-  'shutting_down',
-  'not_primary',
-  'unavailable',
-  'deadline_exceeded',
-  'runs_alone',
-] as const;
+const errors = ['space_not_found', ...writeErrors] as const;
 
 export const permissions: RoutePermissions = { forgetMatching: 'write', deleteSpace: 'manage' };
 

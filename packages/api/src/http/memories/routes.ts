@@ -3,7 +3,7 @@ import { Type } from 'typebox';
 import { historyOf, versionsMax } from '../../history.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { spaceOf, writeOptionsOf } from '../fields.js';
-import { measured, tellDoubt, tellPrimaries, tellSession } from '../route-helpers.js';
+import { measured, tellDoubt, tellPrimaries, tellSession, writeErrors } from '../route-helpers.js';
 import {
   AckQuery,
   closed,
@@ -46,15 +46,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
           'id_forgotten',
           'idempotency_conflict',
           'embedding_dimension_mismatch',
-          'overloaded',
           'capacity_exhausted',
-          'disk_full',
-          'log_failed',
-          'shutting_down',
-          'not_primary',
-          'unavailable',
-          'deadline_exceeded',
-          'runs_alone',
+          ...writeErrors,
         ],
       },
       schema: {
@@ -202,18 +195,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     {
       config: {
         operation: 'forget',
-        errors: [
-          'space_not_found',
-          'memory_not_found',
-          'overloaded',
-          'disk_full',
-          'log_failed',
-          'shutting_down',
-          'not_primary',
-          'unavailable',
-          'deadline_exceeded',
-          'runs_alone',
-        ],
+        errors: ['space_not_found', 'memory_not_found', ...writeErrors],
       },
       schema: {
         operationId: 'forgetMemory',

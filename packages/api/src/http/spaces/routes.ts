@@ -6,7 +6,7 @@ import { rejectCrossOrigin } from '../cross-origin.js';
 import { spaceOf } from '../fields.js';
 import { spacesAnswer } from '../long-lists.js';
 import { durabilityFields } from '../memories/fields.js';
-import { measured, refuseBody, tellDoubt, tellSession } from '../route-helpers.js';
+import { measured, refuseBody, tellDoubt, tellSession, writeErrors } from '../route-helpers.js';
 import { ReadHeaders, ref, SessionHeader, SpaceParams, SpaceQuery, tellsPartial, tellsSession } from '../schemas.js';
 import { missingFields, patternFields, policyOf, spaceFields } from './fields.js';
 import * as schemas from './schemas.js';
@@ -140,19 +140,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     {
       config: {
         operation: 'set_space_policy',
-        errors: [
-          'payload_too_large',
-          'unsupported_media_type',
-          'capacity_exhausted',
-          'overloaded',
-          'disk_full',
-          'log_failed',
-          'shutting_down',
-          'not_primary',
-          'unavailable',
-          'deadline_exceeded',
-          'runs_alone',
-        ],
+        errors: ['payload_too_large', 'unsupported_media_type', 'capacity_exhausted', ...writeErrors],
       },
       schema: {
         operationId: 'setSpacePolicy',
