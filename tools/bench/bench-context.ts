@@ -28,6 +28,8 @@ export const fullSizes: Sizes = {
   starts: 5,
   kills: 50,
 };
+/** All memories, but few and short rounds: for comparing a change while working on it. */
+export const shortSizes: Sizes = { ...fullSizes, rounds: 3, roundMs: 2_000, warmUpMs: 1_500, starts: 2, kills: 6 };
 export const quickSizes: Sizes = {
   memories: 10_000,
   rounds: 2,

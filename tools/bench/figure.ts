@@ -11,13 +11,17 @@ export interface Bar {
   readonly serverMicros?: number;
 }
 
+export type Unit = '×' | '/s' | 'ms' | 'µs' | 's' | 'bytes' | 'MB' | '%' | '';
+
 /** A comparison of measured subjects. */
 export interface Finding {
   readonly label: string;
   readonly value: number;
-  readonly unit: '×' | '/s' | 'ms' | 's' | 'bytes' | '%';
+  readonly unit: Unit;
   /** The lowest and highest ratio of the rounds. */
   readonly range?: readonly [number, number];
+  /** What was divided. */
+  readonly sides?: { readonly ours: number; readonly theirs: number; readonly unit: Unit };
   readonly aim?: Aim;
 }
 
@@ -27,6 +31,6 @@ export interface Figure {
   readonly bars: readonly Bar[];
   readonly findings: readonly Finding[];
   /** The baseline, measured before and after all other subjects of the figure. */
-  readonly noise: Noise & { readonly baseline: string; readonly unit: string };
+  readonly noise?: Noise & { readonly baseline: string; readonly unit: string };
   readonly notes: readonly string[];
 }

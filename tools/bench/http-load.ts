@@ -1,6 +1,7 @@
 /** Generates load over HTTP/1.1 with the given number of connections. Each has one request in flight at a time. */
 import { HttpConnection, requestBytes, type Requests } from './http-connection.js';
 import { LatencyHistogram } from './histogram.js';
+import type { Caller } from './rounds.js';
 
 export interface HttpLoad extends Requests {
   readonly url: string;
@@ -51,4 +52,16 @@ export async function runHttpLoad(load: HttpLoad): Promise<LoadResult> {
   await Promise.all(Array.from({ length: load.connections }, run));
   const seconds = (performance.now() - began) / 1_000;
   return { answers, refused, seconds, perSecond: answers / seconds, latency };
+}
+
+/** Callers with a connection each, which take the requests in turn, from the one at `first`. */
+export function httpCallers(url: string, load: Requests, count: number, first = 0): Promise<Caller[]> {
+  const requests = requestBytes(url, load);
+  let sent = first;
+  return Promise.all(
+    Array.from({ length: count }, async () => {
+      const connection = await HttpConnection.open(url, load);
+      return { ask: () => connection.ask(requests[sent++ % requests.length]!), close: () => connection.close() };
+    }),
+  );
 }

@@ -15,7 +15,7 @@ import { measureFailover } from './figures/failover.js';
 import { measureMillion } from './figures/million.js';
 import { measureMixed } from './figures/mixed.js';
 import { measureNodes } from './figures/nodes.js';
-import { measurePeers } from './figures/peers.js';
+import { measurePeers, peerParts } from './figures/peers.js';
 import { measureComparison } from './figures/comparison.js';
 import { measurePatterns } from './figures/patterns.js';
 import { measurePatternsRestart } from './figures/patterns-restart.js';
@@ -34,10 +34,11 @@ import { measureSwimRequests } from './figures/swim-requests.js';
 import { measureVectors } from './figures/vectors.js';
 import { describeMachine, probeMachine } from './machine.js';
 import { renderReport, type Report } from './report.js';
+import { select } from './selection.js';
 import { corpusOfTurns } from './turns.js';
-import { fullSizes, quickSizes, withMemories, BenchContext, type Sizes } from './bench-context.js';
+import { fullSizes, quickSizes, shortSizes, withMemories, BenchContext, type Sizes } from './bench-context.js';
 
-const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Figure>>> = {
+const measurements: Readonly<Record<string, (world: BenchContext, parts: readonly string[]) => Promise<Figure>>> = {
   store: measureStore,
   batch: measureBatch,
   mixed: measureMixed,
@@ -72,6 +73,9 @@ const measurements: Readonly<Record<string, (world: BenchContext) => Promise<Fig
 /** What users compare with other systems, or feel. */
 const aims = ['peers', 'rest', 'batch', 'recall', 'mixed', 'start', 'bytes', 'million', 'vectors'];
 
+const parts = { peers: peerParts };
+const groups = { aims, writes: ['peers:rate', 'peers:client', 'peers:tail'] };
+
 const help = `npm run bench -- [figure ...] [options]
 
 Measures Engram, and prints ratios to baselines of the same run. Without a figure it measures all of them, which takes
@@ -88,6 +92,8 @@ npm run bench -- aims measures ${aims.join(', ')}, in twenty minutes. The last t
 npm run bench -- million measures resident bytes, recalls and starts with a million memories, in two minutes.
 
 --only store,recall  the same as naming the figures
+peers:rate           one part of a figure: ${peerParts.join(', ')}; "writes" is the first three
+--short              few and short rounds
 --quick              low precision: shows that it works, not how well
 --memories 300000    another size of the space for recall, start and bytes
 --json               one document for programs
@@ -104,6 +110,7 @@ const { values, positionals } = parseArgs({
     only: { type: 'string' },
     seed: { type: 'string', default: '1' },
     quick: { type: 'boolean', default: false },
+    short: { type: 'boolean', default: false },
     memories: { type: 'string' },
     json: { type: 'boolean', default: false },
     corpus: { type: 'string' },
@@ -114,14 +121,16 @@ if (values.help) {
   console.log(help);
   process.exit();
 }
-const sizes = withMemories(values.quick ? quickSizes : fullSizes, values.memories);
+const sizes = withMemories(values.quick ? quickSizes : values.short ? shortSizes : fullSizes, values.memories);
 
-const named = [...positionals, ...(values.only?.split(',') ?? [])].flatMap((name) => (name === 'aims' ? aims : [name]));
-const wanted = named.length > 0 ? named : Object.keys(measurements);
+const { wanted, unknown } = select([...positionals, ...(values.only?.split(',') ?? [])], {
+  figures: Object.keys(measurements),
+  parts,
+  groups,
+});
 
 /** Why the run would be meaningless. Undefined if it is not. */
 function complaint(): string | undefined {
-  const unknown = wanted.filter((name) => !(name in measurements));
   if (!(Number.isInteger(sizes.memories) && sizes.memories >= 1_000)) return '--memories takes a number from 1000.';
   if (unknown.length > 0)
     return `No such figure: ${unknown.join(', ')}. Figures: ${Object.keys(measurements).join(', ')}.`;
@@ -136,7 +145,9 @@ function corpus(memories: number): Corpus {
 }
 
 function worldOf(sized: Sizes): BenchContext {
-  return new BenchContext(sized, corpus(sized.memories), (text) => console.error(`… ${text}`));
+  return new BenchContext(sized, corpus(sized.memories), (text) =>
+    console.error(`… ${process.uptime().toFixed(0)} s: ${text}`),
+  );
 }
 
 /** With a million memories, whatever `--memories` says. A quick run has a twentieth of them. */
@@ -162,7 +173,7 @@ const world = worldOf(sizes);
 try {
   const before = probeMachine(world.directory());
   const figures: Figure[] = [];
-  for (const name of wanted) figures.push(await measurements[name]!(world));
+  for (const [name, itsParts] of wanted) figures.push(await measurements[name]!(world, itsParts));
   const report: Report = {
     format: 1,
     quick: values.quick,

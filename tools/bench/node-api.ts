@@ -52,3 +52,15 @@ function* chunksOf(lines: Iterable<Buffer>): Generator<Buffer> {
   }
   if (bytes > 0) yield Buffer.concat(gathered);
 }
+
+/** Recalls by text. @throws Error unless it finds something */
+export async function recallOnce(url: string, space: string, text: string): Promise<void> {
+  const { statusCode, body } = await request(`${url}/api/v1/recall`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ cue: { text }, spaces: [space], limit: 10, timeout_ms: 60_000 }),
+  });
+  const response = await body.text();
+  if (statusCode !== 200 || !response.includes('"score"'))
+    throw new Error(`a recall in ${space} was answered ${statusCode}: ${response.slice(0, 500)}`);
+}

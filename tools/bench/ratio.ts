@@ -36,6 +36,14 @@ export function interleavedRatio(subject: readonly number[], baseline: readonly 
   return { value: median(ratios), lowest: Math.min(...ratios), highest: Math.max(...ratios) };
 }
 
+/** Compares every round with the round of the baseline that was measured next to it. */
+export function pairedRatio(subject: readonly number[], baseline: readonly number[]): Ratio {
+  if (baseline.length !== subject.length)
+    throw new Error(`${subject.length} rounds cannot be paired with ${baseline.length}`);
+  const ratios = subject.map((value, round) => value / baseline[round]!);
+  return { value: median(ratios), lowest: Math.min(...ratios), highest: Math.max(...ratios) };
+}
+
 export function noiseOf(baseline: readonly number[]): Noise {
   return {
     before: baseline[0]!,

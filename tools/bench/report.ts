@@ -35,7 +35,11 @@ export function renderFigure({ name, title, bars, findings, noise, notes }: Figu
     `── ${name}: ${title}`,
     ...renderBars(bars),
     ...renderFindings(findings),
-    `  noise: ${noise.baseline}: ${amount(noise.before)} ${noise.unit} before, ${amount(noise.after)} after, spread ${Math.round(noise.spread * 100)} %`,
+    ...(noise
+      ? [
+          `  noise: ${noise.baseline}: ${amount(noise.before)} ${noise.unit} before, ${amount(noise.after)} after, spread ${Math.round(noise.spread * 100)} %`,
+        ]
+      : []),
     ...notes.map((note) => `  ${note}`),
     ...bars.flatMap(({ label, latency }) =>
       latency === undefined || latency.buckets.length === 0
@@ -78,9 +82,11 @@ function latencyCells(latency: LatencySummary | undefined): string[] {
 
 function renderFindings(findings: readonly Finding[]): string[] {
   const width = Math.max(...findings.map(({ label }) => label.length), 0);
-  return findings.map(({ label, value, unit, range, aim }) => {
+  return findings.map(({ label, value, unit, range, sides, aim }) => {
+    const divided =
+      sides === undefined ? '' : `  = ${quantity(sides.ours, sides.unit)} ÷ ${quantity(sides.theirs, sides.unit)}`;
     const rounds = range === undefined ? '' : `  (rounds ${quantity(range[0], unit)} to ${quantity(range[1], unit)})`;
-    return `  ${label.padEnd(width)}  ${quantity(value, unit).padStart(10)}${rounds}${aim === undefined ? '' : `  ${verdict(value, aim, unit)}`}`;
+    return `  ${label.padEnd(width)}  ${quantity(value, unit).padStart(10)}${rounds}${divided}${aim === undefined ? '' : `  ${verdict(value, aim, unit)}`}`;
   });
 }
 
@@ -100,7 +106,11 @@ function quantity(value: number, unit: Finding['unit']): string {
     case 's':
       return `${value.toFixed(2)} s`;
     case 'bytes':
-      return `${amount(value)} bytes`;
+    case 'MB':
+    case 'µs':
+      return `${amount(value)} ${unit}`;
+    case '':
+      return value < 1 ? value.toFixed(3) : amount(value);
     case '%':
       return `${value.toFixed(Math.abs(value) < 1 ? 3 : Math.abs(value) < 10 ? 1 : 0)} %`;
   }

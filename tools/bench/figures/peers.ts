@@ -1,42 +1,23 @@
 /** Engram beside etcd, in turns: writes, the death of a primary, and servers at rest. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { missing } from '../../e2e/harness/local-servers.js';
-import { quickSizes, type BenchContext } from '../bench-context.js';
+import type { BenchContext } from '../bench-context.js';
 import type { Figure, Finding } from '../figure.js';
 import { costOf, type Cost } from '../node-cost.js';
-import { compareWrites, CONNECTIONS, type WriteTimes } from '../peers/compare-writes.js';
-import { engramSystem } from '../peers/engram-system.js';
+import { engramSystem, SPACES } from '../peers/engram-system.js';
 import { etcdSystem } from '../peers/etcd-system.js';
 import { MEMORY_BYTES } from '../peers/memories.js';
 import { longestOutage, writesPerSecondDuringOutage } from '../peers/outage.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
-import { median } from '../ratio.js';
+import { coresPerMachine } from '../peers/projection.js';
+import { CONNECTIONS, engramLoads, etcdLoads } from '../peers/write-loads.js';
+import { median, type Aim } from '../ratio.js';
+import { extremes, inTurns, ratioOf, Series, type Load } from '../rounds.js';
 
-/** Time limit of the whole figure, whatever hangs. */
-const LIMIT_MS = 15 * 60_000;
+export const peerParts = ['rate', 'client', 'tail', 'gateway', 'cores', 'one', 'rest', 'kill'];
 
-interface Times extends WriteTimes {
-  readonly restMs: number;
-  readonly kills: number;
-}
-const fullTimes: Times = {
-  coldMs: 3_000,
-  warmUpMs: 2_000,
-  warmUpRounds: 25,
-  rounds: 4,
-  roundMs: 3_500,
-  restMs: 25_000,
-  kills: 5,
-};
-const quickTimes: Times = {
-  coldMs: 1_000,
-  warmUpMs: 500,
-  warmUpRounds: 1,
-  rounds: 1,
-  roundMs: 1_000,
-  restMs: 1_000,
-  kills: 1,
-};
+const WARM_WRITES = 30_000;
+const TAIL_PER_SECOND = 300;
 
 /** The same number of servers of both systems. */
 interface Pair {
@@ -45,76 +26,152 @@ interface Pair {
   readonly etcd: PeerCluster | undefined;
 }
 
-export async function measurePeers(world: BenchContext): Promise<Figure> {
-  const running: PeerCluster[] = [];
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`peers was not done after ${LIMIT_MS / 60_000} minutes`)), LIMIT_MS);
-  });
-  try {
-    return await Promise.race([measure(world, running), late]);
-  } finally {
-    clearTimeout(timer);
-    await Promise.all(running.map((cluster) => cluster.close()));
-  }
-}
+type Rows = Pick<Figure, 'bars' | 'findings'>;
 
-/** @param running gets every cluster that is started, to be closed by the caller */
-async function measure(world: BenchContext, running: PeerCluster[]): Promise<Figure> {
-  const times = world.sizes === quickSizes ? quickTimes : fullTimes;
+export async function measurePeers(world: BenchContext, parts: readonly string[]): Promise<Figure> {
+  const wants = (part: string): boolean => parts.includes(part);
   const missingEtcd = missing('etcd');
-  const progress = (text: string): void => world.progress(`peers, ${text}`);
-  const start = async (servers: number): Promise<Pair> => {
-    progress(`starting ${servers} of each`);
+  const rows: Rows[] = [];
+  const withPair = async (servers: number, measure: (pair: Pair) => Promise<void>): Promise<void> => {
+    world.progress(`peers, starting ${servers} of each`);
     const system = await engramSystem(world, servers);
     const engram = await PeerCluster.start(system);
-    running.push(engram);
-    if (missingEtcd !== undefined) return { engram, etcd: undefined };
-    const etcd = await PeerCluster.start(await etcdSystem(world, system.writes.bodies, servers));
-    running.push(etcd);
-    return { engram, etcd };
+    let etcd: PeerCluster | undefined;
+    try {
+      if (missingEtcd === undefined)
+        etcd = await PeerCluster.start(await etcdSystem(world, system.writes.bodies, servers));
+      await measure({ engram, etcd });
+    } finally {
+      await Promise.all([engram.close(), etcd?.close()]);
+    }
   };
 
-  const three = await start(3);
-  const writesOfThree = await compareWrites(three.engram, three.etcd, times, writeAims, (text) =>
-    progress(`three servers: ${text}`),
-  );
-  const one = await start(1);
-  const writesOfOne = await compareWrites(one.engram, one.etcd, times, {}, (text) => progress(`one server: ${text}`));
-  await Promise.all([one.engram.close(), one.etcd?.close()]);
-  progress('at rest');
-  const rest = await compareRest(three, times.restMs);
-  const writesPerSecond = writesPerSecondDuringOutage(writesOfThree.slowest);
-  const [ours, theirs]: [number[], number[]] = [[], []];
-  for (let turn = 1; turn <= times.kills; turn += 1) {
-    for (const [cluster, results] of [
-      [three.etcd, theirs],
-      [three.engram, ours],
-    ] as const) {
-      if (cluster === undefined) continue;
-      progress(`kill ${turn} of ${times.kills}, ${cluster.system.name}`);
-      results.push(await longestOutage(cluster, turn, writesPerSecond));
-      if (turn < times.kills) await cluster.restartKilled();
-    }
-  }
+  if (parts.some((part) => part !== 'one'))
+    await withPair(3, async (pair) => {
+      const { slowest, ...ofWrites } = await compareWrites(world, pair, wants);
+      rows.push(ofWrites);
+      if (wants('rest')) rows.push({ bars: [], findings: await compareRest(pair, 3 * world.sizes.roundMs) });
+      if (wants('kill')) rows.push({ bars: [], findings: await compareKills(world, pair, slowest) });
+    });
+  if (wants('one')) await withPair(1, async (pair) => void rows.push(await compareOne(world, pair)));
   return {
     name: 'peers',
-    title: `Engram beside etcd: writes of ${MEMORY_BYTES} bytes by ${CONNECTIONS} connections, servers at rest, and a killed primary`,
-    bars: [...writesOfThree.bars, ...writesOfOne.bars],
-    findings: [...writesOfThree.findings, ...writesOfOne.findings, ...rest, ...outages(ours, theirs)],
-    noise: writesOfThree.noise,
+    title: `Engram beside etcd: writes of ${MEMORY_BYTES} bytes by ${CONNECTIONS} callers to ${SPACES.length} spaces`,
+    bars: rows.flatMap(({ bars }) => bars),
+    findings: rows.flatMap(({ findings }) => findings),
     notes: [
       ...(missingEtcd === undefined ? [] : [`${missingEtcd}. So Engram was measured alone.`]),
-      ...writesOfThree.notes,
-      ...writesOfOne.notes,
-      'All servers and the load share this machine. Both systems have their default configuration, get the same memories over HTTP, and acknowledge a write when a majority has it on disk. Connections are spread over all servers, whichever leads. etcd translates HTTP into gRPC in its own process, which is part of its cost.',
-      'Cold is the first round after the start, so there is one for each. Processor time is that of all servers together. At half load, requests arrive at a fixed rate, half the median of the closed loop, and a latency begins when the request was due.',
-      `Killed: the longest time without an accepted write, of ${writesPerSecond} per second that are sent to all three in turn. For Engram, they are for a space that the killed node leads.`,
+      'All servers and the load share this machine. Both systems have their default configuration, and acknowledge a write when a majority has it on disk. etcd is asked over gRPC, with one connection to each member, unless a row names its JSON gateway.',
+      'CPU time is that of all servers. Each round of Engram ends with a recall in every space, so it includes indexing.',
     ],
   };
 }
 
-const writeAims = { rate: { atLeast: 1.5 }, processor: { atMost: 0.6 }, p99Ms: { atMost: 10 } };
+async function compareWrites(
+  world: BenchContext,
+  pair: Pair,
+  wants: (part: string) => boolean,
+): Promise<Rows & { slowest: number }> {
+  const { rounds, roundMs, warmUpMs } = world.sizes;
+  const ours = engramLoads(pair.engram, world.corpus);
+  const theirs = pair.etcd && etcdLoads(pair.etcd, pair.engram.system.writes.bodies);
+  const series = (load: Load | undefined, ...parts: string[]): Series | undefined =>
+    load && parts.some(wants) ? new Series(load, CONNECTIONS) : undefined;
+  const any = series(ours.any, 'rate', 'client', 'gateway');
+  const direct = series(ours.direct, 'rate', 'gateway', 'cores');
+  const client = series(ours.client, 'client');
+  const etcdAny = series(theirs?.any, 'rate');
+  const etcdDirect = series(theirs?.direct, 'rate');
+  const gatewayAny = series(theirs?.gatewayAny, 'gateway');
+  const gatewayDirect = series(theirs?.gatewayDirect, 'gateway');
+  const closed = [gatewayDirect, direct, etcdDirect, client, any, etcdAny, gatewayAny].filter(
+    (one) => one !== undefined,
+  );
+
+  world.progress('peers, warming up');
+  // V8 optimises after a number of calls, so a slow machine needs longer.
+  const warmUp = new Series(ours.any, CONNECTIONS);
+  let slowest = 0;
+  for (let round = 0; round < rounds + 2 && warmUp.latency.summary().n < WARM_WRITES; round += 1)
+    slowest = await warmUp.round(2 * warmUpMs);
+  if (theirs) slowest = Math.min(slowest, await new Series(theirs.any, CONNECTIONS).round(warmUpMs / 2));
+  if (client) await new Series(ours.client, CONNECTIONS).round(warmUpMs);
+  await inTurns(world, closed, rounds, (one) => one.round(roundMs * 0.4));
+
+  const paced = [ours.direct, theirs?.direct, ours.any, theirs?.any].map((load) => series(load, 'tail'));
+  const open = paced.filter((one) => one !== undefined);
+  await inTurns(world, open, Math.max(2, rounds - 1), (one) => one.paced(TAIL_PER_SECOND, roundMs * 0.75));
+
+  const recalls = series(ours.recalls, 'cores');
+  if (recalls) {
+    await new Series(ours.recalls, CONNECTIONS).round(2 * warmUpMs);
+    await inTurns(world, [recalls], 3, (one) => one.round(roundMs * 0.3));
+  }
+  const tail = `p99 at ${TAIL_PER_SECOND} writes per second`;
+  return {
+    slowest,
+    bars: [...closed, ...open, ...(recalls ? [recalls] : [])].map((one) => one.bar()),
+    findings: [
+      ...rateAndCpu('to the primary ÷ etcd at its leader', direct, etcdDirect, { atLeast: 1.25 }, { atMost: 0.8 }),
+      ...rateAndCpu('to any node ÷ etcd', any, etcdAny, { atLeast: 1.1 }, { atMost: 1 }),
+      ...rateAndCpu('to the primary ÷ JSON gateway of the leader', direct, gatewayDirect),
+      ...rateAndCpu('to any node ÷ JSON gateway', any, gatewayAny),
+      ...rateAndCpu('@engram/client ÷ raw connections to any node', client, any, { atLeast: 1.2 }),
+      ...p99(`to the primary ÷ etcd at its leader: ${tail}`, paced[0], paced[1]),
+      ...p99(`to any node ÷ etcd: ${tail}`, paced[2], paced[3]),
+      ...(recalls && direct ? projection(direct, recalls, await ours.memoriesPerSpace()) : []),
+    ],
+  };
+}
+
+async function compareOne(world: BenchContext, { engram, etcd }: Pair): Promise<Rows> {
+  const { rounds, roundMs, warmUpMs } = world.sizes;
+  const loads = [
+    engramLoads(engram, world.corpus).any,
+    ...(etcd ? [etcdLoads(etcd, engram.system.writes.bodies).any] : []),
+  ];
+  for (const load of loads) await new Series(load, CONNECTIONS).round(warmUpMs);
+  const both = loads.map((load) => new Series(load, CONNECTIONS));
+  await inTurns(world, both, rounds, (one) => one.round(roundMs * 0.4));
+  return {
+    bars: both.map((one) => one.bar()),
+    findings: rateAndCpu('one node ÷ one etcd', both[0], both[1], { atLeast: 1 }),
+  };
+}
+
+function rateAndCpu(label: string, ours?: Series, theirs?: Series, rate?: Aim, cpu?: Aim): Finding[] {
+  if (!ours || !theirs) return [];
+  return [
+    ratioOf(`${label}: rate`, ours.perSecond, theirs.perSecond, '/s', rate),
+    ratioOf(`${label}: CPU per write`, ours.micros, theirs.micros, 'µs', cpu),
+  ];
+}
+
+/** Of all rounds together, because the median of the rounds would hide a pause that comes every few seconds. */
+function p99(label: string, ours?: Series, theirs?: Series): Finding[] {
+  if (!ours || !theirs) return [];
+  const sides = { ours: ours.latency.summary().p99Ms, theirs: theirs.latency.summary().p99Ms, unit: 'ms' } as const;
+  return [
+    { ...ratioOf(label, ours.p99Ms, theirs.p99Ms, 'ms', { atMost: 1.3 }), value: sides.ours / sides.theirs, sides },
+  ];
+}
+
+function projection(writes: Series, recalls: Series, memoriesPerSpace: number): Finding[] {
+  const [writeMicros, recallMicros] = [median(writes.micros), median(recalls.micros)];
+  return [
+    { label: 'writes per core-second, with three copies', value: 1e6 / writeMicros, unit: '' },
+    {
+      label: `recalls per core-second, in spaces of ${memoriesPerSpace} memories`,
+      value: 1e6 / recallMicros,
+      unit: '',
+    },
+    {
+      label: 'PROJECTION: cores in each of 5 machines for 70 000 recalls and 30 000 writes per second',
+      value: coresPerMachine(writeMicros, recallMicros),
+      unit: '',
+    },
+  ];
+}
 
 /** Both at the same time, because servers at rest hardly disturb each other. */
 async function compareRest({ engram, etcd }: Pair, restMs: number): Promise<Finding[]> {
@@ -144,21 +201,17 @@ async function compareRest({ engram, etcd }: Pair, restMs: number): Promise<Find
   return [...rows('Engram', ours!, { atMost: 0.5 }), ...(theirs === undefined ? [] : rows('etcd', theirs))];
 }
 
-/** @param theirs empty if Engram was measured alone */
-function outages(ours: readonly number[], theirs: readonly number[]): Finding[] {
-  const what = 'longest time without an accepted write';
-  const row = (name: string, ms: readonly number[]): Finding => {
-    const seconds = ms.map((each) => each / 1_000);
-    return { label: `killed, ${name}: ${what}`, value: median(seconds), unit: 's', range: extremes(seconds) };
-  };
-  if (theirs.length === 0) return [row('Engram', ours)];
+async function compareKills(world: BenchContext, { engram, etcd }: Pair, slowest: number): Promise<Finding[]> {
+  const seconds = new Map([engram, ...(etcd ? [etcd] : [])].map((cluster) => [cluster, [] as number[]]));
+  await inTurns(world, [...seconds], world.sizes.starts, async ([cluster, results]) => {
+    await cluster.restartKilled();
+    results.push((await longestOutage(cluster, results.length, writesPerSecondDuringOutage(slowest))) / 1_000);
+  });
+  const label = 'longest time without an accepted write after kill -9 of the primary';
+  const ours = seconds.get(engram)!;
   return [
-    { label: `killed, Engram ÷ etcd: ${what}`, value: median(ours) / median(theirs), unit: '×', aim: { atMost: 1 } },
-    row('Engram', ours),
-    row('etcd', theirs),
+    etcd
+      ? ratioOf(`${label} ÷ etcd`, ours, seconds.get(etcd)!, 's', { atMost: 1 })
+      : { label, value: median(ours), unit: 's', range: extremes(ours) },
   ];
-}
-
-function extremes(values: readonly number[]): readonly [number, number] {
-  return [Math.min(...values), Math.max(...values)];
 }

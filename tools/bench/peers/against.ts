@@ -10,7 +10,7 @@ import { compareIndexes } from '../recall-cost/index-cost.js';
 import { compareStarts } from '../recall-cost/start-cost.js';
 import { proseCorpus } from '../recall-cost/workload.js';
 import { WriteSeries } from '../write-series.js';
-import { CONNECTIONS } from './compare-writes.js';
+import { CONNECTIONS } from './write-loads.js';
 import { engramSystem } from './engram-system.js';
 import { PeerCluster } from './peer-cluster.js';
 

@@ -8,7 +8,8 @@ import { memoryOfFixedSize } from './memories.js';
 import type { PeerServer, PeerSystem } from './peer-cluster.js';
 
 /** Enough that every node leads about a third of them. */
-const SPACES = 48;
+export const SPACES = Array.from({ length: 48 }, (_, at) => `space-${at}`);
+/** A multiple of the spaces, which get them in turn. */
 const MEMORIES = 4_800;
 
 /** Nodes with the default configuration, which includes the preset `lan`, three copies and the ack level `quorum`. */
@@ -38,9 +39,8 @@ export async function engramSystem(
   });
   return {
     name: 'Engram',
-    syncMetric: 'engram_wal_fsync_seconds',
     servers,
-    writes: writesOf(Array.from({ length: SPACES }, (_, at) => `space-${at}`)),
+    writes: writesOf(SPACES),
     async start(at) {
       const server = await world.startNode(directories[at]!, {
         ports: { http: httpPorts[at]!, grpc: grpcPorts[at]! },
@@ -52,20 +52,22 @@ export async function engramSystem(
     settled: async (nodes) => (servers > 1 ? whenSettled(nodes) : undefined),
     /** The primary of one space, and writes to that space. */
     async victim(nodes, turn) {
-      const space = `space-${turn % SPACES}`;
-      const primary = await primaryOf(nodes[0]!, space);
-      return { at: nodes.findIndex((_, at) => nameOf(at) === primary), writes: writesOf([space]) };
+      const space = turn % SPACES.length;
+      return { at: (await primariesOf(nodes[0]!, SPACES))[space]!, writes: writesOf([SPACES[space]!]) };
     },
   };
 }
 
 const nameOf = (at: number): string => `node-${at + 1}`;
 
-async function primaryOf({ url }: PeerServer, space: string): Promise<string> {
+/** For each space, the place of its primary among the servers. */
+export async function primariesOf({ url }: PeerServer, wanted: readonly string[]): Promise<number[]> {
   const { body } = await request(`${url}/api/v1/cluster/spaces`);
   const { spaces } = (await body.json()) as { spaces: readonly { space_id: string; primary_node: string }[] };
-  const found = spaces.find(({ space_id }) => space_id === space);
-  if (found === undefined)
-    throw new Error(`the space ${space} is not among the ${spaces.length} spaces of the cluster`);
-  return found.primary_node;
+  return wanted.map((space) => {
+    const found = spaces.find(({ space_id }) => space_id === space);
+    if (found === undefined)
+      throw new Error(`the space ${space} is not among the ${spaces.length} spaces of the cluster`);
+    return Number(found.primary_node.slice('node-'.length)) - 1;
+  });
 }

@@ -16,13 +16,10 @@ export async function etcdSystem(
   const writes = {
     path: '/v3/kv/put',
     expectStatus: 200,
-    bodies: memories.map((value, at) =>
-      Buffer.from(JSON.stringify({ key: base64(`memories/${at}`), value: base64(value) })),
-    ),
+    bodies: memories.map((value, at) => Buffer.from(JSON.stringify({ key: base64(keyOf(at)), value: base64(value) }))),
   };
   return {
     name: 'etcd',
-    syncMetric: 'etcd_disk_wal_fsync_duration_seconds',
     servers,
     writes,
     async start(at) {
@@ -43,6 +40,8 @@ export async function etcdSystem(
     },
   };
 }
+
+export const keyOf = (at: number): string => `memories/${at}`;
 
 const base64 = (bytes: Buffer | string): string => Buffer.from(bytes).toString('base64');
 

@@ -12,8 +12,6 @@ export interface PeerSystem {
   readonly name: string;
   readonly servers: number;
   readonly writes: WriteKind;
-  /** The histogram in `/metrics` that times the syncs of its log. */
-  readonly syncMetric: string;
   /** Starts a server, or starts it again at the same address and with its data. */
   start(at: number): Promise<PeerServer>;
   /** Resolves when every server can accept writes and has all data. */

@@ -7,7 +7,7 @@ import { complaintAboutBuild } from '../build-check.js';
 import { createCorpus } from '../corpus.js';
 import { runHttpLoad } from '../http-load.js';
 import { usedSeconds } from '../node-cost.js';
-import { CONNECTIONS } from '../peers/compare-writes.js';
+import { CONNECTIONS } from '../peers/write-loads.js';
 import { engramSystem } from '../peers/engram-system.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
 import { WriteSeries } from '../write-series.js';
