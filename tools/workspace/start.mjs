@@ -10,7 +10,9 @@ ensureInstalled();
 // From source, so that a fresh clone needs no build.
 const main = join(root, 'apps/server/src/main.ts');
 const hooks = `--import=${new URL('typescript.mjs', import.meta.url)}`;
-const node = spawn(process.execPath, [hooks, main, 'start', ...process.argv.slice(2)], { cwd: root, stdio: 'inherit' });
+// The built program does the same in apps/server/src/steady-heap.ts.
+const args = ['--no-memory-reducer', hooks, main, 'start', ...process.argv.slice(2)];
+const node = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' });
 // The terminal sends Ctrl-C to both processes. Other signals to this process are meant for the node and are passed on.
 // On Windows only the console sends signals, and passing one on would end the node at once.
 if (process.platform === 'win32') for (const signal of ['SIGINT', 'SIGBREAK', 'SIGHUP']) process.on(signal, () => {});

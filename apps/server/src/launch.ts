@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as kernel from '@engram/kernel';
 import * as kernelForNode from '@engram/kernel/node';
 import { compileCached } from './code-cache.js';
+import { postponeMemoryReducer } from './steady-heap.js';
 
 /** A node has started by then, and V8 has not yet discarded the code that only the start needs. */
 const saveAfterMs = 10_000;
@@ -14,10 +15,13 @@ const caches = NODE_COMPILE_CACHE || XDG_CACHE_HOME || LOCALAPPDATA || (HOME && 
 const directory = caches && !NODE_DISABLE_COMPILE_CACHE ? join(caches, 'engram', 'code') : undefined;
 
 const argv = process.argv.slice(2);
+postponeMemoryReducer(argv);
 // These two run far more code than the other commands. V8 rejects code that was compiled with other flags.
 const command = argv[0] === 'start' || argv[0] === 'mcp' ? argv[0] : '';
 const variant = [command, NODE_OPTIONS, ...process.execArgv].join(' ');
-const { script, save } = compileCached(join(import.meta.dirname, 'program.cjs'), directory, variant);
+const cached = compileCached(join(import.meta.dirname, 'program.cjs'), directory, variant);
+const program = { exports: {} as Partial<typeof import('./main.js')> };
+const save = () => program.exports.withDefaultFlags?.(cached.save);
 
 // A run that fails or only prints help has compiled too little to be worth keeping.
 if (!argv.includes('--help') && !argv.includes('-h')) {
@@ -28,7 +32,6 @@ if (!argv.includes('--help') && !argv.includes('-h')) {
 // Node.js 22 cannot require an ES module before 22.12.
 const imported: Record<string, unknown> = { '@engram/kernel': kernel, '@engram/kernel/node': kernelForNode };
 const requireFile = createRequire(import.meta.url);
-const program = { exports: {} as { finished?: Promise<void> } };
 const requireAny = Object.assign((name: string) => imported[name] ?? requireFile(name), requireFile);
-script.runInThisContext()(program, requireAny, import.meta.dirname, import.meta, (name: string) => import(name));
+cached.script.runInThisContext()(program, requireAny, import.meta.dirname, import.meta, (name: string) => import(name));
 await program.exports.finished;

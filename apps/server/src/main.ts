@@ -3,6 +3,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
 import { fileURLToPath } from 'node:url';
 import { exitCodes, Interrupted, runCli, type Cli } from '@engram/cli/commands';
+import { keepHeapSteady } from './steady-heap.js';
+
+export { withDefaultFlags } from './steady-heap.js';
 
 // A reader that closes the pipe early, such as `head`, is not an error.
 for (const stream of [process.stdout, process.stderr]) {
@@ -21,7 +24,10 @@ const cli: Cli = {
   // Found from both `src/` and `dist/`.
   programFile: fileURLToPath(new URL('../bin/engram.js', import.meta.url)),
   // Most commands need no node, and loading one takes a second.
-  startServer: async (loaded, log) => (await import('./server.js')).startServer(loaded, log),
+  startServer: async (loaded, log) =>
+    (await import('./server.js')).startServer(loaded, log, {
+      onRamLimit: (bytes) => argv[0] === 'start' && keepHeapSteady(argv, bytes),
+    }),
   now: () => performance.now(),
   pause: (ms, signal) =>
     pause(ms, undefined, signal === undefined ? {} : { signal }).then(

@@ -23,6 +23,12 @@ import { openBackups } from './open-backups.js';
 
 export type { RunningServer };
 
+interface StartOptions {
+  /** How often certificates and keys are read again. @default some seconds */
+  readonly reloadEveryMs?: number;
+  readonly onRamLimit?: (bytes: number) => void;
+}
+
 /** How long a node that stops waits for the collector of its traces. */
 const lastSpansMs = 500;
 
@@ -31,13 +37,12 @@ const lastSpansMs = 500;
  *
  * A cluster node serves requests before it has found the other nodes: its local data does not depend on them.
  *
- * @param options How often certificates and keys are read again, in milliseconds. @default some seconds
  * @throws EngramError `data_directory_locked`, `log_damaged`, `store_damaged`, `invalid_config`, `address_in_use`.
  */
 export function startServer(
   loaded: LoadedConfig,
   log: Logger,
-  { reloadEveryMs }: { readonly reloadEveryMs?: number } = {},
+  { reloadEveryMs, onRamLimit }: StartOptions = {},
 ): Promise<RunningServer> {
   return CloseStack.opening(async (stack) => {
     // Configuration.
@@ -54,6 +59,7 @@ export function startServer(
 
     // Node.
     const host = { ...machineHost(), ram: machineRam(config.node.ram_limit) };
+    onRamLimit?.(host.ram.limitBytes);
     const node = await openNode(
       host,
       nodeOptions(config, { host, metrics, log, keyring, tls: certificates.nodes, tracing }),
