@@ -1,4 +1,3 @@
-import type { MemoryId } from '@engram/kernel';
 import { lengthFactor } from './bm25.js';
 import { rangeSize, type CountColumn } from './count-column.js';
 import { bitOf, type CueWord } from './cue-words.js';
@@ -201,7 +200,6 @@ export class CommonWords implements LateMatches {
 class Ties {
   readonly #table: MemoryTable;
   #before: number | undefined;
-  #beforeId = '' as MemoryId;
   /** The ordinals that were last found to lose. */
   #lostFrom = 0;
   #lostEnd = 0;
@@ -213,10 +211,10 @@ class Ties {
   areLost(range: number, { before }: Bar): boolean {
     if (before === undefined) return false;
     const from = range * rangeSize;
-    if (before !== this.#before) this.#beforeId = this.#table.id((this.#before = before));
+    if (before !== this.#before) this.#before = before;
     else if (from >= this.#lostFrom && from < this.#lostEnd) return true;
     this.#lostFrom = from;
-    this.#lostEnd = this.#table.firstIds.endOfLater(from, this.#beforeId);
+    this.#lostEnd = this.#table.firstIds.endOfLater(from, before);
     return this.#lostEnd > from;
   }
 }

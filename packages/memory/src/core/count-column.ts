@@ -1,3 +1,6 @@
+import { longer, zeros } from './growable.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
+
 /** Ordinals are divided into ranges of this size. */
 const rangeBits = 4;
 export const rangeSize = 1 << rangeBits;
@@ -10,13 +13,18 @@ export const rangeSize = 1 << rangeBits;
  * length: no memory of the range gives the term more weight than one with the count `most` and `words` words would.
  * This is so because `words / most` is never above the quotient of length and count of such a memory.
  */
-export class CountColumn {
+export class CountColumn implements ImagePart {
   /** Complete ranges. Memories beyond the end do not contain the term. */
-  counts = new Uint8Array(0);
+  counts: Uint8Array;
   /** 0 if no memory of the range contains the term. */
-  most = new Uint8Array(0);
+  most: Uint8Array;
   /** At most 255, also for longer memories. */
-  words = new Uint8Array(0);
+  words: Uint8Array;
+
+  /** @param shared Whether its arrays are in shared memory. */
+  constructor(shared = false) {
+    this.counts = this.most = this.words = zeros(Uint8Array, 0, shared);
+  }
 
   count(ordinal: number): number {
     return ordinal < this.counts.length ? this.counts[ordinal]! : 0;
@@ -44,6 +52,14 @@ export class CountColumn {
     return this.counts.byteLength + this.most.byteLength + this.words.byteLength;
   }
 
+  writeTo(image: ImageWriter): void {
+    image.addArrays(this.counts, this.most, this.words);
+  }
+
+  readFrom(image: ImageReader): void {
+    [this.counts, this.most, this.words] = [image.array(this.counts), image.array(this.most), image.array(this.words)];
+  }
+
   /** Grows by an eighth, not to twice the length: a space has a dozen or two of these columns. */
   #grow(rangesNeeded: number): void {
     const ranges = rangesNeeded + (rangesNeeded >> 3);
@@ -65,10 +81,4 @@ export class CountColumn {
       this.words[range] = Math.min(words, most === 0 ? 255 : (known * count) / most, 255);
     }
   }
-}
-
-function longer(column: Uint8Array<ArrayBuffer>, length: number): Uint8Array<ArrayBuffer> {
-  const bigger = new Uint8Array(length);
-  bigger.set(column);
-  return bigger;
 }

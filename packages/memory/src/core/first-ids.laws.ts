@@ -1,23 +1,27 @@
-import type { MemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FirstIds } from './first-ids.js';
 
 const size = 9_000;
-const idOf = (number: number): MemoryId => `m${String(number).padStart(5, '0')}` as MemoryId;
 
 test('the memories that are said to have later ids have them, also after ordinals were used again', () => {
-  const reused = fc.array(fc.tuple(fc.nat(size - 1), fc.nat(size)), { maxLength: 3 });
+  const blockStart = fc.nat(size >> 6).map((block) => block << 6);
+  const reused = fc.array(fc.tuple(fc.oneof(fc.nat(size - 1), blockStart), fc.nat(size)), { maxLength: 5 });
   fc.assert(
-    fc.property(reused, fc.nat(size - 1), fc.nat(size), (reused, from, than) => {
-      const firstIds = new FirstIds();
-      const ids = Array.from({ length: size }, (_, ordinal) => idOf(ordinal));
-      for (const [ordinal, id] of ids.entries()) firstIds.add(ordinal, id);
-      for (const [ordinal, number] of reused) firstIds.add(ordinal, (ids[ordinal] = idOf(number)));
+    fc.property(reused, fc.nat(size - 1), fc.nat(size - 1), (reused, from, than) => {
+      const ids: (number | undefined)[] = Array.from({ length: size }, (_, ordinal) => ordinal);
+      const firstIds = new FirstIds({ isInUse: (at) => ids[at] !== undefined, compare: (a, b) => ids[a]! - ids[b]! });
+      for (const ordinal of ids.keys()) firstIds.added(ordinal);
+      for (const [ordinal, id] of reused) {
+        ids[ordinal] = undefined;
+        firstIds.removed(ordinal);
+        ids[ordinal] = id;
+        firstIds.added(ordinal);
+      }
 
-      const end = firstIds.endOfLater(from, idOf(than));
+      const end = firstIds.endOfLater(from, than);
 
-      expect(ids.slice(from, end).filter((id) => id <= idOf(than))).toEqual([]);
+      expect(ids.slice(from, end).filter((id) => id! <= ids[than]!)).toEqual([]);
       if (reused.length === 0 && from > than + 64) expect(end).toBeGreaterThan(from);
     }),
   );

@@ -14,8 +14,6 @@ import { keyOfTerm, kindOf } from './vocabulary.js';
 /** Up to these limits, reading all terms of a space takes about as long as the rest of a recall. */
 export const smallSpace = { memoriesMax: 32, charactersMax: 8_192 } as const;
 
-const bytesOfTerm = 80;
-
 /**
  * The index of a space in a store, with the results of a `SpaceIndex`. A table takes over 20 KiB for ten short memories, so
  * a small space without vectors has none. Its memories are packed, and a recall puts them into a shared table, with only
@@ -42,9 +40,9 @@ export class LazyIndex {
     return this.#table === undefined;
   }
 
-  /** The estimated RAM of the table, with the words in the heap. Undefined while it is packed. */
+  /** The estimated RAM of the table. Undefined while it is packed. */
   get tableBytes(): number | undefined {
-    return this.#table && this.#table.bytes + this.terms * bytesOfTerm;
+    return this.#table?.bytes;
   }
 
   /** 0 while it is packed. */

@@ -1,3 +1,5 @@
+import type { Letters, StringTable } from './string-table.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 import { TermChains } from './term-chains.js';
 
 /** Which terms may stand for a word. Each kind includes the ones before it. With `beginning`, one of the two begins with
@@ -21,58 +23,83 @@ const endingShare = 0.8;
  * Finds the terms of a space that look like a word: other endings of it in any language, abbreviations, compounds that end
  * with it, and typos. What it finds depends only on the set of terms.
  */
-export class LookAlikes {
-  readonly #texts: readonly string[];
-  readonly #numbers: ReadonlyMap<string, number>;
-  #index: { readonly beginnings: TermChains; readonly endings: TermChains } | undefined;
+export class LookAlikes implements ImagePart {
+  readonly #terms: StringTable;
+  readonly #kind: number;
+  readonly #beginnings = new TermChains();
+  readonly #endings = new TermChains();
+  #isIndexed = false;
 
-  /** The terms by their numbers, and the numbers of all words. */
-  constructor(texts: readonly string[], numbers: ReadonlyMap<string, number>) {
-    this.#texts = texts;
-    this.#numbers = numbers;
+  /** @param kind That of the terms which are words. */
+  constructor(terms: StringTable, kind: number) {
+    this.#terms = terms;
+    this.#kind = kind;
   }
 
   added(term: number, text: string): void {
-    if (this.#index !== undefined) {
+    if (this.#isIndexed) {
       if (!isComparable(text)) return;
-      this.#index.beginnings.add(beginningOf(text), term);
-      if (!hasDigit(text)) this.#index.endings.add(endingOf(text), term);
-    } else if (this.#numbers.size >= indexedFrom) {
-      this.#index = { beginnings: new TermChains(), endings: new TermChains() };
-      for (const [each, number] of this.#numbers) this.added(number, each);
+      this.#beginnings.add(beginningOf(text), term);
+      if (!hasDigit(text)) this.#endings.add(endingOf(text), term);
+    } else if (this.#terms.size >= indexedFrom) {
+      this.#isIndexed = true;
+      this.#eachWord((each) => this.added(each, this.#terms.text(each)));
     }
   }
 
-  removed(term: number, text: string): void {
-    if (this.#index === undefined || !isComparable(text)) return;
-    this.#index.beginnings.remove(beginningOf(text), term);
-    if (!hasDigit(text)) this.#index.endings.remove(endingOf(text), term);
+  /** Must be called while the table has the term. */
+  removed(term: number): void {
+    const text = this.#isIndexed ? this.#terms.text(term) : '';
+    if (!isComparable(text)) return;
+    this.#beginnings.remove(beginningOf(text), term);
+    if (!hasDigit(text)) this.#endings.remove(endingOf(text), term);
   }
 
   /** The closeness of each such term, in (0,1]. */
   of(word: string, likeness: Likeness): Map<number, number> {
     const found = new Map<number, number>();
     if (!isComparable(word)) return found;
+    const terms = this.#terms;
     const isHash = hasDigit(word);
+    const own = terms.find(this.#kind, word);
     const compare = (term: number | undefined): void => {
-      const other = term === undefined ? word : this.#texts[term]!;
-      if (other === word) return;
-      const closeness = isHash ? hashCloseness(word, other) : closenessOf(word, other, likeness);
-      if (closeness > 0 && isComparable(other) && isHash === hasDigit(other)) found.set(term!, closeness);
+      if (term === undefined || term === own) return;
+      const closeness = isHash
+        ? hashCloseness(word, terms.text(term))
+        : closenessOf(word, terms.letters(term), likeness);
+      if (closeness === 0) return;
+      const other = terms.text(term);
+      if (isComparable(other) && isHash === hasDigit(other)) found.set(term, closeness);
     };
-    if (this.#index === undefined) {
-      for (const term of this.#numbers.values()) compare(term);
+    if (!this.#isIndexed) {
+      this.#eachWord(compare);
       return found;
     }
-    this.#index.beginnings.each(beginningOf(word), sharersMax, compare);
+    this.#beginnings.each(beginningOf(word), sharersMax, compare);
     if (isHash || likeness === 'beginning') return found;
-    this.#index.endings.each(endingOf(word), sharersMax, compare);
-    if (likeness === 'typo') for (const corrected of earlySlips(word)) compare(this.#numbers.get(corrected));
+    this.#endings.each(endingOf(word), sharersMax, compare);
+    if (likeness === 'typo') for (const corrected of earlySlips(word)) compare(terms.find(this.#kind, corrected));
     return found;
   }
 
   get bytes(): number {
-    return this.#index === undefined ? 0 : this.#index.beginnings.bytes + this.#index.endings.bytes;
+    return this.#beginnings.bytes + this.#endings.bytes;
+  }
+
+  writeTo(image: ImageWriter): void {
+    image.addNumbers(Number(this.#isIndexed));
+    this.#beginnings.writeTo(image);
+    this.#endings.writeTo(image);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#isIndexed = image.number() === 1;
+    this.#beginnings.readFrom(image);
+    this.#endings.readFrom(image);
+  }
+
+  #eachWord(visit: (term: number) => void): void {
+    for (let term = 0; term < this.#terms.end; term++) if (this.#terms.kind(term) === this.#kind) visit(term);
   }
 }
 
@@ -95,7 +122,7 @@ function hashCloseness(word: string, other: string): number {
   return word.startsWith(other) || other.startsWith(word) ? 1 : 0;
 }
 
-function closenessOf(word: string, other: string, likeness: Likeness): number {
+function closenessOf(word: string, other: Letters, likeness: Likeness): number {
   const longer = Math.max(word.length, other.length);
   const shorter = Math.min(word.length, other.length);
   let first = 0;
@@ -119,13 +146,14 @@ function closenessOf(word: string, other: string, likeness: Likeness): number {
 }
 
 /** One letter is wrong, missing or too many, or two are swapped. The words share `first` and `last` letters. */
-function isTypo(word: string, other: string, first: number, last: number): boolean {
+function isTypo(word: string, other: Letters, first: number, last: number): boolean {
   const { length } = word;
   if (length < typoCharactersMin || Math.abs(length - other.length) > 1) return false;
   if (length !== other.length) return first + last >= Math.min(length, other.length);
   // With a wrong letter in the middle of five, too little is left to tell the word.
   if (first + last === length - 1) return first >= 3 || last >= 3;
-  return first + last === length - 2 && word[first] === other[first + 1] && word[first + 1] === other[first];
+  const isAt = (inWord: number, inOther: number): boolean => word.charCodeAt(inWord) === other.charCodeAt(inOther);
+  return first + last === length - 2 && isAt(first, first + 1) && isAt(first + 1, first);
 }
 
 /** The corrections that may change both the first and the last three letters of a word. */

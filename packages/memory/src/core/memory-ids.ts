@@ -1,6 +1,7 @@
 import { mix32, type MemoryId } from '@engram/kernel';
-import { grown, rowsAtFirst } from './growable.js';
+import { grown, isShared, rowsAtFirst, zeros } from './growable.js';
 import { offsetOf, sliceClassFor, type Slices } from './slices.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 /** An id has at most 128 ASCII characters. A zero follows them. */
 const idWordsMax = 33;
@@ -16,7 +17,7 @@ const removed = 0xffff_ffff;
  * compared without creating strings. A map of a million strings would take twice the memory, and the garbage collector
  * would have to visit each of them.
  */
-export class MemoryIds {
+export class MemoryIds implements ImagePart {
   readonly #slices: Slices;
   readonly #slotsOfId: number;
   /** Where the characters of an id begin, by ordinal. 0 for an ordinal without a memory. */
@@ -82,6 +83,10 @@ export class MemoryIds {
     return ordinal;
   }
 
+  isInUse(ordinal: number): boolean {
+    return (this.#addresses[ordinal] ?? 0) !== 0;
+  }
+
   of(ordinal: number): MemoryId {
     const address = this.#addresses[ordinal]!;
     const page = this.#slices.pageOf(address);
@@ -108,6 +113,23 @@ export class MemoryIds {
   /** Without the characters, which are in the slices. */
   get bytes(): number {
     return this.#addresses.byteLength + this.#slots.byteLength;
+  }
+
+  /** Without the slices, which must be read first. */
+  writeTo(image: ImageWriter): void {
+    image.addNumbers(this.#used, this.#size, this.#others.size);
+    for (const ordinal of this.#others.values()) image.addNumbers(ordinal);
+    image.addArrays(this.#addresses, this.#slots);
+  }
+
+  readFrom(image: ImageReader): void {
+    [this.#used, this.#size] = [image.number(), image.number()];
+    [this.#addresses, this.#slots] = [image.array(this.#addresses), image.array(this.#slots)];
+    this.#others.clear();
+    for (let left = image.number(); left > 0; left--) {
+      const ordinal = image.number();
+      this.#others.set(this.of(ordinal), ordinal);
+    }
   }
 
   /** The slot of the id in `written`. */
@@ -150,7 +172,7 @@ export class MemoryIds {
   /** Drops the slots of removed ids, and doubles the number of slots unless that is enough. */
   #makeRoom(): void {
     const before = this.#slots;
-    this.#slots = new Uint32Array(4 * this.#size > before.length ? 2 * before.length : before.length);
+    this.#slots = zeros(Uint32Array, (4 * this.#size > before.length ? 2 : 1) * before.length, isShared(before));
     this.#used = 0;
     for (let slot = 0; slot < before.length; slot += 2) {
       const entry = before[slot + 1]!;

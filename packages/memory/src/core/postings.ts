@@ -1,6 +1,8 @@
 import { CountColumn } from './count-column.js';
-import { grown, rowsAtFirst } from './growable.js';
+import { FreeNumbers } from './free-numbers.js';
+import { grown, isShared, rowsAtFirst } from './growable.js';
 import { offsetOf, type Slices } from './slices.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 /**
  * A posting is one 32-bit word: the ordinal of the memory in the upper 24 bits, the count of the term in that memory,
@@ -38,7 +40,7 @@ const listShare = 1 / 32;
  *
  * A common term has a `CountColumn` instead, which recalls can search without reading all of it.
  */
-export class Postings {
+export class Postings implements ImagePart {
   readonly #slices: Slices;
   readonly #wordCount: (ordinal: number) => number;
   readonly #holdersMin: number;
@@ -49,7 +51,7 @@ export class Postings {
    */
   #heads = new Uint32Array(2 * rowsAtFirst);
   readonly #columns: CountColumn[] = [];
-  readonly #freeColumns: number[] = [];
+  readonly #columnNumbers = new FreeNumbers();
   /** About the number of memories: one more than the largest ordinal with which a list or a column grew. */
   #ordinalsEnd = 0;
 
@@ -62,7 +64,7 @@ export class Postings {
 
   /** Whether any term is common. */
   get hasColumns(): boolean {
-    return this.#columns.length > this.#freeColumns.length;
+    return this.#columnNumbers.taken > 0;
   }
 
   /** The column of a common term; undefined for any other. */
@@ -135,6 +137,28 @@ export class Postings {
   }
 
   /**
+   * Removes many memories from the postings of a term, in one pass over a list.
+   *
+   * @param isGone 1 for each of `ordinals`, and 0 for all other memories.
+   */
+  removeAll(term: number, ordinals: readonly number[], isGone: Uint8Array): void {
+    for (let at = 0; at < ordinals.length && this.column(term) !== undefined; at++) this.remove(term, ordinals[at]!);
+    if (this.column(term) !== undefined) return;
+    let gone = 0;
+    this.#eachRun(term, (words, from, to) => {
+      let found = 0;
+      for (let i = from; i < to; i++) found += isGone[ordinalIn(words[i]!)]!;
+      gone += found;
+    });
+    if (gone === 0) return;
+    const postings = this.of(term).slice();
+    this.#freeList(term);
+    this.#heads[2 * term] = 0;
+    for (const posting of postings)
+      if (isGone[ordinalIn(posting)] === 0) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
+  }
+
+  /**
    * The postings of a term, in no particular order; none for an undefined term. Valid until the next call. A copy,
    * because a loop over one array is several times as fast as a function call for each posting.
    */
@@ -158,6 +182,22 @@ export class Postings {
 
   get bytes(): number {
     return this.#columns.reduce((sum, column) => sum + column.bytes, this.#heads.byteLength);
+  }
+
+  /** Without the slices. */
+  writeTo(image: ImageWriter): void {
+    image.addNumbers(this.#ordinalsEnd);
+    image.addArrays(this.#heads);
+    this.#columnNumbers.writeTo(image);
+    for (const column of this.#columns) column.writeTo(image);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#ordinalsEnd = image.number();
+    this.#heads = image.array(this.#heads);
+    this.#columnNumbers.readFrom(image);
+    this.#columns.length = this.#columnNumbers.end;
+    for (let at = 0; at < this.#columns.length; at++) (this.#columns[at] ??= new CountColumn()).readFrom(image);
   }
 
   /** Writes a posting over that of a memory. Returns false if the list has none. */
@@ -189,10 +229,18 @@ export class Postings {
   }
 
   #toColumn(term: number): void {
-    const column = new CountColumn();
+    const column = new CountColumn(isShared(this.#heads));
     for (const posting of this.of(term)) {
       column.set(ordinalIn(posting), countIn(posting), this.#wordCount(ordinalIn(posting)));
     }
+    this.#freeList(term);
+    const number = this.#columnNumbers.take();
+    this.#columns[number] = column;
+    this.#heads[2 * term + 1] = 2 * number + 1;
+  }
+
+  /** Leaves the count of the term as it is. */
+  #freeList(term: number): void {
     const head = 2 * term;
     for (let left = this.#heads[head]!; left > 0; ) {
       const address = this.#heads[head + 1]!;
@@ -201,17 +249,14 @@ export class Postings {
       this.#heads[head + 1] = this.#slices.pageOf(address)[offsetOf(address)]!;
       this.#slices.free(address, sliceClass);
     }
-    const number = this.#freeColumns.pop() ?? this.#columns.length;
-    this.#columns[number] = column;
-    this.#heads[head + 1] = 2 * number + 1;
   }
 
   #toList(term: number): void {
     const postings = this.of(term).slice();
     const head = 2 * term;
     const number = this.#heads[head + 1]! >>> 1;
-    this.#columns[number] = new CountColumn();
-    this.#freeColumns.push(number);
+    this.#columns[number] = new CountColumn(isShared(this.#heads));
+    this.#columnNumbers.giveBack(number);
     this.#heads.fill(0, head, head + 2);
     for (const posting of postings) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
   }

@@ -1,4 +1,6 @@
 import { assert } from '@engram/kernel';
+import { isShared, zeros } from './growable.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 const pageBits = 16;
 const pageWordsMax = 1 << pageBits;
@@ -15,12 +17,12 @@ export const sliceClassMax = 14;
  * 256 KiB. So a small heap needs little memory, a large one wastes little, and growing never copies data. An address
  * is `page << 16 | offset`; 0 is not a valid address.
  */
-export class Slices {
+export class Slices implements ImagePart {
   readonly pages: Uint32Array[] = [new Uint32Array(firstPageWords)];
   #pageWords = firstPageWords;
   #words = firstPageWords;
   /** First free slice of each class; a free slice's first word is the address of the next. */
-  readonly #free = new Uint32Array(sliceClassMax + 1);
+  #free = new Uint32Array(sliceClassMax + 1);
   /** Next unused word of the last page. Starts above 0, because 0 is not a valid address. */
   #next = 2;
 
@@ -52,6 +54,19 @@ export class Slices {
     return this.#words * 4;
   }
 
+  writeTo(image: ImageWriter): void {
+    image.addNumbers(this.#pageWords, this.#words, this.#next, this.pages.length);
+    image.addArrays(this.#free);
+    for (const page of this.pages) image.arrays.push(page);
+  }
+
+  readFrom(image: ImageReader): void {
+    [this.#pageWords, this.#words, this.#next] = [image.number(), image.number(), image.number()];
+    this.#free = image.array(this.#free);
+    this.pages.length = image.number();
+    for (let page = 0; page < this.pages.length; page++) this.pages[page] = image.array(this.#free);
+  }
+
   /**
    * Begins a new page, after the rest of the current one has become free slices, largest first. The page size doubles
    * up to the maximum, and faster if the requested slice needs more.
@@ -66,7 +81,7 @@ export class Slices {
     }
     assert(this.pages.length < 65_536, 'a space index addresses at most 16 GiB of postings');
     this.#pageWords = Math.min(pageWordsMax, Math.max(2 * this.#pageWords, wordsNeeded));
-    this.pages.push(new Uint32Array(this.#pageWords));
+    this.pages.push(zeros(Uint32Array, this.#pageWords, isShared(this.pages[0]!)));
     this.#words += this.#pageWords;
     this.#next = 0;
   }

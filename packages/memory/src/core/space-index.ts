@@ -40,7 +40,7 @@ export class SpaceIndex {
     return this.#table.vectors.dimension;
   }
 
-  /** Approximate size of the index in bytes, without distinct words. */
+  /** Approximate size of the index in bytes. */
   get bytes(): number {
     return this.#table.bytes;
   }

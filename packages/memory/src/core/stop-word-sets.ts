@@ -1,5 +1,6 @@
 import { stopWords } from './english.js';
 import { grown } from './growable.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 /** Number of 32-bit words per memory, with one bit for each stop word. */
 export const stopWordSetWords = Math.ceil(stopWords.length / 32);
@@ -9,7 +10,7 @@ export const stopWordSetWords = Math.ceil(stopWords.length / 32);
  * the index for words that are rarely searched. A bit set takes 24 bytes per memory, and is read only for a cue that
  * consists of stop words.
  */
-export class StopWordSets {
+export class StopWordSets implements ImagePart {
   #rows = new Uint32Array(0);
 
   /** @param bits One for each stop word. */
@@ -41,5 +42,13 @@ export class StopWordSets {
 
   get bytes(): number {
     return this.#rows.byteLength;
+  }
+
+  writeTo(image: ImageWriter): void {
+    image.addArrays(this.#rows);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#rows = image.array(this.#rows);
   }
 }

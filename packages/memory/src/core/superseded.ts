@@ -1,16 +1,20 @@
 import type { MemoryId } from '@engram/kernel';
 import { grown } from './growable.js';
+import { StringTable } from './string-table.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 /**
  * The memories of a space that another one supersedes. It depends only on which memories exist: the newer one may arrive
  * first, and when it is removed, the older one counts again.
  */
-export class Superseded {
+export class Superseded implements ImagePart {
   readonly #ordinalOf: (id: MemoryId) => number | undefined;
-  /** By the ordinal of a newer memory, the id of the older one. */
-  readonly #older = new Map<number, MemoryId>();
-  /** By id, how many memories supersede it. That memory need not exist. */
-  readonly #counts = new Map<MemoryId, number>();
+  /** The ids that are superseded. Those memories need not exist. */
+  readonly #ids = new StringTable();
+  /** By the number of such an id, how many memories supersede it. */
+  #counts = new Uint32Array(0);
+  /** By the ordinal of a newer memory, the number of the older id plus 1. */
+  #older = new Uint32Array(0);
   #flags = new Uint8Array(0);
 
   constructor(ordinalOf: (id: MemoryId) => number | undefined) {
@@ -18,7 +22,7 @@ export class Superseded {
   }
 
   get areNone(): boolean {
-    return this.#counts.size === 0;
+    return this.#ids.size === 0;
   }
 
   has(ordinal: number): boolean {
@@ -26,34 +30,45 @@ export class Superseded {
   }
 
   hasId(id: MemoryId): boolean {
-    return this.#counts.has(id);
+    return !this.areNone && this.#ids.find(0, id) !== undefined;
   }
 
   /** @param older The memory that the added one supersedes. */
   added(ordinal: number, id: MemoryId, older: MemoryId | undefined): void {
-    if (!this.areNone && this.#counts.has(id)) this.#flag(ordinal, 1);
+    if (this.hasId(id)) this.#flag(ordinal, 1);
     if (older === undefined) return;
-    this.#older.set(ordinal, older);
-    this.#count(older, 1);
+    const number = this.#ids.find(0, older) ?? this.#ids.add(0, older);
+    this.#older = grown(this.#older, ordinal + 1);
+    this.#older[ordinal] = number + 1;
+    this.#counts = grown(this.#counts, number + 1);
+    this.#counts[number]!++;
+    this.#flag(this.#ordinalOf(older), 1);
   }
 
   removed(ordinal: number): void {
-    const older = this.#older.get(ordinal);
-    this.#older.delete(ordinal);
-    if (older !== undefined) this.#count(older, -1);
-    // Last, because a memory that names itself is flagged again by the count. The next one with this ordinal would inherit that.
     if (this.has(ordinal)) this.#flag(ordinal, 0);
+    const number = (this.#older[ordinal] ?? 0) - 1;
+    if (number < 0) return;
+    this.#older[ordinal] = 0;
+    if (--this.#counts[number]! > 0) return;
+    this.#flag(this.#ordinalOf(this.#ids.text(number) as MemoryId), 0);
+    this.#ids.remove(number);
   }
 
-  #count(id: MemoryId, by: 1 | -1): void {
-    const count = (this.#counts.get(id) ?? 0) + by;
-    if (count === 0) this.#counts.delete(id);
-    else this.#counts.set(id, count);
-    const ordinal = this.#ordinalOf(id);
-    if (ordinal !== undefined) this.#flag(ordinal, count === 0 ? 0 : 1);
+  writeTo(image: ImageWriter): void {
+    this.#ids.writeTo(image);
+    image.addArrays(this.#counts, this.#older, this.#flags);
   }
 
-  #flag(ordinal: number, value: 0 | 1): void {
+  readFrom(image: ImageReader): void {
+    this.#ids.readFrom(image);
+    this.#counts = image.array(this.#counts);
+    this.#older = image.array(this.#older);
+    this.#flags = image.array(this.#flags);
+  }
+
+  #flag(ordinal: number | undefined, value: 0 | 1): void {
+    if (ordinal === undefined) return;
     this.#flags = grown(this.#flags, ordinal + 1);
     this.#flags[ordinal] = value;
   }

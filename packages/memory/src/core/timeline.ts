@@ -1,4 +1,7 @@
 import { assert } from '@engram/kernel';
+import { FreeNumbers } from './free-numbers.js';
+import { grown } from './growable.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 const chunkMax = 512;
 
@@ -15,9 +18,14 @@ export interface Place {
  * All memories of a space ordered by time, then by id. Stored as sorted chunks of up to 512 ordinals, so inserting an
  * older memory moves only the end of one chunk; inserting in order only appends.
  */
-export class Timeline {
+export class Timeline implements ImagePart {
   readonly #order: TimeOrder;
-  readonly #chunks: number[][] = [];
+  /** Each block of `chunkMax` places holds one chunk. */
+  #members = new Uint32Array(0);
+  readonly #blocks = new FreeNumbers();
+  /** For the chunks in order: where they begin in `members`, and their lengths. */
+  #starts = new Uint32Array(0);
+  #lengths = new Uint16Array(0);
   #size = 0;
 
   constructor(order: TimeOrder) {
@@ -28,30 +36,63 @@ export class Timeline {
     return this.#size;
   }
 
+  get #chunks(): number {
+    return this.#blocks.taken;
+  }
+
   insert(ordinal: number): void {
-    this.#size++;
-    const last = this.#chunks.at(-1);
-    if (last === undefined) {
-      this.#chunks.push([ordinal]);
-    } else if (this.#order(last.at(-1)!, ordinal) < 0) {
-      // Appending: a full last chunk stays full instead of being split in half.
-      if (last.length < chunkMax) last.push(ordinal);
-      else this.#chunks.push([ordinal]);
-    } else {
-      const { chunk, slot } = this.placeOf(ordinal);
-      const members = this.#chunks[chunk]!;
-      members.splice(slot, 0, ordinal);
-      if (members.length > chunkMax) this.#chunks.splice(chunk + 1, 0, members.splice(chunkMax / 2));
+    const last = this.last();
+    const isLast = last === undefined || this.#order(last, ordinal) < 0;
+    let { chunk, slot } = isLast ? this.#placeBehindLast() : this.placeOf(ordinal);
+    if (this.#lengths[chunk] === chunkMax) {
+      this.#split(chunk);
+      if (slot > chunkMax / 2) [chunk, slot] = [chunk + 1, slot - chunkMax / 2];
     }
+    const start = this.#starts[chunk]!;
+    const end = start + this.#lengths[chunk]!++;
+    this.#members = grown(this.#members, end + 1);
+    if (!isLast) this.#members.copyWithin(start + slot + 1, start + slot, end);
+    this.#members[start + slot] = ordinal;
+    this.#size++;
+  }
+
+  /** A full last chunk stays full instead of being split in half. */
+  #placeBehindLast(): Place {
+    if (this.#chunks === 0 || this.#lengths[this.#chunks - 1] === chunkMax) this.#addChunk(this.#chunks);
+    return { chunk: this.#chunks - 1, slot: this.#lengths[this.#chunks - 1]! };
+  }
+
+  #split(chunk: number): void {
+    this.#addChunk(chunk + 1);
+    const [from, to] = [this.#starts[chunk]!, this.#starts[chunk + 1]!];
+    this.#members = grown(this.#members, to + chunkMax);
+    this.#members.copyWithin(to, from + chunkMax / 2, from + chunkMax);
+    this.#lengths[chunk] = this.#lengths[chunk + 1] = chunkMax / 2;
+  }
+
+  #addChunk(chunk: number): void {
+    const chunks = this.#chunks;
+    this.#starts = grown(this.#starts, chunks + 1).copyWithin(chunk + 1, chunk, chunks);
+    this.#lengths = grown(this.#lengths, chunks + 1).copyWithin(chunk + 1, chunk, chunks);
+    this.#starts[chunk] = this.#blocks.take() * chunkMax;
+    this.#lengths[chunk] = 0;
   }
 
   remove(ordinal: number): void {
     const { chunk, slot } = this.placeOf(ordinal);
-    const members = this.#chunks[chunk];
-    assert(members?.[slot] === ordinal, 'a memory is on the timeline until it is removed', { ordinal });
-    members.splice(slot, 1);
-    if (members.length === 0) this.#chunks.splice(chunk, 1);
+    const isThere = chunk < this.#chunks && this.#at(chunk, slot) === ordinal;
+    assert(isThere, 'a memory is on the timeline until it is removed', { ordinal });
+    const start = this.#starts[chunk]!;
+    this.#members.copyWithin(start + slot, start + slot + 1, start + this.#lengths[chunk]!--);
     this.#size--;
+    if (this.#lengths[chunk] !== 0) return;
+    this.#starts.copyWithin(chunk, chunk + 1, this.#chunks);
+    this.#lengths.copyWithin(chunk, chunk + 1, this.#chunks);
+    this.#blocks.giveBack(start / chunkMax);
+  }
+
+  #at(chunk: number, slot: number): number {
+    return this.#members[this.#starts[chunk]! + slot]!;
   }
 
   /** The position of the memory, or the position to insert it. */
@@ -64,39 +105,40 @@ export class Timeline {
    * position after the last member if it is true for none.
    */
   firstWhere(reached: (ordinal: number) => boolean): Place {
-    const chunk = bisect(this.#chunks.length, (i) => reached(this.#chunks[i]!.at(-1)!));
-    const members = this.#chunks[chunk];
-    return { chunk, slot: members === undefined ? 0 : bisect(members.length, (i) => reached(members[i]!)) };
+    const chunk = bisect(this.#chunks, (i) => reached(this.#at(i, this.#lengths[i]! - 1)));
+    return {
+      chunk,
+      slot: chunk === this.#chunks ? 0 : bisect(this.#lengths[chunk]!, (i) => reached(this.#at(chunk, i))),
+    };
   }
 
   /** The ordinals before a position, latest first. */
   *backwardFrom(place: Place): Generator<number, void> {
-    for (let chunk = Math.min(place.chunk, this.#chunks.length - 1); chunk >= 0; chunk--) {
-      const members = this.#chunks[chunk]!;
-      for (let slot = chunk === place.chunk ? place.slot - 1 : members.length - 1; slot >= 0; slot--)
-        yield members[slot]!;
+    for (let chunk = Math.min(place.chunk, this.#chunks - 1); chunk >= 0; chunk--) {
+      for (let slot = (chunk === place.chunk ? place.slot : this.#lengths[chunk]!) - 1; slot >= 0; slot--)
+        yield this.#at(chunk, slot);
     }
   }
 
   /** The ordinals at and after a position, earliest first. */
   *forwardFrom(place: Place): Generator<number, void> {
-    for (let chunk = place.chunk; chunk < this.#chunks.length; chunk++) {
-      const members = this.#chunks[chunk]!;
-      for (let slot = chunk === place.chunk ? place.slot : 0; slot < members.length; slot++) yield members[slot]!;
+    for (let chunk = place.chunk; chunk < this.#chunks; chunk++) {
+      for (let slot = chunk === place.chunk ? place.slot : 0; slot < this.#lengths[chunk]!; slot++)
+        yield this.#at(chunk, slot);
     }
   }
 
   /** The memory with up to `reach` neighbours on each side, ordered by time, and its index in that list. */
   around(ordinal: number, reach: number): { readonly ordinals: readonly number[]; readonly at: number } {
     const place = this.placeOf(ordinal);
-    const members = this.#chunks[place.chunk];
     const first = place.slot - reach;
     const end = place.slot + reach + 1;
-    // Nearly always, one chunk has them all.
-    if (members !== undefined && first >= 0 && end <= members.length) {
-      return { ordinals: members.slice(first, end), at: reach };
-    }
     const ordinals: number[] = [];
+    // Nearly always, one chunk has them all.
+    if (place.chunk < this.#chunks && first >= 0 && end <= this.#lengths[place.chunk]!) {
+      for (let slot = first; slot < end; slot++) ordinals.push(this.#at(place.chunk, slot));
+      return { ordinals, at: reach };
+    }
     for (const before of this.backwardFrom(place)) if (ordinals.push(before) === reach) break;
     ordinals.reverse();
     const at = ordinals.length;
@@ -105,21 +147,34 @@ export class Timeline {
   }
 
   first(): number | undefined {
-    return this.#chunks[0]?.[0];
+    return this.#size === 0 ? undefined : this.#at(0, 0);
   }
 
   last(): number | undefined {
-    return this.#chunks.at(-1)?.at(-1);
+    return this.#size === 0 ? undefined : this.#at(this.#chunks - 1, this.#lengths[this.#chunks - 1]! - 1);
   }
 
   /** The position after the last member. */
   get end(): Place {
-    return { chunk: this.#chunks.length, slot: 0 };
+    return { chunk: this.#chunks, slot: 0 };
   }
 
-  /** Approximate size in bytes. The capacity of an array that grew by `push` is up to 1.5 times its length plus 16. */
   get bytes(): number {
-    return this.#chunks.reduce((sum, { length }) => sum + 8 * Math.min(chunkMax, 1.5 * length + 16), 0);
+    return this.#members.byteLength + this.#starts.byteLength + this.#lengths.byteLength;
+  }
+
+  writeTo(image: ImageWriter): void {
+    this.#blocks.writeTo(image);
+    image.addNumbers(this.#size);
+    image.addArrays(this.#members, this.#starts, this.#lengths);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#blocks.readFrom(image);
+    this.#size = image.number();
+    this.#members = image.array(this.#members);
+    this.#starts = image.array(this.#starts);
+    this.#lengths = image.array(this.#lengths);
   }
 }
 

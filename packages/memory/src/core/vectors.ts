@@ -1,6 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import { admitsAll, type Filter } from './filters.js';
 import { grown } from './growable.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 import { VectorPage } from './vector-page.js';
 
 /** Components of the first page when it is full: 1 MiB, or one vector if that is larger. */
@@ -16,7 +17,7 @@ const noOrdinal = -1;
  * it, up to 16 MiB, and growing never copies more than half a MiB. The system provides memory for the part of a page
  * that is in use. Freed slots are reused.
  */
-export class Vectors {
+export class Vectors implements ImagePart {
   #dimension: number | undefined;
   #firstPageSlots = 0;
   #pages: VectorPage[] = [];
@@ -76,6 +77,10 @@ export class Vectors {
     this.#slotPlusOne[ordinal] = 0;
     this.#ordinalPlusOne[slot] = 0;
     this.#size--;
+    // An image is written to the disk, where nothing may remain of a memory that was purged.
+    const number = this.#pageNumber(slot);
+    const from = (slot - this.#firstSlot(number)) * this.#dimension!;
+    this.#pages[number]!.components.fill(0, from, from + this.#dimension!);
     if (this.#size === 0) this.#reset();
     else this.#freeSlots.push(slot);
   }
@@ -112,6 +117,27 @@ export class Vectors {
   get bytes(): number {
     const columns = this.#slotPlusOne.byteLength + this.#ordinalPlusOne.byteLength;
     return this.#pages.reduce((sum, page) => sum + page.components.byteLength, columns);
+  }
+
+  writeTo(image: ImageWriter): void {
+    image.addNumbers(this.#dimension ?? 0, this.#slots, this.#size, this.#pages.length);
+    image.addArrays(this.#slotPlusOne, this.#ordinalPlusOne, ...this.#pages.map(({ components }) => components));
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#reset();
+    const dimension = image.number();
+    if (dimension !== 0) this.#begin(dimension);
+    [this.#slots, this.#size] = [image.number(), image.number()];
+    this.#slotPlusOne = image.array(this.#slotPlusOne);
+    this.#ordinalPlusOne = image.array(this.#ordinalPlusOne);
+    this.#pages = Array.from({ length: image.number() }, () => {
+      const components = image.array(new Float32Array(0));
+      const page = new VectorPage(components.length / dimension, dimension);
+      page.components.set(components);
+      return page;
+    });
+    for (let slot = 0; slot < this.#slots; slot++) if (this.#ordinalPlusOne[slot] === 0) this.#freeSlots.push(slot);
   }
 
   #pageNumber(slot: number): number {
