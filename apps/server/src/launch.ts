@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as kernel from '@engram/kernel';
 import * as kernelForNode from '@engram/kernel/node';
 import { compileCached } from './code-cache.js';
+import type * as Main from './main.js';
 import { postponeMemoryReducer } from './steady-heap.js';
 
 /** A node has started by then, and V8 has not yet discarded the code that only the start needs. */
@@ -20,7 +21,7 @@ postponeMemoryReducer(argv);
 const command = argv[0] === 'start' || argv[0] === 'mcp' ? argv[0] : '';
 const variant = [command, NODE_OPTIONS, ...process.execArgv].join(' ');
 const cached = compileCached(join(import.meta.dirname, 'program.cjs'), directory, variant);
-const program = { exports: {} as Partial<typeof import('./main.js')> };
+const program = { exports: {} as Partial<typeof Main> };
 const save = () => program.exports.withDefaultFlags?.(cached.save);
 
 // A run that fails or only prints help has compiled too little to be worth keeping.
