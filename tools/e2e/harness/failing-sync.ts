@@ -1,9 +1,13 @@
 /** A disk that reports an error for each sync, as the kernel tells a process that runs. */
 import { spawn } from 'node:child_process';
 
-/** Makes every fdatasync of a running process fail, from when `attached` settles until `detach` is called. */
+/**
+ * Makes every sync of a running process fail, from when `attached` settles until `detach` is called. That includes its writes
+ * to a position in a file, because those of the log sync themselves.
+ */
 export function traceFailingSync(pid: number): { attached: Promise<void>; detach: () => void } {
-  const child = spawn('strace', ['-f', '-p', `${pid}`, '-e', 'trace=fdatasync', '-e', 'inject=fdatasync:error=EIO'], {
+  const calls = 'fdatasync,pwrite64';
+  const child = spawn('strace', ['-f', '-p', `${pid}`, '-e', `trace=${calls}`, '-e', `inject=${calls}:error=EIO`], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   const attached = new Promise<void>((settle, fail) => {

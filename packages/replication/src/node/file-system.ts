@@ -1,3 +1,4 @@
+import { constants, write } from 'node:fs';
 import { open, readdir, readFile, mkdir, unlink } from 'node:fs/promises';
 import { replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 
@@ -5,6 +6,11 @@ import { replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node'
 export interface LogFile {
   /** Returns the number of bytes written, which may be less than requested. */
   write(bytes: Uint8Array, offset: number): Promise<number>;
+  /**
+   * A `write` that resolves when its bytes, and the length of the file, are durable. It says nothing about other writes.
+   * @default `write`, then `dataSync`
+   */
+  writeDurably?(bytes: Uint8Array, offset: number): Promise<number>;
   /** Returns the number of bytes read, which may be less than the buffer holds. 0 means the end of the file. */
   read(bytes: Uint8Array, offset: number): Promise<number>;
   /** When it resolves, the data and the length of the file are durable. */
@@ -43,7 +49,8 @@ export const nodeFileSystem: LogFileSystem = {
   list: (directory) => readdir(directory),
   readWhole: (path) => retryWhileBusy(() => readFile(path)),
   create: (path) => openFile(path, 'wx+'),
-  openForWriting: (path) => openFile(path, 'r+'),
+  // Only Linux promises as much for O_DSYNC as for fdatasync. On macOS it leaves the data in the cache of the drive.
+  openForWriting: (path) => (process.platform === 'linux' ? openWithDurableWrites(path) : openFile(path, 'r+')),
   openForReading: (path) => openFile(path, 'r'),
   rename: replaceFile,
   remove: (path) => retryWhileBusy(() => unlink(path)),
@@ -61,8 +68,33 @@ async function openFile(path: string, flags: string): Promise<LogFile> {
   };
 }
 
+/** A second descriptor writes and syncs in one system call, which saves a trip through the thread pool. */
+async function openWithDurableWrites(path: string): Promise<LogFile> {
+  const file = await openFile(path, 'r+');
+  const durable = await open(path, constants.O_WRONLY | constants.O_DSYNC).catch(async (error: unknown) => {
+    await file.close();
+    throw error;
+  });
+  let writing: Promise<unknown> | undefined;
+  return {
+    ...file,
+    // With a callback, because `FileHandle.write` costs several times as much CPU time.
+    writeDurably: (bytes, offset) =>
+      (writing = new Promise<number>((resolve, reject) =>
+        write(durable.fd, bytes, 0, bytes.length, offset, (error, written) =>
+          error ? reject(error) : resolve(written),
+        ),
+      )),
+    async close() {
+      // The handle does not know of that write, and another file could get the number of its descriptor.
+      await writing?.catch(() => undefined);
+      await Promise.all([durable.close(), file.close()]);
+    },
+  };
+}
+
 /** Writes all of `bytes`, in several calls if the file system accepts only a part at a time. */
-export async function writeFully(file: LogFile, bytes: Uint8Array, offset: number): Promise<void> {
+export async function writeFully(file: Pick<LogFile, 'write'>, bytes: Uint8Array, offset: number): Promise<void> {
   for (let written = 0; written < bytes.length; ) {
     const more = await file.write(bytes.subarray(written), offset + written);
     if (more <= 0) throw new Error('the file system wrote nothing and gave no reason');

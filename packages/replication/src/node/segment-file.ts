@@ -12,29 +12,44 @@ export class SegmentFile {
   /** End of the written data. Invariant: written <= preallocated. */
   #written: number;
   #preallocated: number;
+  /** The same file, whose writes are durable at once. Undefined if the file system has no such writes. */
+  readonly #durable: Pick<LogFile, 'write'> | undefined;
+  #isSynced = false;
 
   constructor(file: LogFile, bytes: number, preallocateBytes: number) {
     this.#file = file;
     this.#written = bytes;
     this.#preallocated = bytes;
     this.#preallocateBytes = preallocateBytes;
+    this.#durable = file.writeDurably && { write: file.writeDurably.bind(file) };
+  }
+
+  /** Whether all that was written is durable, so that no `dataSync` is needed. */
+  get isSynced(): boolean {
+    return this.#isSynced;
   }
 
   async write(bytes: Uint8Array, offset: number): Promise<void> {
     const end = offset + bytes.length;
-    await writeFully(this.#file, bytes, offset);
+    // A group that is followed by new zeros shares one sync with them.
+    const durable = this.#isSynced && end <= this.#preallocated ? this.#durable : undefined;
+    this.#isSynced = false;
+    await writeFully(durable ?? this.#file, bytes, offset);
+    this.#isSynced = durable !== undefined;
     this.#written = end;
     if (end <= this.#preallocated) return;
     this.#preallocated = end;
     if (this.#preallocateBytes > 0) await this.#preallocate();
   }
 
-  dataSync(): Promise<void> {
-    return this.#file.dataSync();
+  async dataSync(): Promise<void> {
+    await this.#file.dataSync();
+    this.#isSynced = true;
   }
 
   /** Truncates the file to `bytes`. */
   async truncate(bytes: number): Promise<void> {
+    this.#isSynced = false;
     await this.#file.truncate(bytes);
     this.#written = bytes;
     this.#preallocated = bytes;
