@@ -1,3 +1,5 @@
 import { library } from '../../tsup.library.mjs';
 
-export default library(['src/index.ts', 'src/core/index.ts', 'src/choices.ts', 'src/testing/index.ts']);
+const config = library(['src/index.ts', 'src/core/index.ts', 'src/choices.ts', 'src/testing/index.ts']);
+
+export default { ...config, entry: { ...config.entry, 'recall-worker': 'src/recall-worker.ts' } };

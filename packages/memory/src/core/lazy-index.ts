@@ -2,12 +2,13 @@ import type { MemoryId } from '@engram/kernel';
 import { analysed, type AnalysedMemory } from './analysed-memory.js';
 import type { Cue, RecallOptions, RecallResult } from './cue.js';
 import { reachOfCue } from './cue-reach.js';
+import { GuardedTable, type IndexOwner, type TableHold } from './guarded-table.js';
 import type { Memory } from './memory.js';
 import { MemoryTable } from './memory-table.js';
 import { defaultRecallTuning } from './options.js';
 import { noTerms, PackedMemories } from './packed-memories.js';
 import { recall } from './recall.js';
-import { addVector, hasVector, idsWithoutVector, removeVectors } from './table-vectors.js';
+import { idsWithoutVector, removeVectors } from './table-vectors.js';
 import type { UnreadTexts } from './unread-texts.js';
 import { keyOfTerm, kindOf } from './vocabulary.js';
 
@@ -21,14 +22,22 @@ export const smallSpace = { memoriesMax: 32, charactersMax: 8_192 } as const;
  */
 export class LazyIndex {
   readonly #unread: UnreadTexts;
-  #held: PackedMemories | MemoryTable = new PackedMemories();
+  readonly #owner: IndexOwner | undefined;
+  #held: PackedMemories | GuardedTable = new PackedMemories();
 
-  constructor(unread: UnreadTexts) {
+  constructor(unread: UnreadTexts, owner?: IndexOwner) {
     this.#unread = unread;
+    this.#owner = owner;
   }
 
-  get #table(): MemoryTable | undefined {
-    return this.#held instanceof MemoryTable ? this.#held : undefined;
+  /** Undefined while it is packed. */
+  get table(): GuardedTable | undefined {
+    return this.#held instanceof GuardedTable ? this.#held : undefined;
+  }
+
+  /** Keeps the table as it is, such as to write it to a file. Undefined while it is packed. */
+  hold(): TableHold | undefined {
+    return this.table?.hold();
   }
 
   get size(): number {
@@ -37,25 +46,25 @@ export class LazyIndex {
 
   /** Whether the space has no table of its own. */
   get isPacked(): boolean {
-    return this.#table === undefined;
+    return this.table === undefined;
   }
 
   /** The estimated RAM of the table. Undefined while it is packed. */
   get tableBytes(): number | undefined {
-    return this.#table?.bytes;
+    return this.table?.asApplied.bytes;
   }
 
   /** 0 while it is packed. */
   get terms(): number {
-    return this.#table?.vocabulary.size ?? 0;
+    return this.table?.asApplied.vocabulary.size ?? 0;
   }
 
   get dimension(): number | undefined {
-    return this.#table?.vectors.dimension;
+    return this.table?.dimension;
   }
 
   get withoutVector(): number {
-    return this.size - (this.#table?.vectors.size ?? 0);
+    return this.size - (this.table?.vectors ?? 0);
   }
 
   has(id: MemoryId): boolean {
@@ -63,23 +72,23 @@ export class LazyIndex {
   }
 
   hasVector(id: MemoryId): boolean {
-    return this.#held instanceof MemoryTable && hasVector(this.#held, id);
+    return this.table?.hasVector(id) ?? false;
   }
 
   isSuperseded(id: MemoryId): boolean {
-    return this.#held instanceof MemoryTable ? this.#held.superseded.hasId(id) : this.#held.isSuperseded(id);
+    return this.#held.isSuperseded(id);
   }
 
   idsWithoutVector(limit: number): MemoryId[] {
     const held = this.#held;
-    if (held instanceof MemoryTable) return idsWithoutVector(held, limit);
+    if (held instanceof GuardedTable) return idsWithoutVector(held.forReading(), limit);
     return inSharedTable(held.unpacked(held.terms(noTerms)), (table) => idsWithoutVector(table, limit));
   }
 
   /** The caller has checked the cue and the options. */
   recall(cue: Cue, options: RecallOptions): RecallResult {
     const held = this.#held;
-    if (held instanceof MemoryTable) return recall(held, defaultRecallTuning, cue, options);
+    if (held instanceof GuardedTable) return recall(held.forReading(), defaultRecallTuning, cue, options);
     if (cue.tags?.some((tag) => !held.mayContain(keyOfTerm('tag', tag)))) return noHits;
     const reach = reachOfCue(cue.text ?? '');
     const terms = held.terms(reach);
@@ -90,24 +99,26 @@ export class LazyIndex {
   add(memory: Memory): void {
     const held = this.#held;
     const mayFit = memory.embedding === undefined && memory.content.length < smallSpace.charactersMax;
-    if (held instanceof MemoryTable || !mayFit) return this.#ownTable().add(memory);
+    if (held instanceof GuardedTable || !mayFit) return this.#ownTable().add(memory);
     held.add(analysed(memory));
     if (held.size > smallSpace.memoriesMax || held.characters > smallSpace.charactersMax) this.#ownTable();
   }
 
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    return this.has(id) && addVector(this.#ownTable(), id, vector);
+    return this.has(id) && this.#ownTable().addVector(id, vector);
   }
 
   removeVectors(): void {
-    if (this.#held instanceof MemoryTable) removeVectors(this.#held);
+    if (this.#held instanceof GuardedTable) removeVectors(this.#held.forWriting());
   }
 
   remove(id: MemoryId, memory?: Memory): boolean {
     const held = this.#held;
     if (held instanceof PackedMemories) return held.remove(id);
     const isRemoved = held.remove(id, memory);
-    if (held.size === 0) this.#held = new PackedMemories();
+    if (held.size > 0) return isRemoved;
+    held.release();
+    this.#held = new PackedMemories();
     return isRemoved;
   }
 
@@ -118,14 +129,14 @@ export class LazyIndex {
 
   /** Must be called before it is dropped. */
   release(): void {
-    this.#table?.release();
+    this.table?.release();
   }
 
-  #ownTable(): MemoryTable {
-    if (this.#held instanceof MemoryTable) return this.#held;
+  #ownTable(): GuardedTable {
+    if (this.#held instanceof GuardedTable) return this.#held;
     const table = new MemoryTable(this.#unread);
     for (const memory of this.#held.unpacked()) table.addAnalysed(memory);
-    return (this.#held = table);
+    return (this.#held = new GuardedTable(table, this.#owner));
   }
 }
 

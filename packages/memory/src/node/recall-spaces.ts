@@ -6,10 +6,18 @@ import {
   type Cue,
   type RecallHit,
   type RecallOptions,
+  type RecallResult,
 } from '../core/index.js';
 import type { LazyIndex } from '../core/lazy-index.js';
 
 export type SpaceHit = RecallHit & { readonly space: SpaceId };
+
+/** One space to search, and the part of the cue that fits it. */
+export interface Search {
+  readonly space: SpaceId;
+  readonly index: LazyIndex;
+  readonly cue: Cue;
+}
 
 export interface SpacesRecall {
   /** Score descending, confidence descending, space ascending, id ascending. */
@@ -19,7 +27,8 @@ export interface SpacesRecall {
 }
 
 /**
- * Searches one space after the other until the time is up, and returns the best hits of all. It pauses after each space.
+ * Searches one space after the other until the time is up, and returns the best hits of all. It yields once for each space.
+ * The caller runs the search, if there is one, and passes its result, or undefined if the space is missed.
  *
  * A vector can only be compared with vectors of the same dimension. If at least one of the spaces has the dimension
  * of the cue, the others are searched with the text of the cue, or not at all without text. If no space has it, the
@@ -34,7 +43,7 @@ export function* recallSpaces(
   given: Cue,
   options: RecallOptions,
   inTime: () => boolean,
-): Generator<void, SpacesRecall> {
+): Generator<Search | undefined, SpacesRecall, RecallResult | undefined> {
   // Checked here as well, so that an invalid cue is refused even if none of the spaces exists.
   checkCue(given);
   checkRecallOptions(options);
@@ -49,12 +58,13 @@ export function* recallSpaces(
     const { dimension } = index;
     if (dimension !== undefined) dimensions.add(dimension);
     const fits = embedding === undefined || dimension === undefined || dimension === embedding.length;
-    if (!inTime()) missed.push(space);
-    else if (fits || words.text !== undefined)
-      for (const hit of index.recall(fits ? cue : words, options).hits) hits.push({ ...hit, space });
+    const isLate = !inTime();
+    const isSearched = !isLate && (fits || words.text !== undefined);
+    const found = yield isSearched ? { space, index, cue: fits ? cue : words } : undefined;
+    if (found !== undefined) for (const hit of found.hits) hits.push({ ...hit, space });
+    else if (isLate || isSearched) missed.push(space);
     // With very many spaces, drop all but the best hits so far.
     if (hits.length > 8 * options.limit) hits = best(hits, options.limit);
-    yield;
   }
   const [expected] = dimensions;
   if (embedding !== undefined && expected !== undefined && !dimensions.has(embedding.length))

@@ -79,7 +79,7 @@ export class SpaceState {
     this.#host = host;
     this.partition = partition;
     this.space = space;
-    this.#index = new LazyIndex(host.unread);
+    this.#index = new LazyIndex(host.unread, this);
     this.#policy = record?.policy ?? {};
     this.#dimension = record?.dimension;
   }
@@ -228,7 +228,7 @@ export class SpaceState {
    */
   *rebuildIndex(pages: Iterable<readonly Memory[]>): Generator<number, void> {
     if (!this.isIndexed) return;
-    const next = (this.#next = new LazyIndex(this.#host.unread));
+    const next = (this.#next = new LazyIndex(this.#host.unread, this));
     try {
       for (const page of pages) {
         for (const memory of page) if (!next.has(memory.id)) next.add(this.#searchable(memory));
@@ -273,7 +273,7 @@ export class SpaceState {
     const ratio = this.indexedBytesMost === 0 ? 1 : this.indexBytes / this.indexedBytesMost;
     this.#unshown = this.memories;
     this.release();
-    [this.#index, this.#embedded, this.#peak] = [new LazyIndex(this.#host.unread), undefined, 0];
+    [this.#index, this.#embedded, this.#peak] = [new LazyIndex(this.#host.unread, this), undefined, 0];
     this.#dropped = { ratio, upTo: undefined };
     this.#host.unindexed.add(this);
   }

@@ -235,6 +235,20 @@ export interface MemoryStore extends DeprecatedStoreMethods {
     inTime: () => boolean,
   ): Iterator<void, StoreRecall<Iterable<StoreHit>>>;
   /**
+   * Like `recallEach`, but large spaces are searched by the `recallThreads` of the store. It sees all that was applied before the
+   * call. Every store of this package has it.
+   *
+   * @param spaces Each space once.
+   * @param pace Lets other work run between two spaces.
+   */
+  recallConcurrently?(
+    spaces: Iterable<SpaceId>,
+    cue: Cue,
+    options: RecallOptions,
+    inTime: () => boolean,
+    pace?: { readonly isDue: boolean; step(): Promise<void> },
+  ): Promise<StoreRecall<Iterable<StoreHit>>>;
+  /**
    * Computes the topics of a space, the largest first. The first call reads the whole space; later ones use what it found.
    * Other work runs in between.
    *

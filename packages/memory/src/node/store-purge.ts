@@ -4,6 +4,7 @@ import type { Memory } from '../core/index.js';
 import { clearWordCaches } from '../core/word-caches.js';
 import type { StoreDatabase } from './database.js';
 import type { IdempotencyTable } from './idempotency-table.js';
+import type { PooledRecalls } from './pooled-recalls.js';
 import type { SpaceTable } from './space-table.js';
 
 /** Takes forgotten memories off the disk of a store, while it is read and written. */
@@ -24,6 +25,7 @@ export interface StorePurgeParts {
   readonly spaces: SpaceTable;
   readonly idempotency: Pick<IdempotencyTable, 'watchRemoval'>;
   readonly clock: Clock | undefined;
+  readonly pool?: Pick<PooledRecalls, 'endThreads'> | undefined;
   /** @throws EngramError `shutting_down` */
   flush(): Promise<void>;
   /** The memories of a space, a few at a time. Each page is read when it is asked for. */
@@ -41,6 +43,7 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
     await finishDeletions(parts, signal);
     await database.rewrite?.(signal);
     await rebuildIndexes(parts, signal);
+    await parts.pool?.endThreads();
   };
   return {
     get isOwed() {

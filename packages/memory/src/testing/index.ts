@@ -11,3 +11,4 @@
  * @packageDocumentation
  */
 export { simulatedDatabase, SimulatedTables, type SimulatedDatabaseOptions } from './simulated-database.js';
+export { simulatedThreads, type SimulatedThreadsOptions } from './simulated-threads.js';

@@ -113,7 +113,7 @@ export async function gatherRecall(
   const { cue, limit, minConfidence, explain, timeoutMs } = request;
   const started = nowMs();
   const spaces = request.spaces === '*' ? await everySpace(store, request, pace) : [...new Set(request.spaces)];
-  const steps = store.recallInSteps!(
+  const { hits, tooLarge, confidence, missed } = await store.recallConcurrently!(
     spaces,
     cue,
     {
@@ -122,10 +122,8 @@ export async function gatherRecall(
       ...(explain === undefined ? {} : { explain }),
     },
     () => nowMs() - started < timeoutMs,
+    spaces.length > 1 ? pace : undefined,
   );
-  let step = steps.next();
-  for (; step.done !== true; step = steps.next()) if (spaces.length > 1 && pace.isDue) await pace.step();
-  const { hits, tooLarge, confidence, missed } = step.value;
   const memories: RecalledMemory[] = [];
   let length = 0;
   for (const hit of hits) {

@@ -1,0 +1,237 @@
+import type { MemoryId } from '@engram/kernel';
+import type { Memory } from './memory.js';
+import type { MemoryTable } from './memory-table.js';
+import { supersededBy } from './metadata.js';
+import { addVector, hasVector } from './table-vectors.js';
+
+/** Reads a table over several turns of the event loop, or on another thread. */
+export interface TableReader {
+  /** The table is about to change. Returns once this reader has stopped, and must not call the table. */
+  revoke(): void;
+}
+
+/** Who sends readers to a table. */
+export interface TableWatcher {
+  /** The changes that were waiting are applied. Must not call the table. */
+  applied(): void;
+  /** The table is not used any more, and its arrays are to be freed. */
+  released(table: GuardedTable): void;
+}
+
+/** Who can build a table anew. */
+export interface IndexOwner {
+  /** A change that had waited has failed, such as for lack of RAM. The `size` of the table still counts it. */
+  dropIndex(): void;
+}
+
+/** Keeps a table as it is. */
+export interface TableHold {
+  /** With all changes so far, and its texts read. */
+  readonly table: MemoryTable;
+  /** False once the table had to change all the same. What was read before that is valid. */
+  readonly isIntact: boolean;
+  release(): void;
+}
+
+/** Beyond these, the readers are revoked. */
+export const waitingLimits = { changesMax: 8_192, bytesMax: 16 * 2 ** 20 } as const;
+
+interface Row {
+  readonly isPresent: boolean;
+  readonly hasVector: boolean;
+}
+
+/** The changes that wait for readers, and what they will change. */
+class Waiting {
+  readonly changes: ((table: MemoryTable) => void)[] = [];
+  readonly rows = new Map<MemoryId, Row>();
+  memories = 0;
+  vectors = 0;
+  bytes = 0;
+  maySupersede = false;
+}
+
+/**
+ * A table with one writer and many readers. While it has readers, changes wait, and are applied when the last one leaves.
+ * The writer never waits for its turn: questions are answered as if the changes were applied, and what needs the table
+ * itself revokes the readers.
+ */
+export class GuardedTable {
+  watcher: TableWatcher | undefined;
+  #table: MemoryTable;
+  readonly #owner: IndexOwner | undefined;
+  readonly #readers = new Set<TableReader>();
+  #waiting: Waiting | undefined;
+  #accepted = 0;
+  #isReleased = false;
+
+  /** @param owner Without one, the failure of a change that had waited is thrown. */
+  constructor(table: MemoryTable, owner?: IndexOwner) {
+    this.#table = table;
+    this.#owner = owner;
+  }
+
+  /** The number of changes so far. */
+  get accepted(): number {
+    return this.#accepted;
+  }
+
+  /** How many of them the table has. */
+  get applied(): number {
+    return this.#accepted - (this.#waiting?.changes.length ?? 0);
+  }
+
+  get isReleased(): boolean {
+    return this.#isReleased;
+  }
+
+  /** The table without the changes that wait. Only for reading. */
+  get asApplied(): MemoryTable {
+    return this.#table;
+  }
+
+  get size(): number {
+    return this.#table.size + (this.#waiting?.memories ?? 0);
+  }
+
+  get vectors(): number {
+    return this.#table.vectors.size + (this.#waiting?.vectors ?? 0);
+  }
+
+  /** A change of it never waits. */
+  get dimension(): number | undefined {
+    return this.#table.vectors.dimension;
+  }
+
+  has(id: MemoryId): boolean {
+    return this.#waiting?.rows.get(id)?.isPresent ?? this.#table.has(id);
+  }
+
+  hasVector(id: MemoryId): boolean {
+    return this.#waiting?.rows.get(id)?.hasVector ?? hasVector(this.#table, id);
+  }
+
+  isSuperseded(id: MemoryId): boolean {
+    return (this.#waiting?.maySupersede === true ? this.forReading() : this.#table).superseded.hasId(id);
+  }
+
+  add(memory: Memory): void {
+    if (this.#readers.size === 0) return this.forWriting().add(memory);
+    const { id, embedding } = memory;
+    if (embedding !== undefined) this.#table.vectors.checkDimension(embedding);
+    const kept = copyOf(memory);
+    this.#postpone(id, { isPresent: true, hasVector: embedding !== undefined }, kept, (table) => table.add(kept));
+    if (embedding !== undefined && this.dimension === undefined) this.forReading();
+  }
+
+  /** @param memory As for `MemoryTable.remove`. */
+  remove(id: MemoryId, memory?: Memory): boolean {
+    if (this.#readers.size === 0) return this.forWriting().remove(id, memory);
+    if (!this.has(id)) return false;
+    const kept = memory && copyOf(memory);
+    this.#postpone(id, { isPresent: false, hasVector: false }, kept ?? noText, (table) => table.remove(id, kept));
+    // Without the memory, it is not known what it supersedes.
+    if (memory === undefined || (this.vectors === 0 && this.dimension !== undefined)) this.forReading();
+    return true;
+  }
+
+  /** False if the table does not have the memory, or has a vector for it. */
+  addVector(id: MemoryId, vector: Float32Array): boolean {
+    if (this.#readers.size === 0 || vector.length !== this.dimension) return addVector(this.forWriting(), id, vector);
+    if (!this.has(id) || this.hasVector(id)) return false;
+    const embedding = vector.slice();
+    const row = { isPresent: true, hasVector: true };
+    this.#postpone(id, row, { ...noText, embedding }, (table) => addVector(table, id, embedding));
+    return true;
+  }
+
+  /** The table with all changes. The readers are revoked only if changes wait for them. */
+  forReading(): MemoryTable {
+    if (this.#waiting !== undefined) this.#revoke();
+    return this.#table;
+  }
+
+  /** The table with all changes and without readers, for one change that is made at once. */
+  forWriting(): MemoryTable {
+    if (this.#readers.size > 0) this.#revoke();
+    this.#accepted++;
+    return this.#table;
+  }
+
+  /** Moves the table into shared memory, once. Throws if there is no RAM for that. */
+  share(): void {
+    if (!this.#table.isShared) this.#table = this.#table.shared();
+  }
+
+  /** The table stays as it is until the reader leaves or is revoked. */
+  enter(reader: TableReader): MemoryTable {
+    this.#table.readTexts();
+    this.#readers.add(reader);
+    return this.#table;
+  }
+
+  /** Does nothing for a reader that was revoked. */
+  leave(reader: TableReader): void {
+    if (this.#readers.delete(reader) && this.#readers.size === 0) this.#apply();
+  }
+
+  /** For a reader on this thread. Recalls that arrive behind a change wait for it, and revoke it if that takes long. */
+  hold(): TableHold {
+    this.forReading();
+    const reader: TableReader = { revoke: () => (hold.isIntact = false) };
+    const hold = { table: this.enter(reader), isIntact: true, release: () => this.leave(reader) };
+    return hold;
+  }
+
+  /** Must be called before it is dropped. */
+  release(): void {
+    this.#isReleased = true;
+    this.#table.release();
+    this.watcher?.released(this);
+  }
+
+  #postpone(
+    id: MemoryId,
+    row: Row,
+    memory: Pick<Memory, 'content' | 'embedding' | 'metadata'>,
+    change: (table: MemoryTable) => void,
+  ): void {
+    const waiting = (this.#waiting ??= new Waiting());
+    waiting.memories += Number(row.isPresent) - Number(this.has(id));
+    waiting.vectors += Number(row.hasVector) - Number(this.hasVector(id));
+    waiting.rows.set(id, row);
+    waiting.maySupersede ||= supersededBy(memory) !== undefined;
+    waiting.bytes += 2 * memory.content.length + (memory.embedding?.byteLength ?? 0);
+    waiting.changes.push(change);
+    this.#accepted++;
+    if (waiting.changes.length >= waitingLimits.changesMax || waiting.bytes >= waitingLimits.bytesMax) this.#revoke();
+  }
+
+  #revoke(): void {
+    for (const reader of this.#readers) reader.revoke();
+    this.#readers.clear();
+    this.#apply();
+  }
+
+  #apply(): void {
+    const waiting = this.#waiting;
+    if (waiting === undefined || this.#isReleased) return;
+    const { size } = this;
+    try {
+      for (const change of waiting.changes) change(this.#table);
+      this.#waiting = undefined;
+    } catch (error) {
+      if (this.#owner === undefined) throw error;
+      waiting.memories = size - this.#table.size;
+      return this.#owner.dropIndex();
+    }
+    this.watcher?.applied();
+  }
+}
+
+const noText = { content: '' };
+
+/** A vector may be a view of a buffer that is used again. */
+function copyOf(memory: Memory): Memory {
+  return memory.embedding === undefined ? memory : { ...memory, embedding: memory.embedding.slice() };
+}

@@ -1,0 +1,272 @@
+import type { RecallResult } from '../cue.js';
+import { withAssociations } from '../deprecated.js';
+import type { GuardedTable, TableReader, TableWatcher } from '../guarded-table.js';
+import type { JobAnswer, RecallThread, RecallThreadEvents, Task } from './messages.js';
+import { PoolWorker } from './pool-worker.js';
+import { perform } from './table-copies.js';
+
+/** How often the driver calls `tick`. */
+export const tickMs = 250;
+
+export const poolLimits = {
+  /** Beyond it, the main thread answers a recall at once, which slows down whoever sends them. */
+  waitingMax: 1_024,
+  /** So many keep a thread busy while the main thread is. */
+  jobsOfThreadMax: 16,
+  /** Another thread is started when each has so many jobs. */
+  jobsOfBusyThread: 2,
+  garbageBytesMax: 32 * 2 ** 20,
+  /** A recall waits so long for readers that hold up a change. */
+  blockedTicksMax: 2,
+  silentTicksMax: 8,
+  startTicksMax: 240,
+  idleTicksMax: 120,
+  /** No thread is started for so long after one could not be. */
+  pauseTicks: 120,
+} as const;
+
+export interface PoolHost {
+  readonly threadsMax: number;
+  start(events: RecallThreadEvents): RecallThread;
+  /** Whether there is RAM for another thread, or for a shared copy of a table. */
+  hasRoom(): boolean;
+  /** Asks for a call of `advance` in a later turn. */
+  wake(): void;
+  onFailure(error: unknown): void;
+}
+
+export interface PoolRequest {
+  readonly table: GuardedTable;
+  readonly task: Task;
+  inTime(): boolean;
+  /** Undefined if the time was up before its turn, or the table was released. */
+  resolve(result: RecallResult | undefined): void;
+  reject(error: unknown): void;
+}
+
+interface Job extends TableReader {
+  readonly request: PoolRequest;
+  /** The changes that the table had accepted when it arrived. It sees at least these. */
+  readonly after: number;
+  readonly arrivedAtTick: number;
+  /** A job goes to a thread only once, so none is repeated without end. */
+  staysHere: boolean;
+  worker: Worker | undefined;
+}
+
+type Worker = PoolWorker<Job>;
+
+/**
+ * Decides which thread answers a recall, and when. A recall begins once its table has the changes that came before it. Those
+ * wait only for recalls that came before them, so neither side starves. Whatever a thread does not answer, the main thread does.
+ */
+export class RecallPool implements TableWatcher {
+  readonly #host: PoolHost;
+  readonly #workers = new Set<Worker>();
+  #waiting: Job[] = [];
+  #tick = 0;
+  #startsFromTick = 0;
+
+  constructor(host: PoolHost) {
+    this.#host = host;
+  }
+
+  /** Whether no recall waits or runs. */
+  get isIdle(): boolean {
+    for (const { jobs } of this.#workers) if (jobs.length > 0) return false;
+    return this.#waiting.length === 0;
+  }
+
+  get needsTicks(): boolean {
+    return this.#workers.size + this.#waiting.length > 0 || this.#tick < this.#startsFromTick;
+  }
+
+  /** @param staysHere Whether the main thread is to answer it, when its turn has come. */
+  submit(request: PoolRequest, staysHere: boolean): void {
+    const { table } = request;
+    table.watcher = this;
+    const job: Job = {
+      request,
+      after: table.accepted,
+      arrivedAtTick: this.#tick,
+      staysHere,
+      worker: undefined,
+      revoke: () => this.#interrupt(job.worker),
+    };
+    if (this.#begin(job)) return;
+    if (this.#waiting.length < poolLimits.waitingMax) this.#waiting.push(job);
+    else this.#answerHere(job);
+  }
+
+  /** Begins the jobs whose turn has come. The main thread answers one of them at most, so that its turn stays short. */
+  advance(): void {
+    if (this.#waiting.length === 0) return;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const job of waiting) job.request.table.leave(job);
+    let mayAnswer = true;
+    const left = waiting.filter((job) => {
+      const { request } = job;
+      if (!request.inTime() || request.table.isReleased) request.resolve(undefined);
+      else if (this.#begin(job, mayAnswer)) mayAnswer &&= job.worker !== undefined;
+      else return true;
+      return false;
+    });
+    this.#waiting = [...this.#waiting, ...left];
+    if (!mayAnswer && left.length > 0) this.#host.wake();
+  }
+
+  tick(): void {
+    const tick = ++this.#tick;
+    for (const worker of this.#workers) {
+      const quiet = tick - worker.activeAtTick;
+      worker.writeOffUnusedSince(tick - poolLimits.idleTicksMax);
+      if (!worker.isReady) {
+        if (quiet > poolLimits.startTicksMax) this.#fail(worker, new Error('it did not start'));
+      } else if (worker.jobs.length > 0 && quiet > poolLimits.silentTicksMax)
+        this.#fail(worker, new Error('it did not answer'));
+      else if (quiet > poolLimits.idleTicksMax || worker.garbageBytes > poolLimits.garbageBytesMax) this.#end(worker);
+    }
+    const blocked = this.#waiting.filter(
+      ({ request, after, arrivedAtTick }) =>
+        request.table.applied < after && tick - arrivedAtTick >= poolLimits.blockedTicksMax,
+    );
+    for (const { request } of blocked) request.table.forReading();
+    this.advance();
+  }
+
+  /** Frees all that the threads keep, words of cues included. Others are started when they are needed. */
+  endThreads(): void {
+    for (const worker of this.#workers) this.#end(worker);
+  }
+
+  /** Ends the threads, and rejects all recalls. */
+  close(error: unknown): void {
+    this.endThreads();
+    for (const job of this.#waiting.splice(0)) {
+      job.request.table.leave(job);
+      job.request.reject(error);
+    }
+  }
+
+  applied(): void {
+    if (this.#waiting.length > 0) this.#host.wake();
+  }
+
+  released(table: GuardedTable): void {
+    for (const worker of this.#workers) if (worker.knows(table)) this.#end(worker);
+    this.applied();
+  }
+
+  /** Returns false if the job has to wait. */
+  #begin(job: Job, mayAnswer = true): boolean {
+    if (job.request.table.applied < job.after) return false;
+    const worker = job.staysHere ? undefined : this.#leastBusy();
+    if (worker !== undefined) {
+      if (worker.jobs.length >= poolLimits.jobsOfThreadMax) return false;
+      if (this.#send(job, worker)) return true;
+    }
+    if (mayAnswer) this.#answerHere(job);
+    return mayAnswer;
+  }
+
+  /** Undefined while none is ready. Starts another one if all are busy. */
+  #leastBusy(): Worker | undefined {
+    let best: Worker | undefined;
+    let isStarting = false;
+    for (const worker of this.#workers) {
+      if (!worker.isReady) isStarting = true;
+      else if (best === undefined || worker.jobs.length < best.jobs.length) best = worker;
+    }
+    if (!isStarting && (best === undefined || best.jobs.length >= poolLimits.jobsOfBusyThread)) this.#start();
+    return best;
+  }
+
+  #start(): void {
+    const host = this.#host;
+    if (this.#workers.size >= host.threadsMax || this.#tick < this.#startsFromTick || !host.hasRoom()) return;
+    try {
+      const events: RecallThreadEvents = {
+        ready: () => {
+          worker.isReady = true;
+          worker.activeAtTick = this.#tick;
+          this.advance();
+        },
+        answered: (answer) => this.#answered(worker, answer),
+        failed: (error) => this.#fail(worker, error),
+      };
+      const worker: Worker = new PoolWorker(host.start(events), this.#tick);
+      this.#workers.add(worker);
+    } catch (error) {
+      this.#pauseAfter(error);
+    }
+  }
+
+  #send(job: Job, worker: Worker): boolean {
+    const { table, task } = job.request;
+    job.staysHere = true;
+    if (!table.asApplied.isShared && !this.#host.hasRoom()) return false;
+    try {
+      table.share();
+      table.enter(job);
+      worker.send(table, task, this.#tick);
+    } catch (error) {
+      table.leave(job);
+      this.#end(worker);
+      this.#pauseAfter(error);
+      return false;
+    }
+    job.worker = worker;
+    if (worker.jobs.push(job) === 1) worker.activeAtTick = this.#tick;
+    return true;
+  }
+
+  #answerHere({ request, after }: Job): void {
+    const { table, task } = request;
+    try {
+      const read = table.applied < after ? table.forReading() : table.asApplied;
+      request.resolve(table.isReleased ? undefined : perform(read, task));
+    } catch (error) {
+      request.reject(error);
+    }
+  }
+
+  #answered(worker: Worker, answer: JobAnswer): void {
+    const job = worker.jobs.shift()!;
+    worker.activeAtTick = this.#tick;
+    job.worker = undefined;
+    if (answer === undefined) this.#waiting.unshift(job);
+    else {
+      // A clone has only what is enumerable.
+      for (const { parts } of answer.hits) if (parts !== undefined) withAssociations(parts);
+      job.request.resolve(answer);
+    }
+    job.request.table.leave(job);
+    this.advance();
+  }
+
+  /** A thread that reads while its table changes may leave its own state broken, so nothing more is taken from it. */
+  #interrupt(worker: Worker | undefined): void {
+    if (worker !== undefined && !worker.thread.interrupt()) this.#end(worker);
+  }
+
+  #fail(worker: Worker, error: unknown): void {
+    this.#end(worker);
+    if (worker.isReady) this.#host.onFailure(error);
+    else this.#pauseAfter(error);
+  }
+
+  #pauseAfter(error: unknown): void {
+    this.#startsFromTick = this.#tick + poolLimits.pauseTicks;
+    this.#host.onFailure(error);
+  }
+
+  /** Its jobs remain readers until `advance`, so no table changes within this call. */
+  #end(worker: Worker): void {
+    if (!this.#workers.delete(worker)) return;
+    void worker.thread.end();
+    for (const job of worker.jobs) job.worker = undefined;
+    this.#waiting.unshift(...worker.jobs);
+    this.#host.wake();
+  }
+}

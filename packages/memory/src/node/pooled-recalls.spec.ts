@@ -1,0 +1,216 @@
+import { ManualClock, parseMemoryId, type SpaceId } from '@engram/kernel';
+import { systemClock } from '@engram/kernel/node';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { memoryWith, someSpace } from '../../test/memory-fixtures.js';
+import { waitingLimits } from '../core/guarded-table.js';
+import type { Cue, RecallOptions } from '../core/index.js';
+import type { RecallThread } from '../core/pool/messages.js';
+import { poolLimits, tickMs } from '../core/pool/recall-pool.js';
+import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../testing/index.js';
+import { openMemoryStore } from './memory-store.js';
+import type { Operation } from './operation.js';
+import type { RecallThreads } from './pooled-recalls.js';
+import type { MemoryStore, StoreRecall } from './store-contract.js';
+import { workerThreads } from './worker-threads.js';
+
+const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const stored = (n: number, content = `note ${n} about tea and topic${n % 7}`, space = someSpace): Operation => ({
+  kind: 'store',
+  memory: memoryWith(`m${n}`, content, { whenMs: n * 864e5, space }),
+});
+const many = (count: number, from = 0): Operation[] => Array.from({ length: count }, (_, n) => stored(from + n));
+const idsOf = ({ hits }: StoreRecall): string[] => hits.map(({ id }) => id);
+
+async function recalled(
+  store: MemoryStore,
+  cue: Cue,
+  options: RecallOptions = { limit: 5 },
+  inTime = () => true,
+  space: SpaceId = someSpace,
+): Promise<StoreRecall> {
+  const { hits, ...rest } = await store.recallConcurrently!([space], cue, options, inTime);
+  return { hits: [...hits], ...rest };
+}
+
+/** Counts what happens to the threads. */
+function watched(threads: RecallThreads) {
+  const seen = {
+    started: 0,
+    ready: 0,
+    jobs: 0,
+    answers: 0,
+    running: new Set<RecallThread>(),
+    failures: [] as string[],
+  };
+  const recallThreads: RecallThreads = {
+    ...threads,
+    onFailure: (error) => seen.failures.push((error as Error).message),
+    start(events) {
+      seen.started++;
+      const thread = threads.start({
+        ...events,
+        ready: () => (seen.ready++, events.ready()),
+        answered: (answer) => ((seen.answers += Number(answer !== undefined)), events.answered(answer)),
+      });
+      seen.running.add(thread);
+      return {
+        ...thread,
+        send: (job) => (seen.jobs++, thread.send(job)),
+        end: () => (seen.running.delete(thread), thread.end()),
+      };
+    },
+  };
+  return { seen, recallThreads };
+}
+
+describe('in virtual time', () => {
+  async function opened(choices: Partial<RecallThreads> = {}, fates: (number | 'dies' | 'hangs')[] = []) {
+    const clock = new ManualClock();
+    const threads = simulatedThreads({ clock, count: 1, nextMs: () => fates.shift() ?? 1 });
+    const { seen, recallThreads } = watched({ ...threads, ...choices });
+    const database = simulatedDatabase(new SimulatedTables(), { clock });
+    const store = await openMemoryStore({ directory: '/store', clock, database, recallThreads });
+    store.merge(many(100));
+    const until = async <Result>(promise: Promise<Result>, stepMs = 1): Promise<Result> => {
+      let isDone = false;
+      const done = (): boolean => (isDone = true);
+      promise.then(done, done);
+      // oxlint-disable-next-line no-unmodified-loop-condition -- the promise sets it
+      for (await settled(); !isDone; await settled()) clock.advance(stepMs);
+      return promise;
+    };
+    return { clock, seen, store, until };
+  }
+
+  async function withThread(...choices: Parameters<typeof opened>) {
+    const world = await opened(...choices);
+    await Promise.all([1, 2].map(() => recalled(world.store, { text: 'tea' })));
+    world.clock.advance(1);
+    expect([world.seen.ready, world.seen.jobs]).toEqual([1, 0]);
+    return world;
+  }
+
+  test('a small space starts no thread', async () => {
+    const { seen, store } = await opened({ memoriesMin: 101 });
+    await Promise.all([1, 2, 3].map(() => recalled(store, { text: 'tea' })));
+    expect(seen.started).toBe(0);
+  });
+
+  test('a lone recall stays on the main thread, and one beside it does not', async () => {
+    const { seen, store, until } = await withThread({ keepsLoneRecalls: true });
+    await recalled(store, { text: 'tea' });
+    expect(seen.jobs).toBe(0);
+    await until(recalled(store, { text: 'tea' }));
+    expect(seen.jobs).toBe(1);
+  });
+
+  test('a recall sees the writes before it, while an earlier one holds them up', async () => {
+    const { seen, store, until } = await withThread();
+    const earlier = recalled(store, { text: 'topic3 zebra' }, { limit: 100 });
+    store.merge([stored(500, 'a zebra'), { kind: 'forget', space: someSpace, id: parseMemoryId('m3'), atMs: 1 }]);
+    const later = recalled(store, { text: 'topic3 zebra' }, { limit: 100 });
+    expect([seen.jobs, store.space(someSpace)?.memories]).toEqual([1, 100]);
+
+    const [before, after] = (await until(Promise.all([earlier, later]))).map(idsOf);
+    expect([before!.includes('m500'), after![0], seen.answers]).toEqual([false, 'm500', 2]);
+    expect([...before!, ...after!]).not.toContain('m3');
+  });
+
+  test('too many changes do not wait, and the recall before them is answered all the same', async () => {
+    const { seen, store, until } = await withThread();
+    const asked = recalled(store, { text: 'topic3' });
+    store.merge(many(waitingLimits.changesMax, 100));
+    expect(await until(asked)).toEqual(store.recall([someSpace], { text: 'topic3' }, { limit: 5 }));
+    expect([seen.jobs, seen.answers]).toEqual([1, 0]);
+  });
+
+  test.each([
+    ['dies', 'simulated death'],
+    ['hangs', 'it did not answer'],
+  ] as const)('a thread that %s loses no recall, and is replaced', async (fate, failure) => {
+    const { seen, store, until } = await withThread({}, [1, fate]);
+    const answers = await until(Promise.all([1, 2, 3].map(() => recalled(store, { text: 'topic3' }))), 50);
+    for (const answer of answers) expect(answer).toEqual(store.recall([someSpace], { text: 'topic3' }, { limit: 5 }));
+    await recalled(store, { text: 'tea' });
+    expect([seen.failures, seen.started, seen.running.size]).toEqual([[failure], 2, 1]);
+  });
+
+  test('a thread that cannot start is not tried again for each recall', async () => {
+    const { clock, seen, store } = await opened({}, ['dies']);
+    for (let n = 0; n < 5; n++, clock.advance(100)) await recalled(store, { text: 'tea' });
+    expect([seen.started, seen.failures.length]).toEqual([1, 1]);
+  });
+
+  test('a space is missed if the time is up before its turn, and the queue is bounded', async () => {
+    const { store, until } = await withThread();
+    const { jobsOfThreadMax, waitingMax } = poolLimits;
+    let inTime = true;
+    const count = jobsOfThreadMax + waitingMax + 3;
+    const asked = Array.from({ length: count }, () => recalled(store, { text: 'topic3' }, undefined, () => inTime));
+    inTime = false;
+    const answers = await until(Promise.all(asked));
+    expect(answers.filter(({ missed }) => missed.length > 0)).toHaveLength(waitingMax);
+    expect(answers.filter(({ hits }) => hits.length === 5)).toHaveLength(jobsOfThreadMax + 3);
+  });
+
+  test('a dropped index ends the threads, and its recall says that it was missed', async () => {
+    const { seen, store, until } = await withThread();
+    const asked = recalled(store, { text: 'tea' });
+    store.indexes!.drop(Infinity);
+    expect([seen.running.size, (await until(asked)).missed]).toEqual([0, [someSpace]]);
+  });
+
+  test('a deleted space ends the threads, and nothing of it is recalled', async () => {
+    const { seen, store, until } = await withThread();
+    const asked = recalled(store, { text: 'tea' });
+    store.merge([{ kind: 'delete-space', space: someSpace, generation: 1, atMs: 1 }]);
+    expect([seen.running.size, await until(asked)]).toMatchObject([0, { hits: [], missed: [] }]);
+  });
+
+  test('a purge ends the threads', async () => {
+    const { seen, store, until } = await withThread();
+    await until(store.purge!.run());
+    expect(seen.running.size).toBe(0);
+  });
+
+  test('idle threads end, and leave no timer', async () => {
+    const { clock, seen, store, until } = await withThread();
+    await until(store.flush());
+    clock.advance((poolLimits.idleTicksMax + 1) * tickMs);
+    expect([seen.running.size, clock.pending]).toEqual([0, 0]);
+  });
+
+  test('closing refuses the recalls in flight', async () => {
+    const { seen, store, until } = await withThread();
+    const refusal = recalled(store, { text: 'tea' }).catch((error: unknown) => error);
+    await until(store.close());
+    expect([await refusal, seen.running.size]).toMatchObject([{ code: 'shutting_down' }, 0]);
+  });
+});
+
+test('real threads give the results of the main thread, while the space grows and is also recalled at once', async () => {
+  const { seen, recallThreads } = watched({ ...workerThreads(1), memoriesMin: 0, keepsLoneRecalls: false });
+  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
+  const store = await openMemoryStore({ directory: '/store', database, recallThreads });
+  onTestFinished(() => store.close());
+  store.merge(many(100));
+  await recalled(store, { text: 'tea' });
+  await expect.poll(() => seen.ready + seen.failures.length).toBe(1);
+
+  const options = { limit: 8, explain: true };
+  for (let round = 1; round <= 20; round++) {
+    const cue = { text: `topic${round % 7} note ${round * 100}` };
+    const overtaken = [1, 2, 3].map(() => recalled(store, cue, options));
+    store.merge(many(100, round * 100));
+    const behind = recalled(store, cue, options);
+    const atOnce = round % 2 === 0 ? store.recall([someSpace], cue, options) : undefined;
+    const answer = await behind;
+    expect(answer).toEqual(atOnce ?? store.recall([someSpace], cue, options));
+    expect([answer.hits[0]!.id, answer.hits[0]!.parts!.associations]).toEqual([`m${round * 100}`, 0]);
+    for (const { hits } of await Promise.all(overtaken)) expect(hits).toHaveLength(8);
+    // On a busy machine, a thread may be replaced for not stopping in time.
+    await expect.poll(() => seen.ready, { interval: 5 }).toBe(seen.started);
+  }
+  expect(seen.failures).toEqual([]);
+  expect(seen.answers).toBeGreaterThan(0);
+});

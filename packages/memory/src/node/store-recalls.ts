@@ -1,0 +1,150 @@
+import { EngramError, describeValue, type MemoryId, type SpaceId } from '@engram/kernel';
+import type { LongWork } from '@engram/kernel/node';
+import type { Cue, Memory, RecallOptions, RecallResult } from '../core/index.js';
+import { shownRecord } from './held-memories.js';
+import type { PendingRecord } from './overlay.js';
+import type { PooledRecalls } from './pooled-recalls.js';
+import type { StoreIndexes } from './recall-indexes.js';
+import { recallSpaces, type Search, type SpaceHit } from './recall-spaces.js';
+import type { SpaceTable } from './space-table.js';
+import type { StoreHit, StoreRecall } from './store-contract.js';
+
+export interface RecallSource {
+  readonly spaces: SpaceTable;
+  readonly indexes: StoreIndexes;
+  /** Undefined for a store without threads. */
+  readonly pool: PooledRecalls | undefined;
+  readonly recallBytesMax: number;
+  /** The record of a memory that the index has. Undefined if damage has taken it away. */
+  record(space: SpaceId, id: MemoryId): PendingRecord | undefined;
+  /** Undefined for a damaged record. */
+  decode(space: SpaceId, id: MemoryId, bytes: Uint8Array): Memory | undefined;
+  /** @throws EngramError `shutting_down` */
+  expectOpen(): void;
+}
+
+/** Undefined for a space that could not be searched. */
+type Found = RecallResult | undefined;
+type Recalled = StoreRecall<Iterable<StoreHit>>;
+
+/** The recalls of a store: at once, in steps, or on its threads. All three search alike, and read their hits alike. */
+export class StoreRecalls {
+  readonly #source: RecallSource;
+
+  constructor(source: RecallSource) {
+    this.#source = source;
+  }
+
+  atOnce(
+    spaces: readonly SpaceId[],
+    cue: Cue,
+    options: RecallOptions = { limit: 10 },
+    inTime: () => boolean = () => true,
+  ): Recalled {
+    this.#source.expectOpen();
+    if (!Array.isArray(spaces))
+      throw new EngramError('invalid_argument', `recall takes a list of spaces, not ${describeValue(spaces)}`, {
+        hint: "Write recall([parseSpaceId('travel')], …).",
+      });
+    const steps = this.inSteps(new Set(spaces), cue, options, inTime);
+    for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+  }
+
+  *inSteps(
+    spaces: Iterable<SpaceId>,
+    cue: Cue,
+    options: RecallOptions,
+    inTime: () => boolean,
+  ): Generator<void, Recalled> {
+    const searches = this.#searches(spaces, cue, options, inTime);
+    let step = searches.next();
+    while (step.done !== true) {
+      const found = step.value && this.#searchNow(step.value, options);
+      yield;
+      step = searches.next(found);
+    }
+    return step.value;
+  }
+
+  async concurrently(
+    spaces: Iterable<SpaceId>,
+    cue: Cue,
+    options: RecallOptions,
+    inTime: () => boolean,
+    pace?: Pick<LongWork, 'isDue' | 'step'>,
+  ): Promise<Recalled> {
+    const searches = this.#searches(spaces, cue, options, inTime);
+    let step = searches.next();
+    while (step.done !== true) {
+      const searching = step.value && this.#search(step.value, options, inTime);
+      const found = searching instanceof Promise ? await searching : searching;
+      if (pace?.isDue === true) await pace.step();
+      step = searches.next(found);
+    }
+    return step.value;
+  }
+
+  #search(search: Search, options: RecallOptions, inTime: () => boolean): Found | Promise<Found> {
+    const { pool, spaces } = this.#source;
+    const { space, index, cue } = search;
+    this.#source.expectOpen();
+    const searching = pool?.recall(index, cue, options, inTime);
+    if (searching === undefined) return this.#searchNow(search, options);
+    return searching.then((found) => {
+      // Meanwhile the space may have been deleted, or its index dropped or replaced.
+      if (found !== undefined && spaces.get(space)?.index === index) return found;
+      return inTime() ? this.#searchNow(search, options) : undefined;
+    });
+  }
+
+  #searchNow({ space, cue }: Search, options: RecallOptions): Found {
+    const { spaces, indexes } = this.#source;
+    const found = spaces.get(space)?.index.recall(cue, options) ?? { hits: [], confidence: 0 };
+    // Checked afterwards, because the changes that a recall applies first can cost the index.
+    return indexes.has(space) ? found : undefined;
+  }
+
+  *#searches(
+    spaces: Iterable<SpaceId>,
+    cue: Cue,
+    options: RecallOptions,
+    inTime: () => boolean,
+  ): Generator<Search | undefined, Recalled, Found> {
+    const unindexed: SpaceId[] = [];
+    const { hits, missed } = yield* recallSpaces(
+      this.#source.indexes.onlyIndexed(spaces, unindexed),
+      (space) => this.#source.spaces.get(space)?.index,
+      cue,
+      options,
+      inTime,
+    );
+    const tooLarge: SpaceHit[] = [];
+    return {
+      hits: this.#read(hits, tooLarge),
+      tooLarge,
+      missed: [...missed, ...unindexed],
+      confidence: hits.reduce((most, { confidence }) => Math.max(most, confidence), 0),
+    };
+  }
+
+  /** @param tooLarge Receives the hits that do not fit into the answer any more. Smaller ones behind them may. */
+  *#read(hits: readonly SpaceHit[], tooLarge: SpaceHit[]): Generator<StoreHit> {
+    const source = this.#source;
+    let bytes = 0;
+    for (const { space, ...hit } of hits) {
+      source.expectOpen();
+      // The memory or its space may have been removed since it was found.
+      const state = source.spaces.get(space);
+      if (state?.index.has(hit.id) !== true) continue;
+      const record = shownRecord(state, hit.id) ?? source.record(space, hit.id);
+      if (record?.kind !== 'memory') continue;
+      if (bytes + record.bytes.byteLength > source.recallBytesMax) {
+        tooLarge.push({ space, ...hit });
+        continue;
+      }
+      bytes += record.bytes.byteLength;
+      const memory = source.decode(space, hit.id, record.bytes);
+      if (memory !== undefined) yield { ...hit, memory };
+    }
+  }
+}

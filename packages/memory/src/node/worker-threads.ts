@@ -1,0 +1,62 @@
+import { availableParallelism } from 'node:os';
+import { Worker } from 'node:worker_threads';
+import { OptionsError } from '@engram/kernel';
+import type { JobAnswer, RecallThread, RecallThreadEvents } from '../core/pool/messages.js';
+import { JobSignals } from './job-signals.js';
+import type { RecallThreads } from './pooled-recalls.js';
+
+/** The main thread parses every request and writes every response, so it cannot keep more threads busy. */
+const countByDefaultMax = 8;
+/** In a smaller space, a recall takes less time than the messages to and from a thread. */
+const memoriesMin = 10_000;
+/** How long the main thread blocks for a recall that is running. A thread that takes longer is replaced. */
+const interruptMs = 50;
+
+/** The tables are outside the heap, and a recall leaves little garbage. */
+const resourceLimits = { maxYoungGenerationSizeMb: 6, maxOldGenerationSizeMb: 128, codeRangeSizeMb: 32 };
+
+/**
+ * Worker threads for the option `recallThreads` of a store. None is started before a large space is recalled, and idle ones end.
+ *
+ * @param count @default one less than the cores, and at most 8
+ * @throws EngramError `invalid_options`
+ */
+export function workerThreads(count = Math.min(countByDefaultMax, availableParallelism() - 1)): RecallThreads {
+  if (!Number.isInteger(count) || count < 0) throw new OptionsError('count', 'must be a whole number of at least 0');
+  return { count, memoriesMin, keepsLoneRecalls: true, start };
+}
+
+function start(events: RecallThreadEvents): RecallThread {
+  const signals = new JobSignals();
+  // Every build has the entry beside its other files. The sources need the loader of this process.
+  const isSource = import.meta.url.endsWith('.ts');
+  const worker = new Worker(new URL(isSource ? '../recall-worker.ts' : './recall-worker.js', import.meta.url), {
+    name: 'recall',
+    workerData: signals.buffer,
+    execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
+    resourceLimits,
+  });
+  let isEnded = false;
+  let lastJob = 0;
+  const fail = (error: unknown): void => {
+    if (!isEnded) events.failed(error);
+  };
+  worker.on('message', (message: JobAnswer | 'ready') => {
+    if (isEnded) return;
+    if (message === 'ready') events.ready();
+    else events.answered(message);
+  });
+  worker.on('error', fail).on('messageerror', fail);
+  worker.on('exit', (code) => fail(new Error(`it exited with ${code}`)));
+  return {
+    send(job) {
+      worker.postMessage(job);
+      lastJob = job.number;
+    },
+    interrupt: () => signals.skipUpTo(lastJob, interruptMs),
+    async end() {
+      isEnded = true;
+      await worker.terminate();
+    },
+  };
+}

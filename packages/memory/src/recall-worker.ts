@@ -1,0 +1,19 @@
+/** The entry of a thread that answers recalls (`node/worker-threads.ts`). */
+import { parentPort, workerData } from 'node:worker_threads';
+import type { JobMessage } from './core/pool/messages.js';
+import { TableCopies } from './core/pool/table-copies.js';
+import { isEnglish } from './core/related-terms.js';
+import { JobSignals } from './node/job-signals.js';
+
+const port = parentPort!;
+const signals = new JobSignals(workerData as SharedArrayBuffer);
+const copies = new TableCopies();
+
+port.on('message', (job: JobMessage) => {
+  copies.receive(job);
+  port.postMessage(signals.unlessSkipped(job.number, () => copies.answer(job)));
+});
+
+// Parses the table of related words, so that no recall waits for that.
+isEnglish('');
+port.postMessage('ready');
