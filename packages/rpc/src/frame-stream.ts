@@ -212,8 +212,12 @@ export class FrameStream {
     };
   }
 
-  /** Sends one frame, which must not be empty. The bytes are copied. Frames wait until the stream is open. */
-  send(payload: Uint8Array): SendOutcome {
+  /**
+   * Sends one frame, which must not be empty. The bytes are copied. Frames wait until the stream is open.
+   *
+   * @param hasMore Whether another frame follows at once, so that both can leave in one write.
+   */
+  send(payload: Uint8Array, hasMore = false): SendOutcome {
     assert(payload.byteLength > 0, 'an empty frame is a sign of life, and no message');
     if (this.#state === 'closed') return 'closed';
     if (payload.byteLength > this.frameBytesMax) return 'too-large';
@@ -229,6 +233,7 @@ export class FrameStream {
       this.#framesDropped += 1;
     }
     this.#outbox.push(frame);
+    if (hasMore && this.writable) return overflowed ? 'overflowed' : 'sent';
     this.#pump();
     if (overflowed) return 'overflowed';
     if (this.writable) return 'sent';

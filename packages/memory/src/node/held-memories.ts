@@ -22,6 +22,8 @@ export interface HeldMemories {
   release(space: SpaceId, id: MemoryId): void;
   /** Whether an operation on the id may be kept from readers. */
   differs(space: SpaceId, id: MemoryId): boolean;
+  /** True if the space is known, without reading the disk, to have neither a memory nor a tombstone under the id. */
+  isUnused(space: SpaceId, id: MemoryId): boolean;
   /** What readers see of an id. */
   lookup(space: SpaceId, id: MemoryId): LookupResult;
   /** The ids that are held, and whose stored memory passes the filters of a list. In no particular order. */
@@ -59,6 +61,10 @@ export function heldMemoriesOf(
     differs(space, id) {
       const held = spaces.get(space)?.held?.get(id);
       return held !== undefined && (held.shown === undefined || held.shown !== held.stored);
+    },
+    isUnused(space, id) {
+      const state = spaces.get(space);
+      return state?.forgotten === 0 && !state.has(id);
     },
     lookup(space, id) {
       const held = spaces.get(space)?.held?.get(id);
