@@ -31,17 +31,8 @@ import type {
 } from './memories.js';
 import { Requests, type Fetch } from './requests.js';
 import { storeAll } from './store-all.js';
-import {
-  answerOf,
-  cueFields,
-  draftFields,
-  filterFields,
-  memoryOf,
-  storedOf,
-  type WireAnswer,
-  type WireMemory,
-  type WireStored,
-} from './wire.js';
+import { Stores } from './stores.js';
+import { answerOf, cueFields, draftFields, filterFields, memoryOf, type WireAnswer, type WireMemory } from './wire.js';
 
 /** Options of an `EngramClient`. */
 export interface EngramClientOptions {
@@ -58,6 +49,12 @@ export interface EngramClientOptions {
    * @default 'primary'
    */
   readonly consistency?: 'primary' | 'any' | 'linearizable';
+  /**
+   * Whether calls may go to a primary that has none of the given URLs. Its address is checked first, without the key, and is called
+   * with HTTPS if a given URL has it. Turn it off if all requests must pass a proxy.
+   * @default true, except in a web page and with a `fetch` of your own
+   */
+  readonly discover?: boolean;
   /** Replaces the `fetch` of the runtime. */
   readonly fetch?: Fetch;
 }
@@ -68,6 +65,7 @@ const optionNames: readonly string[] = [
   'space',
   'timeoutMs',
   'consistency',
+  'discover',
   'fetch',
 ] satisfies (keyof EngramClientOptions)[];
 
@@ -85,6 +83,7 @@ const recallMsMax = 5_000;
  */
 export class EngramClient {
   readonly #requests: Requests;
+  readonly #stores: Stores;
   readonly #space: string;
   readonly #timeoutMs: number;
 
@@ -96,30 +95,26 @@ export class EngramClient {
     const { url = 'http://127.0.0.1:7432', key, space = 'default', timeoutMs = 10_000, consistency } = given;
     const urls = (typeof url === 'string' ? [url] : [...url]).map(nodeUrl);
     if (urls.length === 0) throw optionError('url', 'must name at least one node');
-    if (!(timeoutMs >= 1 && timeoutMs < 2 ** 31))
-      throw optionError('timeoutMs', `must be milliseconds, 1 or more, not ${String(timeoutMs)}`);
+    if (!(timeoutMs >= 1 && timeoutMs < 2 ** 31)) throw timeoutError(timeoutMs);
+    // Nodes refuse cross-origin requests, and a `fetch` of the caller may add credentials to any request.
+    const { discover = given.fetch === undefined && !('document' in globalThis) } = given;
+    if (typeof discover !== 'boolean') throw optionError('discover', `must be true or false, not ${String(discover)}`);
     if (![undefined, 'primary', 'any', 'linearizable'].includes(consistency))
       throw optionError('consistency', `must be primary, any or linearizable, not ${String(consistency)}`);
     this.#space = space;
     this.#timeoutMs = timeoutMs;
     // Browsers refuse a `fetch` that is called as a method of something else.
     const fetch: Fetch = given.fetch ?? ((to, init) => globalThis.fetch(to, init));
-    this.#requests = new Requests({ urls, key, consistency, timeoutMs, fetch });
+    this.#requests = new Requests({ urls, discover, key, consistency, timeoutMs, fetch });
+    this.#stores = new Stores(this.#requests);
   }
 
-  /** Stores a text, and resolves when it is durable. */
+  /** Stores a text, and resolves when it is durable. Concurrent calls share requests. */
   async remember(content: string, details: MemoryDetails & AtLevel & WithinTime = {}): Promise<StoredMemory> {
-    const { ack, timeoutMs, signal, ...draft } = details;
-    const { space, ...fields } = this.#complete({ ...draft, content });
-    const { body } = await this.#requests.send({
-      method: 'POST',
-      path: `/api/v1/memory${query({ ack })}`,
-      body: draftFields({ ...fields, space }),
-      space,
-      timeoutMs,
-      signal,
-    });
-    return storedOf(body as WireStored);
+    const { ack: _ack, timeoutMs = this.#timeoutMs, signal: _signal, ...given } = details;
+    if (!(timeoutMs >= 0 && timeoutMs < 2 ** 31)) throw timeoutError(timeoutMs);
+    const draft = this.#complete({ ...given, content });
+    return this.#stores.store(draft.space, draftFields(draft), given.id !== undefined, { ...details, timeoutMs });
   }
 
   /**
@@ -137,7 +132,7 @@ export class EngramClient {
       draftFields(this.#complete({ ...(space !== undefined && { space }), ...draft }));
     const send = async (body: readonly object[]): Promise<unknown> => {
       const path = `/api/v1/memory/batch${query({ ack })}`;
-      return (await this.#requests.send({ method: 'POST', path, body, timeoutMs, signal })).body;
+      return (await this.#requests.send({ method: 'POST', path, body, isStore: true, timeoutMs, signal })).body;
     };
     return storeAll(drafts, { complete, send, onProgress });
   }
@@ -316,6 +311,14 @@ function nodeUrl(url: string): string {
   if (typeof url === 'string' && URL.canParse(url) && /^https?:$/.test(new URL(url).protocol))
     return url.replace(/\/+$/, '');
   throw optionError('url', `must be the URL of a node, such as http://127.0.0.1:7432, not ${String(url)}`);
+}
+
+function timeoutError(timeoutMs: number): EngramError {
+  return optionError(
+    'timeoutMs',
+    `must be milliseconds, 1 or more, not ${String(timeoutMs)}`,
+    'Give a number such as 10000.',
+  );
 }
 
 function optionError(

@@ -1,67 +1,96 @@
-/** Asks one node, and returns the JSON of its answer. Rejects if there is none. */
-export type Ask = (url: string, path: string) => Promise<unknown>;
+/** The response header that names primaries: `FINGERPRINT HOST:PORT SPACE...`, joined by commas. */
+export const primaryHeader = 'x-engram-primary';
 
-/** For how many spaces the primary is remembered. */
-const spacesMax = 1_000;
-/** Primaries also change while all nodes are well. */
-const knownMs = 60_000;
+/** Returns the fingerprint of the node at a URL. Sends no key. Rejects if there is no response. */
+export type Probe = (url: string) => Promise<unknown>;
+
+/** For how many spaces, and how many nodes, something is remembered. */
+const entriesMax = 10_000;
+/** A node is looked for after this many forwarded calls, so a short program opens no further connections. */
+const probeAfter = 16;
+/** The pause after a search that found nothing. */
+const probeEveryMs = 30_000;
+/** A URL that has been silent for this long is probed again, because another process may listen there by now. */
+const trustedMs = 10_000;
+
+interface Node {
+  /** Where a probe has found it. */
+  url?: string | undefined;
+  trustedUntilMs: number;
+  nextProbeMs: number;
+  forwarded: number;
+}
 
 /**
- * Knows which of several URLs is that of the primary of a space. A write that is sent there costs the cluster half of the work, because
- * nobody has to pass it on. Looked up in the background, so that no call waits.
+ * Knows the URL of the primary of a space. A request that goes there is not forwarded, which halves the work of the cluster.
+ *
+ * Responses name the primaries. An address is used only after it has returned the fingerprint of that node, since it may lead
+ * nowhere or to another cluster from here. No call waits for a probe.
  */
 export class Primaries {
   readonly #urls: readonly string[];
-  readonly #ask: Ask;
-  /** The id of the node at each URL. */
-  readonly #nodes = new Map<string, unknown>();
-  /** The position among the URLs; undefined if the primary has none, or while it is looked up. */
-  readonly #spaces = new Map<string, { readonly at: number | undefined; readonly untilMs: number }>();
+  readonly #discover: boolean;
+  readonly #probe: Probe;
+  /** By fingerprint. */
+  readonly #nodes = new Map<string, Node>();
+  readonly #spaces = new Map<string, Node>();
 
-  constructor(urls: readonly string[], ask: Ask) {
+  /** @param discover Whether addresses other than the given URLs may be used. */
+  constructor(urls: readonly string[], discover: boolean, probe: Probe) {
     this.#urls = urls;
-    this.#ask = ask;
+    this.#discover = discover;
+    this.#probe = probe;
   }
 
-  /** The position of the URL, if it is known. */
-  at(space: string): number | undefined {
-    if (this.#urls.length === 1) return undefined;
-    const known = this.#spaces.get(space);
-    if (known === undefined || known.untilMs < Date.now()) {
-      this.#note(space, known?.at);
-      this.#find(space).then(
-        (at) => this.#note(space, at),
-        // A space that is new is looked up again with the next call.
-        () => this.failed(space),
-      );
+  /** Undefined if the primary is not known, or cannot be reached. */
+  urlOf(space: string | undefined): string | undefined {
+    const node = this.#spaces.get(space!);
+    return node !== undefined && node.trustedUntilMs > Date.now() ? node.url : undefined;
+  }
+
+  /** Records a successful response. */
+  learn(from: string, header: string | null): void {
+    const nowMs = Date.now();
+    for (const node of this.#nodes.values()) if (node.url === from) node.trustedUntilMs = nowMs + trustedMs;
+    for (const entry of header?.split(', ') ?? []) {
+      const [fingerprint = '', address = '', ...spaces] = entry.split(' ');
+      const node = this.#nodes.get(fingerprint) ?? { trustedUntilMs: 0, nextProbeMs: 0, forwarded: 0 };
+      keep(this.#nodes, fingerprint, node);
+      for (const space of spaces) keep(this.#spaces, space, node);
+      if (node.url !== undefined && node.trustedUntilMs > nowMs) continue;
+      node.forwarded += spaces.length;
+      if (node.forwarded >= probeAfter && node.nextProbeMs <= nowMs) void this.#find(node, fingerprint, address);
     }
-    return known?.at;
   }
 
-  /** The node at this URL did not answer, so another one may be the primary soon. */
-  failed(space: string): void {
-    this.#spaces.delete(space);
+  /** Stops using a URL until a probe succeeds again. */
+  failed(url: string): void {
+    for (const node of this.#nodes.values()) if (node.url === url) node.url = undefined;
   }
 
-  async #find(space: string): Promise<number | undefined> {
-    const path = `/api/v1/spaces/${encodeURIComponent(space)}`;
-    const { primary } = (await Promise.any(this.#urls.map((url) => this.#ask(url, path)))) as { primary: unknown };
-    for (const [at, url] of this.#urls.entries()) {
-      if (!this.#nodes.has(url))
-        await this.#ask(url, '/').then(
-          (answer) => this.#nodes.set(url, (answer as { readonly node?: unknown }).node),
-          // This one is asked again next time.
-          () => undefined,
-        );
-      if (this.#nodes.get(url) === primary) return at;
+  async #find(node: Node, fingerprint: string, address: string): Promise<void> {
+    node.url = undefined;
+    node.forwarded = 0;
+    node.nextProbeMs = Date.now() + probeEveryMs;
+    const urls = this.#urls;
+    // The scheme is never the server's choice.
+    const scheme = urls.some((url) => /^https:/i.test(url)) ? 'https' : 'http';
+    const advertised = this.#discover && /^[\w.:[\]-]+$/.test(address) ? [`${scheme}://${address}`] : [];
+    for (const candidates of [urls.length > 1 ? urls : [], advertised]) {
+      const url = await Promise.any(
+        candidates.map(async (url) => ((await this.#probe(url)) === fingerprint ? url : Promise.reject(url))),
+      ).catch(() => undefined);
+      if (url === undefined) continue;
+      node.url = url;
+      node.trustedUntilMs = Date.now() + trustedMs;
+      node.nextProbeMs = 0;
+      return;
     }
-    return undefined;
   }
+}
 
-  #note(space: string, at: number | undefined): void {
-    this.#spaces.delete(space);
-    this.#spaces.set(space, { at, untilMs: Date.now() + knownMs });
-    const [oldest] = this.#spaces.keys();
-    if (this.#spaces.size > spacesMax) this.#spaces.delete(oldest!);
-  }
+/** Sets an entry, and drops the oldest one of a full map. */
+function keep(entries: Map<string, Node>, name: string, node: Node): void {
+  entries.set(name, node);
+  if (entries.size > entriesMax) entries.delete(entries.keys().next().value!);
 }

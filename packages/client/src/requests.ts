@@ -1,5 +1,5 @@
 import { EngramError } from './engram-error.js';
-import { Primaries } from './primaries.js';
+import { Primaries, primaryHeader } from './primaries.js';
 import { Session, sessionHeader } from './session.js';
 import { Turns } from './turns.js';
 import { errorOf } from './wire.js';
@@ -15,8 +15,10 @@ export interface Call {
   readonly method: 'GET' | 'POST' | 'DELETE';
   /** With its query. */
   readonly path: string;
-  /** Becomes JSON. */
-  readonly body?: object;
+  /** Becomes JSON. A function returns the JSON for each attempt. */
+  readonly body?: object | (() => string);
+  /** Whether it only stores memories, and so does not depend on earlier writes. */
+  readonly isStore?: boolean;
   /** The space that it is about, whose primary answers fastest. */
   readonly space?: string;
   readonly timeoutMs?: number | undefined;
@@ -33,14 +35,17 @@ export interface Answer {
 export interface RequestsOptions {
   /** Without a slash at the end. */
   readonly urls: readonly string[];
+  /** Whether requests may go to the addresses that nodes advertise. */
+  readonly discover: boolean;
   readonly key: string | undefined;
   readonly consistency?: string | undefined;
   readonly timeoutMs: number;
   readonly fetch: Fetch;
 }
 
-/** More would make the session header longer than a server accepts. */
 const requestsAtOnce = 8;
+/** Stores take turns of their own, and more of them: those that wait for a failover must not hold up the others. */
+const storesAtOnce = 32;
 const backoffMs = 50;
 const backoffMaxMs = 1_000;
 /** A node that does not answer for this long may hang. Another one is asked then. */
@@ -50,21 +55,32 @@ const retryAfterMsMax = 30_000;
 /** A page of the longest memories is smaller. */
 const answerBytesMax = 64 * 1_048_576;
 
+/** What another cluster or another program responds, once it has taken over the address of a node. */
+const ofWrongNode = /^(internal|invalid_argument|runs_alone|unauthenticated|host_not_allowed)$/;
+
 /** Sends requests to the nodes of a cluster until one answers, or until the time is over. */
 export class Requests {
   readonly #options: RequestsOptions;
   readonly #session = new Session();
   readonly #turns = new Turns(requestsAtOnce);
+  readonly #storeTurns = new Turns(storesAtOnce);
   readonly #primaries: Primaries;
-  /** The position of the node that answered last. */
+  /** The position of the given URL that gets the calls whose primary is not known. */
   #latest = 0;
 
   constructor(options: RequestsOptions) {
     this.#options = options;
-    this.#primaries = new Primaries(options.urls, async (url, path) => {
-      const call: Call = { method: 'GET', path };
-      return (await this.#fetch(url, call, AbortSignal.timeout(patienceMs))).body;
+    const { urls, discover, fetch } = options;
+    this.#primaries = new Primaries(urls, discover, async (url) => {
+      const signal = AbortSignal.timeout(patienceMs);
+      const response = await fetch(`${url}/`, { headers: { accept: 'application/json' }, redirect: 'manual', signal });
+      return (JSON.parse(await textOf(response)) as { readonly fingerprint?: unknown }).fingerprint;
     });
+  }
+
+  /** Where a call about the space goes first. */
+  urlOf(space: string): string {
+    return this.#primaries.urlOf(space) ?? this.#options.urls[this.#latest]!;
   }
 
   /**
@@ -77,20 +93,34 @@ export class Requests {
     const ended = signal === undefined ? late : AbortSignal.any([late, signal]);
     let last: EngramError | undefined;
     try {
-      return await this.#turns.run(ended, async () => {
-        const first = (call.space === undefined ? undefined : this.#primaries.at(call.space)) ?? this.#latest;
-        for (let tries = 0; ; tries++) {
-          const outcome = await this.#attempt(call, first, tries, ended);
-          if (!(outcome instanceof EngramError)) return outcome;
-          last = outcome;
-          await pause(waitOf(outcome, tries), ended);
-        }
-      });
+      return await this.persist(call, ended, (error) => (last = error));
     } catch (error) {
       signal?.throwIfAborted();
       if (error instanceof EngramError || !late.aborted) throw error;
       throw tooLate(timeoutMs, last);
     }
+  }
+
+  /** Repeats a call until it succeeds, fails for good, or `ended` aborts. Reports each failure that it may get over. */
+  persist(call: Call, ended: AbortSignal, onFailure: (error: EngramError) => void): Promise<Answer> {
+    const { urls } = this.#options;
+    return (call.isStore ? this.#storeTurns : this.#turns).run(ended, async () => {
+      const primary = this.#primaries.urlOf(call.space);
+      let first = this.#latest;
+      if (primary !== undefined) {
+        const outcome = await this.#attemptPrimary(primary, call, ended);
+        if (!(outcome instanceof EngramError)) return outcome;
+        onFailure(outcome);
+        if (outcome.details['retryAfterMs'] !== undefined) await pause(waitOf(outcome, 0), ended);
+        first = this.#latest + Number(urls[this.#latest] === primary);
+      }
+      for (let tries = 0; ; tries++) {
+        const outcome = await this.#attempt(call, first, tries, ended);
+        if (!(outcome instanceof EngramError)) return outcome;
+        onFailure(outcome);
+        await pause(waitOf(outcome, tries), ended);
+      }
+    });
   }
 
   /**
@@ -114,6 +144,20 @@ export class Requests {
     return key === undefined ? {} : { authorization: `Bearer ${key}` };
   }
 
+  /** Returns an error that may be the fault of the address, after which a given URL is tried. Throws all others. */
+  async #attemptPrimary(url: string, call: Call, ended: AbortSignal): Promise<Answer | EngramError> {
+    // Half of the time is left for the given URLs.
+    const ms = Math.min(patienceMs, Math.ceil((call.timeoutMs ?? this.#options.timeoutMs) / 2));
+    try {
+      return await this.#fetch(url, call, AbortSignal.any([ended, AbortSignal.timeout(ms)]));
+    } catch (error) {
+      if (!(error instanceof EngramError) || !(isTransient(error) || ofWrongNode.test(error.code))) throw error;
+      this.#primaries.failed(url);
+      ended.throwIfAborted();
+      return error;
+    }
+  }
+
   /** Returns an error after which another attempt can succeed, and throws all others. */
   async #attempt(call: Call, first: number, tries: number, ended: AbortSignal): Promise<Answer | EngramError> {
     const { urls } = this.#options;
@@ -127,8 +171,7 @@ export class Requests {
       return answer;
     } catch (error) {
       ended.throwIfAborted();
-      if (!(error instanceof EngramError) || !(error.retryable || error.code === 'deadline_exceeded')) throw error;
-      if (call.space !== undefined) this.#primaries.failed(call.space);
+      if (!(error instanceof EngramError) || !isTransient(error)) throw error;
       return error;
     }
   }
@@ -136,7 +179,7 @@ export class Requests {
   async #fetch(url: string, call: Call, signal: AbortSignal): Promise<Answer> {
     const { fetch, consistency } = this.#options;
     const { method, path, body } = call;
-    const session = this.#session.header;
+    const session = this.#session.header(call.isStore);
     const init: RequestInit = {
       method,
       // Nodes never redirect, and whoever does would get the memory.
@@ -149,7 +192,7 @@ export class Requests {
         ...(session !== '' && { [sessionHeader]: session }),
       },
       signal,
-      ...(body !== undefined && { body: jsonOf(body) }),
+      ...(body !== undefined && { body: typeof body === 'function' ? (body as () => string)() : jsonOf(body) }),
     };
     let response: Response;
     let text: string;
@@ -164,11 +207,17 @@ export class Requests {
     // Browsers hide the status of a redirection.
     if (status >= 300 || status === 0) throw errorOf(status, text, url);
     this.#session.record(headers.get(sessionHeader), session);
+    this.#primaries.learn(url, headers.get(primaryHeader));
     return { headers, body: text === '' ? undefined : parsed(text, url) };
   }
 }
 
-function jsonOf(body: unknown): string {
+/** Whether another attempt can succeed. */
+export function isTransient({ retryable, code }: EngramError): boolean {
+  return retryable || code === 'deadline_exceeded';
+}
+
+export function jsonOf(body: unknown): string {
   try {
     return JSON.stringify(body);
   } catch {
@@ -188,7 +237,7 @@ function jsonOf(body: unknown): string {
 }
 
 /** Half of the time is random, so that clients do not return together. */
-function waitOf({ details }: EngramError, tries: number): number {
+export function waitOf({ details }: EngramError, tries: number): number {
   const { retryAfterMs } = details;
   const ms = Math.min(backoffMs * 2 ** tries, backoffMaxMs);
   return Math.max(Math.min(Number(retryAfterMs) || 0, retryAfterMsMax), (ms * (1 + Math.random())) / 2);
@@ -249,7 +298,7 @@ function noAnswer(url: string, cause: unknown): EngramError {
   });
 }
 
-function tooLate(timeoutMs: number, last: EngramError | undefined): EngramError {
+export function tooLate(timeoutMs: number, last: EngramError | undefined): EngramError {
   return new EngramError(
     'deadline_exceeded',
     `no node answered within ${timeoutMs} ms${last === undefined ? '' : `. The last attempt: ${last.message}`}`,

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { EngramClient, EngramError, type EngramClientOptions, type Progress } from '@engram/client';
 import type { MemoryNode } from '@engram/engine';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { RoutedNodes } from '../../test/routed-nodes.js';
 
 let nodes: RoutedNodes | undefined;
@@ -142,9 +142,7 @@ test('with several URLs, writes go to the primary of their space, also when it c
   };
   await expect.poll(next, { timeout: 20_000 }).toBe(`${urlOf('n2')}/api/v1/memory`);
   nodes!.place('travel', 'n3');
-  vi.setSystemTime(Date.now() + 61_000);
   await expect.poll(next, { timeout: 20_000 }).toBe(`${urlOf('n3')}/api/v1/memory`);
-  vi.useRealTimers();
 });
 
 test('a space whose primary has no URL is reached through the others', async () => {
@@ -163,7 +161,7 @@ test('a node that is gone is left out, until another one has its spaces', async 
   expect(await waiting).toMatchObject({ content: 'after' });
 });
 
-test('of many calls at once, few are under way at a time, and all succeed', async () => {
+test('of many reads at once, few are under way at a time, and all succeed', async () => {
   let underWay = 0;
   let most = 0;
   const { memory } = await start(['n1'], {
@@ -172,9 +170,10 @@ test('of many calls at once, few are under way at a time, and all succeed', asyn
       return fetch(url, init).finally(() => underWay--);
     },
   });
-  await Promise.all(Array.from({ length: 100 }, (_, at) => memory.remember(`Number ${at}`)));
+  const stored = await memory.remember('one');
+  const found = await Promise.all(Array.from({ length: 100 }, () => memory.get(stored.id)));
   expect(most).toBe(8);
-  expect((await memory.list({ limit: 1_000 })).memories).toHaveLength(100);
+  expect(found).toEqual(Array(100).fill(stored));
 });
 
 test('where nothing listens, the error says so after the time that the call has', async () => {

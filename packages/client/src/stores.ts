@@ -1,0 +1,211 @@
+import type { EngramError } from './engram-error.js';
+import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
+import { isTransient, jsonOf, tooLate, waitOf, type Requests } from './requests.js';
+import { errorIn, storedOf, type WireError, type WireStored } from './wire.js';
+
+const batchMax = 64;
+/** At most 768 KB of UTF-8, below the 1 MB that proxies accept by default. A longer memory goes alone. */
+const charactersMax = 256_000;
+/** While fewer calls are in flight to a node, a further one is sent at once. */
+const fewCalls = 4;
+/** A request that takes longer holds up no other calls. */
+const slowMsMax = 1_000;
+/** As the server has it. The result of a batch item does not repeat it. */
+const defaultConfidence = 0.7;
+
+/** One call of `remember`. */
+interface Store {
+  readonly space: string;
+  /** Has an id, so the memory is stored once, however often and in whichever batches it is sent. */
+  readonly json: string;
+  readonly isIdGiven: boolean;
+  readonly query: string;
+  readonly slowMs: number;
+  /** Whether it shares requests only with calls of its space, which may be the one that fails. */
+  isApart: boolean;
+  tries: number;
+  lastError?: EngramError;
+  /** The lane in which it waits. */
+  waiting?: Set<Store>;
+  /** Tells the request that carries it that the call has ended. */
+  onEnd?: (() => void) | undefined;
+  isEnded: boolean;
+  end(memory: StoredMemory | undefined, error?: unknown): void;
+}
+
+/** Calls that may share a request. */
+interface Lane {
+  readonly waiting: Set<Store>;
+  inFlight: number;
+}
+
+interface WireResult extends Pick<WireStored, 'stored_at' | 'searchable_characters'> {
+  readonly outcome: string;
+  readonly error?: WireError;
+}
+
+/**
+ * Sends concurrent calls of `remember` in batches, by primary. A call waits only for requests that are in flight, never for further
+ * calls. Each keeps its own result, deadline and signal.
+ */
+export class Stores {
+  readonly #requests: Requests;
+  readonly #lanes = new Map<string, Lane>();
+
+  constructor(requests: Requests) {
+    this.#requests = requests;
+  }
+
+  /** @param fields The memory as the server takes it, with an id. */
+  store(
+    space: string,
+    fields: object,
+    isIdGiven: boolean,
+    { ack, timeoutMs, signal }: AtLevel & WithinTime & { readonly timeoutMs: number },
+  ): Promise<StoredMemory> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const store: Store = {
+        space,
+        json: jsonOf(fields),
+        isIdGiven,
+        query: ack === undefined ? '' : `?ack=${encodeURIComponent(ack)}`,
+        slowMs: Math.min(slowMsMax, timeoutMs / 4),
+        isApart: false,
+        tries: 0,
+        isEnded: false,
+        end(memory, error) {
+          if (store.isEnded) return;
+          store.isEnded = true;
+          clearTimeout(timer);
+          own?.removeEventListener('abort', abort);
+          store.waiting?.delete(store);
+          store.onEnd?.();
+          if (memory === undefined) reject(error as Error);
+          else resolve(memory);
+        },
+      };
+      // Node.js warns when many calls listen to the same signal.
+      const own = signal && AbortSignal.any([signal]);
+      const abort = (): void => store.end(undefined, signal!.reason);
+      own?.addEventListener('abort', abort);
+      const timer = setTimeout(() => store.end(undefined, tooLate(timeoutMs, store.lastError)), timeoutMs);
+      this.#enqueue(store);
+    });
+  }
+
+  #enqueue(store: Store): void {
+    if (store.isEnded) return;
+    const { space, isApart, query, slowMs } = store;
+    const key = `${isApart ? space : this.#requests.urlOf(space)} ${query} ${slowMs}`;
+    const lane = this.#lanes.get(key) ?? { waiting: new Set(), inFlight: 0 };
+    this.#lanes.set(key, lane);
+    store.waiting = lane.waiting.add(store);
+    // Calls of the same turn of the event loop go together.
+    if (lane.waiting.size === 1 || lane.waiting.size === batchMax) queueMicrotask(() => this.#flush(key));
+  }
+
+  #flush(key: string): void {
+    const lane = this.#lanes.get(key);
+    if (lane === undefined) return;
+    const { waiting } = lane;
+    while (waiting.size > 0 && lane.inFlight < (waiting.size < batchMax ? fewCalls : 2 * batchMax)) {
+      const batch: Store[] = [];
+      let characters = 0;
+      for (const store of waiting) {
+        characters += store.json.length;
+        if (batch.length > 0 && (batch.length === batchMax || characters > charactersMax)) break;
+        waiting.delete(store);
+        batch.push(store);
+      }
+      // A batch that is full by its length counts like one that is full by its count.
+      const load = characters > charactersMax ? batchMax : batch.length;
+      lane.inFlight += load;
+      void this.#send(batch).then(() => {
+        lane.inFlight -= load;
+        this.#flush(key);
+      });
+    }
+    if (lane.inFlight === 0) this.#lanes.delete(key);
+  }
+
+  /** Resolves when the request has ended, or has become slow. */
+  #send(batch: readonly Store[]): Promise<void> {
+    const [first] = batch as [Store];
+    const isSingle = batch.length === 1;
+    const cancel = new AbortController();
+    let left = batch.length;
+    let sent = batch;
+    for (const store of batch) store.onEnd = () => void (--left === 0 && cancel.abort());
+    const request = this.#requests.persist(
+      {
+        method: 'POST',
+        path: `/api/v1/memory${isSingle ? '' : '/batch'}${first.query}`,
+        space: first.space,
+        isStore: true,
+        timeoutMs: first.slowMs * 4,
+        body() {
+          // A call that has ended is not sent again.
+          sent = batch.filter(({ isEnded }) => !isEnded);
+          return isSingle ? first.json : `[${sent.map(({ json }) => json).join()}]`;
+        },
+      },
+      cancel.signal,
+      (error) => batch.forEach((store) => (store.lastError = error)),
+    );
+    return new Promise((release) => {
+      const slow = setTimeout(() => {
+        release();
+        // One space without a primary delays the response for all, so each space gets a request of its own.
+        if (batch.some(({ space }) => space !== first.space)) cancel.abort();
+      }, first.slowMs);
+      const finish = (each: (store: Store, at: number) => void): void => {
+        clearTimeout(slow);
+        for (const store of batch) store.onEnd = undefined;
+        sent.forEach(each);
+        release();
+      };
+      request
+        .then(({ body }) =>
+          finish((store, at) =>
+            isSingle ? store.end(storedOf(body as WireStored)) : this.#settle(store, (body as WireResult[])?.[at]),
+          ),
+        )
+        .catch((error: unknown) =>
+          finish((store) => {
+            if (isSingle) store.end(undefined, error);
+            else if (cancel.signal.aborted) this.#sendApart(store);
+            // The server or a proxy may refuse the batch and accept its parts.
+            else this.#sendAlone(store);
+          }),
+        );
+    });
+  }
+
+  #settle(store: Store, result: WireResult | undefined): void {
+    const error = result?.error && errorIn(result.error);
+    if (store.isEnded) return;
+    if (error !== undefined && isTransient(error)) {
+      store.lastError = error;
+      const pause = setTimeout(() => this.#sendApart(store), waitOf(error, store.tries++));
+      store.onEnd = () => clearTimeout(pause);
+    } else if (error !== undefined && !/^(invalid_argument|payload_too_large)$/.test(error.code))
+      store.end(undefined, error);
+    else if (result?.outcome === 'stored' || (result?.outcome === 'already_stored' && !store.isIdGiven)) {
+      const draft = JSON.parse(store.json) as Partial<WireStored>;
+      const defaults = { tags: [], confidence: defaultConfidence, when: result.stored_at };
+      store.end(storedOf({ ...defaults, ...draft, ...result } as WireStored));
+    }
+    // Only a request of its own returns the memory that another call has stored, or an error that does not speak of the batch.
+    else this.#sendAlone(store);
+  }
+
+  #sendAlone(store: Store): void {
+    if (!store.isEnded) void this.#send([store]);
+  }
+
+  #sendApart(store: Store): void {
+    store.isApart = true;
+    this.#enqueue(store);
+  }
+}
