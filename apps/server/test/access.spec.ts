@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { EngramClient } from '@engram/client';
 import type { Caller, MemoryOperations } from '@engram/engine/node';
 import { ManualClock, type EngramError } from '@engram/kernel';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
@@ -82,6 +83,20 @@ const create = async (server: RunningServer, role: Role, spaces?: readonly strin
   expect(created.status, created.text).toBe(201);
   return created.body;
 };
+
+test('of concurrent calls of a client, only the one outside the spaces of its key is refused', async () => {
+  const server = await start('batches');
+  const { key } = await create(server, 'writer', ['team']);
+  const memory = new EngramClient({ url: `http://${server.httpAddress}`, key });
+  const store = (space: string): Promise<string> =>
+    memory.remember('a note', { space }).then(
+      () => 'stored',
+      ({ code, message, hint }: EngramError) => `${code}: ${message} ${hint}`,
+    );
+  const alone = await store('other');
+  expect(alone).toMatch(/^forbidden: /);
+  expect(await Promise.all(['team', 'other', 'team'].map(store))).toEqual(['stored', alone, 'stored']);
+});
 
 test('an agent uses only the spaces of its key', async () => {
   const server = await start('agents');

@@ -1,6 +1,9 @@
+import { parseClusterId, parseNodeId } from '@engram/kernel';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { mapOf } from '../../test/fake-placement.js';
 import { RoutedNodes } from '../../test/routed-nodes.js';
-import { primaryHeader } from './primary-header.js';
+import { PrimaryHeader, primaryHeader } from './primary-header.js';
+import { unplaced } from './server.js';
 
 let nodes: RoutedNodes;
 beforeAll(async () => {
@@ -45,4 +48,12 @@ test('the response to a batch names each primary and each space once, in at most
   const { length } = (await named('n2', 'POST', '/api/v1/memory/batch', batch(many)))!;
   expect(length).toBeGreaterThan(900);
   expect(length).toBeLessThanOrEqual(1_024);
+});
+
+test('nodes of the same name in different clusters have different fingerprints', () => {
+  const node = parseNodeId('n1');
+  const fingerprintIn = (cluster: string): string | undefined =>
+    new PrimaryHeader(node, { ...unplaced, map: () => mapOf(parseClusterId(cluster), [node]) }, () => undefined)
+      .fingerprint;
+  expect(fingerprintIn('blue')).not.toBe(fingerprintIn('green'));
 });
