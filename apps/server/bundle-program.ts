@@ -46,6 +46,22 @@ export async function bundleProgram(): Promise<void> {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   writeFileSync(outfile, code.replace(/[\u0080-\uffff]/g, escaped));
   writeFileSync('dist/third-party-licenses.txt', licensesOf(metafile));
+  await bundleRecallWorker();
+}
+
+/** `@engram/memory` looks for this file beside the module that it is in. */
+async function bundleRecallWorker(): Promise<void> {
+  await build({
+    entryPoints: ['../../packages/memory/src/recall-worker.ts'],
+    outfile: 'dist/recall-worker.js',
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+    conditions: ['@engram/source'],
+    minifyWhitespace: true,
+    lineLimit: 200,
+  });
 }
 
 const page: Plugin = {

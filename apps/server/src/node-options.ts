@@ -10,6 +10,7 @@ import { EtcdEngine, startedAt, type Host, type PeerTls } from '@engram/cluster/
 import type { OpenNodeOptions } from '@engram/engine/internal/open-node';
 import { SpacePartitions, type RoutingMetrics } from '@engram/engine/node';
 import { EngramError, formatAddress, type Log } from '@engram/kernel';
+import { workerThreads } from '@engram/memory';
 import { removedMax, rosterMax } from '@engram/placement';
 import type { SwimOptions } from '@engram/swim';
 import { discoverySources } from './peer-discovery.js';
@@ -67,6 +68,7 @@ function engineOptions(config: Config, { metrics, log, tls, tracing }: NodeParts
       maxSpaces: memory.max_spaces,
       flushEveryMs: memory.flush_every_ms,
       flushAtOperations: memory.flush_at_operations,
+      recallThreads: workerThreads(query.threads, (err) => log.warn({ err }, 'a recall thread has failed')),
       onStatusChange: (status) => log.warn({ status }, 'the store changed its state'),
     },
     log,

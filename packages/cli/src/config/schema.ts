@@ -289,6 +289,11 @@ const query = z.object({
     maxMs: 600_000,
     description: 'Default recall deadline.',
   }),
+  threads: optionalWholeNumber({
+    min: 0,
+    max: 64,
+    description: 'Maximum recall threads. Unset: cores − 1, at most 8.',
+  }),
 });
 
 const consolidation = z.object({

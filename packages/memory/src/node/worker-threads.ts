@@ -19,11 +19,15 @@ const resourceLimits = { maxYoungGenerationSizeMb: 6, maxOldGenerationSizeMb: 12
  * Worker threads for the option `recallThreads` of a store. None is started before a large space is recalled, and idle ones end.
  *
  * @param count @default one less than the cores, and at most 8
+ * @param onFailure Hears that a thread has died, hung or not started. No recall is lost by that.
  * @throws EngramError `invalid_options`
  */
-export function workerThreads(count = Math.min(countByDefaultMax, availableParallelism() - 1)): RecallThreads {
+export function workerThreads(
+  count = Math.min(countByDefaultMax, availableParallelism() - 1),
+  onFailure?: (error: unknown) => void,
+): RecallThreads {
   if (!Number.isInteger(count) || count < 0) throw new OptionsError('count', 'must be a whole number of at least 0');
-  return { count, memoriesMin, keepsLoneRecalls: true, start };
+  return { count, memoriesMin, keepsLoneRecalls: true, start, onFailure };
 }
 
 function start(events: RecallThreadEvents): RecallThread {
