@@ -70,6 +70,15 @@ test('frames of one event loop turn leave in two writes, and arrive one by one h
   }
 });
 
+test('a frame that announces another waits for it, and both leave at once', async () => {
+  const { stream } = await connected();
+  await new Promise((resolve) => setImmediate(resolve));
+  stream.send(Buffer.from('first'), true);
+  expect(stream.stats().framesSent).toBe(0);
+  stream.send(Buffer.from('second'));
+  expect(stream.stats().framesSent).toBe(2);
+});
+
 test('64 MiB for a peer that does not read fill the queue up to its limit, then the stream fails with the reason', async () => {
   const { stream, events, accepted } = await connected({ calling: { outboxBytesMax: 4 * mebibyte } });
   accepted.stream.pause();

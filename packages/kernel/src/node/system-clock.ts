@@ -12,6 +12,7 @@ const originMs = performance.timeOrigin % beatMs;
 
 const now = (): Instant => instant(Math.floor((originMs + performance.now()) * 1_000));
 const soon = (run: () => void): void => void setImmediate(run);
+const idleMs = (): number => performance.nodeTiming.idleTime;
 
 /**
  * The machine's monotonic clock. Its origin is less than a beat before the start of the process; setting the time of day does
@@ -48,7 +49,7 @@ function clockOf(keepsAlive: boolean): Clock {
       beat.cancel();
     };
   };
-  return { now, soon, schedule };
+  return { now, soon, schedule, idleMs };
 }
 
 /** A call that throws does not keep the others from running, as with timers of their own. */
