@@ -17,6 +17,7 @@ import {
 import { bitOf, cueWords, shortCueCharactersMax, type CueWord } from './cue-words.js';
 import { datesOf, matchDates } from './date-match.js';
 import { withAssociations } from './deprecated.js';
+import { vectorMatchesOf } from './estimated-matches.js';
 import { Evidence } from './evidence.js';
 import { filterOf, rarestTermOf, type Filter } from './filters.js';
 import type { Bar, LateMatches } from './late-matches.js';
@@ -26,7 +27,6 @@ import { ordinalIn } from './postings.js';
 import { noPrior } from './prior.js';
 import { TopK, type RanksBefore } from './ranking.js';
 import { recencyOf } from './recency.js';
-import { matchVector, VectorMatches } from './vector-match.js';
 import { weightsOf, type Weights } from './weights.js';
 
 /**
@@ -91,7 +91,7 @@ export function recall(
     const late =
       embedding === undefined
         ? common
-        : new VectorMatches(matchVector(table, embedding, admits), weights, dates, evidence);
+        : vectorMatchesOf({ table, embedding, admits, options, weights, dates, evidence });
     const read = (ordinal: number): number => late.read(ordinal);
     if (readsAll) for (let ordinal = 0; ordinal < table.ordinalsEnd; ordinal++) read(ordinal);
     matchDates(table, tuning, dates, evidence, read);

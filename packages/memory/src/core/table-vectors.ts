@@ -23,7 +23,7 @@ export function hasVector(table: MemoryTable, id: MemoryId): boolean {
 export function addVector(table: MemoryTable, id: MemoryId, vector: Float32Array): boolean {
   const ordinal = table.ordinalOf(id);
   if (ordinal === undefined || table.vectors.has(ordinal)) return false;
-  table.vectors.add(ordinal, vector);
+  table.vectors.add(ordinal, vector, true);
   return true;
 }
 

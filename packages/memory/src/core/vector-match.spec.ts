@@ -28,3 +28,11 @@ test('the vector of a cue changes nothing in a space without vectors', () => {
   const text = 'ferry Bergen';
   expect(index.recall({ text, embedding: east }, { limit: 2 })).toEqual(index.recall({ text }, { limit: 2 }));
 });
+
+test('full matches are in the order of their cosines', () => {
+  const near = [0.3, 0.1, 0.2].map((off) => ['', Float32Array.of(1, off)] as const);
+  const index = indexOf([...near, ...Array.from({ length: 400 }, () => ['', north] as const)]);
+  const { hits } = index.recall({ embedding: east }, { limit: 3 });
+  expect(hits.map(({ id }) => id)).toEqual(['m1', 'm2', 'm0']);
+  expect(hits[0]!.score).toBeCloseTo(hits[2]!.score, 6);
+});

@@ -70,7 +70,7 @@ export class VectorPage {
 }
 
 /** Four running sums in a fixed order: fast, and the same bits wherever the vector is stored. */
-function dot(page: Float32Array, at: number, cue: Float32Array): number {
+export function dot(page: Float32Array, at: number, cue: Float32Array): number {
   const dimension = cue.length;
   const whole = dimension - (dimension % 4);
   let s0 = 0;

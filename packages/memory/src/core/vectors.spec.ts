@@ -1,5 +1,8 @@
+import { parseMemoryId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
 import { normalised, Vectors } from './vectors.js';
+
+const emptyVectors = (): Vectors => new Vectors((ordinal) => parseMemoryId(`m${ordinal}`));
 
 /** The cosine of each memory that passes the filter, by its ordinal. */
 const cosinesIn = (vectors: Vectors, cue: Float32Array, admits = (_: number) => true): ReadonlyMap<number, number> => {
@@ -8,7 +11,7 @@ const cosinesIn = (vectors: Vectors, cue: Float32Array, admits = (_: number) => 
 };
 
 const cosineOf = (a: readonly number[], b: readonly number[]): number => {
-  const vectors = new Vectors();
+  const vectors = emptyVectors();
   vectors.add(0, Float32Array.from(a));
   return cosinesIn(vectors, Float32Array.from(b)).get(0)!;
 };
@@ -35,7 +38,7 @@ describe('cosine', () => {
 
 describe('the dimension of a space', () => {
   test('is fixed by its first vector', () => {
-    const vectors = new Vectors();
+    const vectors = emptyVectors();
     expect(vectors.dimension).toBeUndefined();
     vectors.add(7, Float32Array.of(1, 0));
     expect(vectors.dimension).toBe(2);
@@ -46,7 +49,7 @@ describe('the dimension of a space', () => {
   });
 
   test('is undefined again after the last vector is removed', () => {
-    const vectors = new Vectors();
+    const vectors = emptyVectors();
     vectors.add(0, Float32Array.of(1, 0));
     vectors.remove(0);
     vectors.add(0, Float32Array.of(1, 0, 0));
@@ -56,7 +59,7 @@ describe('the dimension of a space', () => {
 
 describe('slots', () => {
   test('of removed vectors are reused, and no memory reads the vector of another', () => {
-    const vectors = new Vectors();
+    const vectors = emptyVectors();
     const axis = (i: number): Float32Array => Float32Array.from({ length: 3 }, (_, j) => (i % 3 === j ? 1 : 0));
     for (let i = 0; i < 9; i++) vectors.add(i, axis(i));
     vectors.remove(4);
@@ -82,8 +85,9 @@ describe('slots', () => {
 });
 
 test('the size grows with the number of vectors, and growing keeps them', () => {
-  const vectors = new Vectors();
+  const vectors = emptyVectors();
   const count = 9_000;
+  vectors.exactMax = count;
   const vectorOf = (i: number): Float32Array => Float32Array.from({ length: 128 }, (_, j) => (j === i % 128 ? 1 : 0));
   for (let i = 0; i < count; i++) {
     vectors.add(i, vectorOf(i));

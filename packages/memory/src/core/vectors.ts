@@ -1,33 +1,40 @@
-import { EngramError } from '@engram/kernel';
-import { admitsAll, type Filter } from './filters.js';
+import { EngramError, type MemoryId } from '@engram/kernel';
+import { columnEnd } from './code-page.js';
+import type { Filter } from './filters.js';
+import { FloatVectors, type Cosines } from './float-vectors.js';
 import { grown } from './growable.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
-import { VectorPage } from './vector-page.js';
+import { VectorCodes } from './vector-codes.js';
+import { dot } from './vector-page.js';
 
-/** Components of the first page when it is full: 1 MiB, or one vector if that is larger. */
-const firstPageComponents = 2 ** 18;
-/** No page is more than 2^4 times as large as the first: a data rlimit counts a page as a whole, used or not. */
-const doublingsMax = 4;
-const noSlot = -1;
-const noOrdinal = -1;
+/** The embedding with which a memory was added to the index. Undefined if its record is damaged. */
+export type StoredVectors = (id: MemoryId) => Float32Array | undefined;
+
+/** A recall compares its cue exactly with every vector of a space that has at most so many. */
+export const exactVectorsMax = 4_096;
+/** Or if they have fewer dimensions. Their nearest neighbours are closer together than codes can tell apart. */
+const codedDimensionsMin = 32;
 
 /**
- * The vectors of one space, all of one dimension. Each is scaled to length 1 when it is added, so the cosine is a dot
- * product. The first page grows to 1 MiB by doubling from a single vector. Each further page is as large as all before
- * it, up to 16 MiB, and growing never copies more than half a MiB. The system provides memory for the part of a page
- * that is in use. Freed slots are reused.
+ * The vectors of one space, all of one dimension. A small space has them as floats. A large one has codes, and floats only
+ * of the vectors that no store has. Around the limit a space has both, so that it does not convert them back and forth.
+ * What it has never affects a result.
  */
 export class Vectors implements ImagePart {
+  /** Where the vectors are that came with their memories. Without it, all floats stay in RAM. */
+  stored: StoredVectors | undefined;
+  /** A test can lower it while the space is empty. */
+  exactMax = exactVectorsMax;
+  readonly #idOf: (ordinal: number) => MemoryId;
   #dimension: number | undefined;
-  #firstPageSlots = 0;
-  #pages: VectorPage[] = [];
-  /** Per ordinal: its slot plus one, so that 0 means none. */
-  #slotPlusOne = new Uint32Array(0);
-  /** Per slot: its ordinal plus one, so that 0 means none. */
-  #ordinalPlusOne = new Uint32Array(0);
-  readonly #freeSlots: number[] = [];
-  #slots = 0;
-  #size = 0;
+  #floats = new FloatVectors();
+  #codes: VectorCodes | undefined;
+  /** Per ordinal: 1 for a vector that its memory was stored without. */
+  #isLate = new Uint8Array(0);
+
+  constructor(idOf: (ordinal: number) => MemoryId) {
+    this.#idOf = idOf;
+  }
 
   /** Set by the first vector; undefined again after the last one is removed. */
   get dimension(): number | undefined {
@@ -35,7 +42,20 @@ export class Vectors implements ImagePart {
   }
 
   get size(): number {
-    return this.#size;
+    return (this.#codes ?? this.#floats).size;
+  }
+
+  get bytes(): number {
+    return this.#floats.bytes + (this.#codes?.bytes ?? 0) + this.#isLate.byteLength;
+  }
+
+  get #needsStore(): boolean {
+    return this.#floats.size < this.size;
+  }
+
+  /** The codes, if the space is too large for `cosines`. */
+  get codes(): VectorCodes | undefined {
+    return this.size > this.exactMax ? this.#codes : undefined;
   }
 
   /** Throws EngramError `embedding_dimension_mismatch` if the vector has another dimension than the stored ones. */
@@ -51,38 +71,37 @@ export class Vectors implements ImagePart {
     );
   }
 
-  add(ordinal: number, embedding: Float32Array): void {
+  add(ordinal: number, embedding: Float32Array, isLate = false): void {
     this.checkDimension(embedding);
-    if (this.#dimension === undefined) this.#begin(embedding.length);
-    const slot = this.#freeSlots.pop() ?? this.#slots++;
-    const number = this.#pageNumber(slot);
-    const place = slot - this.#firstSlot(number);
-    const page = this.#pageWith(number, place, embedding.length);
-    writeNormalised(embedding, page.components, place * embedding.length);
-    this.#slotPlusOne = grown(this.#slotPlusOne, ordinal + 1);
-    this.#slotPlusOne[ordinal] = slot + 1;
-    this.#ordinalPlusOne = grown(this.#ordinalPlusOne, slot + 1);
-    this.#ordinalPlusOne[slot] = ordinal + 1;
-    this.#size++;
+    this.#dimension = embedding.length;
+    const vector = normalisedBriefly(embedding);
+    const needsStore = this.#needsStore;
+    if (isLate) (this.#isLate = grown(this.#isLate, ordinal + 1))[ordinal] = 1;
+    if (isLate || !needsStore) this.#floats.add(ordinal, vector);
+    this.#codes?.add(ordinal, vector, lotOf(this.#idOf(ordinal)));
+    if (this.size <= this.exactMax || embedding.length < codedDimensionsMin) return;
+    this.#codes ??= this.#encodeAll(embedding.length);
+    if (!isLate && !needsStore && this.stored && this.size > 1.25 * this.exactMax) this.#dropStoredFloats();
   }
 
   has(ordinal: number): boolean {
-    return (this.#slotPlusOne[ordinal] ?? 0) !== 0;
+    return this.#codes ? this.#codes.slotOf(ordinal) >= 0 : this.#floats.has(ordinal);
   }
 
   /** Does nothing for a memory without a vector. */
   remove(ordinal: number): void {
-    const slot = (this.#slotPlusOne[ordinal] ?? 0) - 1;
-    if (slot === noSlot) return;
-    this.#slotPlusOne[ordinal] = 0;
-    this.#ordinalPlusOne[slot] = 0;
-    this.#size--;
-    // An image is written to the disk, where nothing may remain of a memory that was purged.
-    const number = this.#pageNumber(slot);
-    const from = (slot - this.#firstSlot(number)) * this.#dimension!;
-    this.#pages[number]!.components.fill(0, from, from + this.#dimension!);
-    if (this.#size === 0) this.#reset();
-    else this.#freeSlots.push(slot);
+    if (!this.has(ordinal)) return;
+    this.#floats.remove(ordinal);
+    this.#codes?.remove(ordinal);
+    if (ordinal < this.#isLate.length) this.#isLate[ordinal] = 0;
+    if (this.size <= this.exactMax / 2 && !this.#needsStore) this.#codes = undefined;
+    if (this.size === 0) this.#dimension = undefined;
+  }
+
+  /** The exact cosine with a normalised cue. Undefined if the vector cannot be read. */
+  cosine(ordinal: number, cue: Float32Array): number | undefined {
+    const vector = this.#floats.of(ordinal) ?? this.#read(ordinal);
+    return vector && dot(vector, 0, cue);
   }
 
   /**
@@ -90,118 +109,80 @@ export class Vectors implements ImagePart {
    * memories are in no particular order. The next call overwrites the result.
    */
   cosines(cue: Float32Array, admits: Filter): Cosines {
-    const filters = admits !== admitsAll;
-    const ordinalPlusOne = this.#ordinalPlusOne;
-    const ordinals = (result.ordinals = grown(result.ordinals, this.#size));
-    const cosines = (result.cosines = grown(result.cosines, this.#size));
-    let count = 0;
-    for (const [number, page] of this.#pages.entries()) {
-      const first = this.#firstSlot(number);
-      const end = Math.min(page.places, this.#slots - first);
-      for (let place = 0; place < end; ) {
-        let found = 0;
-        for (const stop = Math.min(end, place + places.length); place < stop; place++) {
-          const ordinal = ordinalPlusOne[first + place]! - 1;
-          if (ordinal === noOrdinal || (filters && !admits(ordinal))) continue;
-          places[found] = place;
-          ordinals[count + found++] = ordinal;
-        }
-        page.dots(places.subarray(0, found), cue, cosines.subarray(count));
-        count += found;
-      }
-    }
-    result.count = count;
-    return result;
-  }
-
-  get bytes(): number {
-    const columns = this.#slotPlusOne.byteLength + this.#ordinalPlusOne.byteLength;
-    return this.#pages.reduce((sum, page) => sum + page.components.byteLength, columns);
+    if (this.#needsStore) this.#readStoredFloats(this.#codes!);
+    return this.#floats.cosines(cue, admits);
   }
 
   writeTo(image: ImageWriter): void {
-    image.addNumbers(this.#dimension ?? 0, this.#slots, this.#size, this.#pages.length);
-    image.addArrays(this.#slotPlusOne, this.#ordinalPlusOne, ...this.#pages.map(({ components }) => components));
+    image.addNumbers(this.#dimension ?? 0, this.#codes ? 1 : 0);
+    image.addArrays(this.#isLate);
+    this.#floats.writeTo(image);
+    this.#codes?.writeTo(image);
   }
 
   readFrom(image: ImageReader): void {
-    this.#reset();
     const dimension = image.number();
-    if (dimension !== 0) this.#begin(dimension);
-    [this.#slots, this.#size] = [image.number(), image.number()];
-    this.#slotPlusOne = image.array(this.#slotPlusOne);
-    this.#ordinalPlusOne = image.array(this.#ordinalPlusOne);
-    this.#pages = Array.from({ length: image.number() }, () => {
-      const components = image.array(new Float32Array(0));
-      const page = new VectorPage(components.length / dimension, dimension);
-      page.components.set(components);
-      return page;
-    });
-    for (let slot = 0; slot < this.#slots; slot++) if (this.#ordinalPlusOne[slot] === 0) this.#freeSlots.push(slot);
+    this.#dimension = dimension || undefined;
+    this.#codes = image.number() === 1 ? new VectorCodes(dimension) : undefined;
+    this.#isLate = image.array(this.#isLate);
+    this.#floats.readFrom(image);
+    this.#codes?.readFrom(image);
   }
 
-  #pageNumber(slot: number): number {
-    const firstPages = Math.floor(slot / this.#firstPageSlots);
-    return firstPages < 2 ** doublingsMax ? 32 - Math.clz32(firstPages) : doublingsMax + (firstPages >> doublingsMax);
+  #read(ordinal: number): Float32Array | undefined {
+    const embedding = this.stored?.(this.#idOf(ordinal));
+    return embedding && embedding.length === this.#dimension ? normalisedBriefly(embedding) : undefined;
   }
 
-  #firstSlot(page: number): number {
-    if (page > doublingsMax) return this.#firstPageSlots * 2 ** doublingsMax * (page - doublingsMax);
-    return page === 0 ? 0 : this.#firstPageSlots * 2 ** (page - 1);
+  #encodeAll(dimension: number): VectorCodes {
+    const codes = new VectorCodes(dimension);
+    for (const ordinal of this.#floats.ordinals())
+      codes.add(ordinal, this.#floats.of(ordinal)!, lotOf(this.#idOf(ordinal)));
+    return codes;
   }
 
-  /** Creates the page, or enlarges the first, if it does not have this place yet. */
-  #pageWith(number: number, place: number, dimension: number): VectorPage {
-    const page = this.#pages[number];
-    if (page !== undefined && place < page.places) return page;
-    const places =
-      number === 0
-        ? Math.min(this.#firstPageSlots, Math.max(1, 2 * (page?.places ?? 0)))
-        : this.#firstSlot(number + 1) - this.#firstSlot(number);
-    const bigger = new VectorPage(places, dimension);
-    if (page !== undefined) bigger.components.set(page.components);
-    return (this.#pages[number] = bigger);
+  #dropStoredFloats(): void {
+    const late = this.#floats.ordinals().filter((ordinal) => this.#isLate[ordinal] === 1);
+    this.#floats = floatsOf(late, (ordinal) => this.#floats.of(ordinal));
   }
 
-  #begin(dimension: number): void {
-    this.#dimension = dimension;
-    this.#firstPageSlots = Math.max(1, Math.floor(firstPageComponents / dimension));
-  }
-
-  #reset(): void {
-    this.#dimension = undefined;
-    this.#pages = [];
-    this.#freeSlots.length = 0;
-    this.#slots = 0;
+  /** For a space that has become small again. A recall must not change arrays of which an image may be being written. */
+  #readStoredFloats(codes: VectorCodes): void {
+    const ordinals = Array.from({ length: codes.size }, (_, slot) => codes.ordinalAt(slot));
+    if (ordinals.every((ordinal) => this.#floats.has(ordinal) || this.#read(ordinal) === undefined)) return;
+    this.#floats = floatsOf(ordinals, (ordinal) => this.#floats.of(ordinal) ?? this.#read(ordinal));
   }
 }
 
-/** The cosines of the first `count` memories in `ordinals`. */
-export interface Cosines {
-  readonly count: number;
-  readonly ordinals: Uint32Array;
-  readonly cosines: Float64Array;
+function floatsOf(ordinals: readonly number[], vectorOf: (ordinal: number) => Float32Array | undefined): FloatVectors {
+  const floats = new FloatVectors();
+  for (const ordinal of ordinals) {
+    const vector = vectorOf(ordinal);
+    if (vector) floats.add(ordinal, vector);
+  }
+  return floats;
 }
 
-/** All spaces share it: the system takes as long to provide new arrays as a tenth of the cosines. */
-const result = { count: 0, ordinals: new Uint32Array(0), cosines: new Float64Array(0) };
-const places = new Uint32Array(4_096);
+/** FNV-1a, mixed so that ids which count up get unrelated lots. */
+function lotOf(id: MemoryId): number {
+  let hash = 0x811c_9dc5;
+  for (let i = 0; i < id.length; i++) hash = Math.imul(hash ^ id.charCodeAt(i), 0x0100_0193);
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2_ae35);
+  return (hash >>> 16) % columnEnd;
+}
 
 export function normalised(embedding: Float32Array): Float32Array {
-  const result = new Float32Array(embedding.length);
-  writeNormalised(embedding, result, 0);
-  return result;
+  return normalisedBriefly(embedding).slice();
 }
 
-/**
- * Divides by the largest component first, so that the squares of very large or very small components do not overflow
- * or underflow.
- */
-function writeNormalised(embedding: Float32Array, target: Float32Array, at: number): void {
-  let largest = 0;
-  for (let i = 0; i < embedding.length; i++) largest = Math.max(largest, Math.abs(embedding[i]!));
-  let squares = 0;
-  for (let i = 0; i < embedding.length; i++) squares += (embedding[i]! / largest) ** 2;
-  const length = Math.sqrt(squares);
-  for (let i = 0; i < embedding.length; i++) target[at + i] = embedding[i]! / largest / length;
+let lastNormalised = new Float32Array(0);
+
+/** The next call overwrites the result. The square of any 32-bit float fits into 64 bits, so no component is lost. */
+function normalisedBriefly(embedding: Float32Array): Float32Array {
+  if (lastNormalised.length !== embedding.length) lastNormalised = new Float32Array(embedding.length);
+  const result = lastNormalised;
+  const scale = 1 / Math.sqrt(dot(embedding, 0, embedding));
+  for (let i = 0; i < embedding.length; i++) result[i] = embedding[i]! * scale;
+  return result;
 }

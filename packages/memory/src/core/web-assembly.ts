@@ -12,10 +12,12 @@ export interface WasmFunction {
 
 type WasmType = keyof typeof types;
 
+type Run = (...parameters: number[]) => void;
+
 /** A function, and the memory on which it works. */
 export interface WasmInstance {
   readonly memory: ArrayBuffer;
-  readonly run: (...parameters: number[]) => void;
+  readonly run: Run;
 }
 
 /**
@@ -24,16 +26,23 @@ export interface WasmInstance {
  * buffer, and from then on V8 takes 1.5 times as long for loops over any typed array of the process.
  */
 export function wasmModule(definition: WasmFunction): (bytes: number) => WasmInstance | undefined {
+  return wasmFunctions({ run: definition });
+}
+
+/** The same for several functions that work on one memory. */
+export function wasmFunctions<Name extends string>(
+  definitions: Readonly<Record<Name, WasmFunction>>,
+): (bytes: number) => ({ readonly memory: ArrayBuffer } & Readonly<Record<Name, Run>>) | undefined {
   let compiled: object | undefined;
   return (bytes) => {
     if (memories >= memoriesMax) return undefined;
     try {
-      compiled ??= new WebAssembly.Module(assemble(definition));
+      compiled ??= new WebAssembly.Module(assemble(definitions));
       const memory = new WebAssembly.Memory({ initial: Math.ceil(bytes / wasmPageBytes) });
       const { exports } = new WebAssembly.Instance(compiled, { engram: { memory } });
       memories++;
       released.register(memory, undefined);
-      return { memory: memory.buffer, run: exports['run'] as WasmInstance['run'] };
+      return { ...(exports as Record<Name, Run>), memory: memory.buffer };
     } catch {
       return undefined;
     }
@@ -99,12 +108,15 @@ const instructions: Record<string, readonly number[]> = {
   'v128.store': [0xfd, 0x0b, 0],
   'i8x16.shuffle': [0xfd, 0x0d],
   'i8x16.splat': [0xfd, 0x0f],
+  'i16x8.splat': [0xfd, 0x10],
   'f32x4.splat': [0xfd, 0x13],
   'i32x4.extract_lane': [0xfd, 0x1b],
   'f32x4.extract_lane': [0xfd, 0x1f],
   'f64x2.extract_lane': [0xfd, 0x21],
   'i8x16.eq': [0xfd, 0x23],
   'i8x16.lt_u': [0xfd, 0x26],
+  'i16x8.lt_u': [0xfd, 0x30],
+  'v128.not': [0xfd, 0x4d],
   'v128.and': [0xfd, 0x4e],
   'v128.andnot': [0xfd, 0x4f],
   'v128.or': [0xfd, 0x50],
@@ -113,9 +125,15 @@ const instructions: Record<string, readonly number[]> = {
   'v128.load64_zero': [0xfd, 0x5d, 2],
   'f64x2.promote_low_f32x4': [0xfd, 0x5f],
   'i8x16.bitmask': [0xfd, 0x64],
+  'i8x16.narrow_i16x8_s': [0xfd, 0x65],
   'i8x16.sub': [0xfd, 0x71],
+  'i16x8.shl': [0xfd, 0x8b, 0x01],
+  'i16x8.shr_u': [0xfd, 0x8d, 0x01],
+  'i16x8.sub': [0xfd, 0x91, 0x01],
   'i32x4.extend_low_i16x8_u': [0xfd, 0xa9, 0x01],
   'i32x4.extend_high_i16x8_u': [0xfd, 0xaa, 0x01],
+  'i32x4.add': [0xfd, 0xae, 0x01],
+  'i32x4.dot_i16x8_s': [0xfd, 0xba, 0x01],
   'f32x4.add': [0xfd, 0xe4, 0x01],
   'f32x4.mul': [0xfd, 0xe6, 0x01],
   'f32x4.div': [0xfd, 0xe7, 0x01],
@@ -125,23 +143,32 @@ const instructions: Record<string, readonly number[]> = {
   'f32x4.convert_i32x4_s': [0xfd, 0xfa, 0x01],
 };
 
-/** A module that imports its memory, and exports one function as `run`. */
-function assemble({ parameters, variables, code }: WasmFunction): Uint8Array {
+/** A module that imports its memory, and exports the functions by their names. */
+function assemble(definitions: Readonly<Record<string, WasmFunction>>): Uint8Array {
+  const each = (entry: (definition: WasmFunction, at: number, name: string) => number[]): number[][] =>
+    Object.entries(definitions).map(([name, definition], at) => entry(definition, at, name));
+  const [func, memory] = [0x60, 2];
+  const signatures = each(({ parameters }) => [func, ...withLength(Object.values(parameters).map((p) => types[p])), 0]);
+  const signatureNumbers = each((_, at) => [at]);
+  const exported = each((_, at, name) => [...withLength(text(name)), 0, at]);
+  return Uint8Array.from([
+    ...[0x00, ...text('asm'), 1, 0, 0, 0],
+    ...section(1, signatures),
+    ...section(2, [[...withLength(text('engram')), ...withLength(text('memory')), memory, 0, 1]]),
+    ...section(3, signatureNumbers),
+    ...section(7, exported),
+    ...section(10, each(bodyOf)),
+  ]);
+}
+
+function bodyOf({ parameters, variables, code }: WasmFunction): number[] {
   const locals = [...Object.keys(parameters), ...Object.values(variables).flat()];
   const bytes = `${code.replace(/;;.*/g, '')} end`
     .trim()
     .split(/\s+/)
     .flatMap((word) => instructions[word] ?? numberOf(locals.includes(word) ? locals.indexOf(word) : Number(word)));
   const declared = Object.entries(variables).flatMap(([type, names]) => [names.length, types[type as WasmType]]);
-  const [func, memory] = [0x60, 2];
-  return Uint8Array.from([
-    ...[0x00, ...text('asm'), 1, 0, 0, 0],
-    ...section(1, [func, ...withLength(Object.values(parameters).map((type) => types[type])), 0]),
-    ...section(2, [...withLength(text('engram')), ...withLength(text('memory')), memory, 0, 1]),
-    ...section(3, [0]),
-    ...section(7, [...withLength(text('run')), 0, 0]),
-    ...section(10, withLength([declared.length / 2, ...declared, ...bytes])),
-  ]);
+  return withLength([declared.length / 2, ...declared, ...bytes]);
 }
 
 /** Groups of seven bits, the lowest first (signed LEB128). */
@@ -150,9 +177,8 @@ function numberOf(value: number): number[] {
   return value >= -64 && value < 64 ? [value & 0x7f] : [(value & 0x7f) | 0x80, ...numberOf(value >> 7)];
 }
 
-/** A section with one entry. */
-function section(id: number, entry: readonly number[]): number[] {
-  return [id, ...withLength([1, ...entry])];
+function section(id: number, entries: readonly (readonly number[])[]): number[] {
+  return [id, ...withLength([entries.length, ...entries.flat()])];
 }
 
 /** The length is below 2^14, and written as two groups of seven bits. */

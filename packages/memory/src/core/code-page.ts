@@ -1,0 +1,162 @@
+import { blockSize, fastKernels, plainKernels, planeBytes, type CodeKernels } from './code-kernels.js';
+import { componentScale, planWordsOf, type CodedCue } from './coded-cue.js';
+
+/** The distance of the 16 levels, in standard deviations of a component: the best for a normal distribution (Max 1960). */
+const levelStep = 0.3352;
+const middleLevel = 7.5;
+
+/** A column of 16-bit numbers, all below `columnEnd`. */
+export type CodeColumn = 'signSums' | 'lots';
+export const columnEnd = 2 ** 15;
+
+/**
+ * The codes of consecutive vectors. Each has, of its rotated components,
+ * - the signs, from which a recall estimates all cosines roughly,
+ * - one of 16 levels each, from which it estimates some cosines seven times as closely,
+ * - a factor that makes that estimate unbiased, and exact for the vector itself (RaBitQ: Gao & Long 2024),
+ * and a lot, which decides whether it is in a sample. The same memory has room for the arguments of the kernels.
+ */
+export class CodePage {
+  /** The whole state of the page. */
+  readonly codes: Uint8Array;
+  readonly signSums: Uint16Array;
+  readonly #width: number;
+  readonly #kernels: CodeKernels;
+  readonly #signs: Uint16Array;
+  readonly #levels: Uint16Array;
+  readonly #factors: Float32Array;
+  readonly #lots: Uint16Array;
+  readonly #plan: Uint32Array;
+  readonly #cue: Int16Array;
+  readonly #levelSums: Int32Array;
+  readonly #placeCount: Uint32Array;
+  readonly #places: Uint32Array;
+  #componentSum = 0;
+
+  /** @param places A multiple of `blockSize`. @param isFast A test can ask for the kernels in JavaScript. */
+  constructor(places: number, width: number, isFast = true) {
+    const codeBytes = places * codeBytesOf(width);
+    const bytes = codeBytes + 10 * places + 4 * planWordsOf(width) + 3 * width + 4;
+    this.#width = width;
+    this.#kernels = (isFast ? fastKernels(bytes) : undefined) ?? plainKernels(new ArrayBuffer(bytes));
+    const { memory } = this.#kernels;
+    const after = (view: ArrayBufferView): number => view.byteOffset + view.byteLength;
+    this.codes = new Uint8Array(memory, 0, codeBytes);
+    this.#signs = new Uint16Array(memory, 0, (places * (width + 1)) / 16);
+    this.#levels = new Uint16Array(memory, after(this.#signs), (places * width) / 4);
+    this.#factors = new Float32Array(memory, after(this.#levels), places);
+    this.#lots = new Uint16Array(memory, after(this.#factors), places);
+    this.signSums = new Uint16Array(memory, codeBytes, places);
+    this.#cue = new Int16Array(memory, after(this.signSums), width);
+    this.#plan = new Uint32Array(memory, after(this.#cue), planWordsOf(width));
+    this.#levelSums = new Int32Array(memory, after(this.#plan), places);
+    this.#placeCount = new Uint32Array(memory, after(this.#levelSums), 1);
+    this.#places = new Uint32Array(memory, after(this.#placeCount), places);
+  }
+
+  /** @param place An empty one. @param values A rotated vector of length 1. */
+  write(place: number, values: Float64Array, lot: number): void {
+    const signs = this.#signs;
+    const levels = this.#levels;
+    const width = this.#width;
+    const scale = Math.sqrt(width) / levelStep;
+    const signsAt = this.#signsAt(place);
+    const bit = bitOf(place);
+    const levelsAt = (place * width) >> 2;
+    let product = 0;
+    for (let i = 0; i < width; i++) {
+      const shifted = values[i]! * scale + 8;
+      const level = shifted < 0 ? 0 : shifted > 15 ? 15 : shifted | 0;
+      product += (level - middleLevel) * values[i]!;
+      signs[signsAt + 8 * i]! |= (level >> 3) << bit;
+      // Four levels in 16 bits are eight components apart, as the lanes of the kernel need them.
+      levels[levelsAt + 8 * (i >> 5) + (i & 7)]! |= level << ((i & 24) >> 1);
+    }
+    this.#factors[place] = 1 / (product * componentScale);
+    this.#lots[place] = lot;
+  }
+
+  /** Moves a code here, and leaves nothing of it where it was. If both places are the same, it is gone. */
+  take(place: number, from: CodePage, fromPlace: number): void {
+    const [to, at] = [this.#signsAt(place), from.#signsAt(fromPlace)];
+    const [toBit, bit] = [bitOf(place), bitOf(fromPlace)];
+    for (let i = 0; i < 8 * this.#width; i += 8) {
+      this.#signs[to + i] = (this.#signs[to + i]! & ~(1 << toBit)) | (((from.#signs[at + i]! >> bit) & 1) << toBit);
+      from.#signs[at + i]! &= ~(1 << bit);
+    }
+    const length = this.#width / 4;
+    const levels = from.#levels.subarray(fromPlace * length, (fromPlace + 1) * length);
+    this.#levels.set(levels, place * length);
+    levels.fill(0);
+    this.#factors[place] = from.#factors[fromPlace]!;
+    this.#lots[place] = from.#lots[fromPlace]!;
+    from.#factors[fromPlace] = from.#lots[fromPlace] = 0;
+  }
+
+  /** Sets the cue of the following calls. */
+  begin({ plan, components, componentSum }: CodedCue): void {
+    this.#plan.set(plan);
+    this.#cue.set(components);
+    this.#componentSum = componentSum;
+  }
+
+  /** Fills `signSums` for the first `used` places. */
+  sumSigns(used: number): void {
+    const blockBytes = (this.#width + 1) * planeBytes;
+    const signsEnd = Math.ceil(used / blockSize) * blockBytes;
+    const carries = this.#places.byteOffset + this.#places.byteLength;
+    this.#kernels.sumSigns(0, signsEnd, blockBytes, this.#plan.byteOffset, carries, this.signSums.byteOffset);
+  }
+
+  /** Those of the first `used` places whose value is in `[low, high)`, in order. Valid until the next call. */
+  select(column: CodeColumn, used: number, low: number, high: number): Uint32Array {
+    const values = (column === 'lots' ? this.#lots : this.signSums).byteOffset;
+    this.#kernels.select(values, values + 2 * inBlocks(used), low, high, this.#places.byteOffset);
+    let count = this.#placeCount[0]!;
+    while (count > 0 && this.#places[count - 1]! >= used) count--;
+    return this.#places.subarray(0, count);
+  }
+
+  /**
+   * Estimates the cosines of the slots from `from` on by their levels, as far as they are in this page. Returns where that ends.
+   *
+   * @param first The slot of the first place.
+   */
+  estimate(first: number, slots: Uint32Array, from: number, end: number, cosines: Float64Array): number {
+    const places = this.#places;
+    const sums = this.#levelSums;
+    let count = 0;
+    for (const most = Math.min(end - from, estimatedAtOnce, places.length); count < most; count++) {
+      const place = slots[from + count]! - first;
+      if (place < 0 || place >= places.length) break;
+      places[count] = place;
+    }
+    const at = places.byteOffset;
+    const levels = this.#levels.byteOffset;
+    this.#kernels.sumLevels(at, at + 4 * count, levels, this.#width, this.#cue.byteOffset, sums.byteOffset);
+    const factors = this.#factors;
+    const middle = middleLevel * this.#componentSum;
+    for (let i = 0; i < count; i++) cosines[from + i] = (sums[i]! - middle) * factors[places[i]!]!;
+    return from + count;
+  }
+
+  /** A block ends with a plane of zeros, which fills up the lists of a plan. */
+  #signsAt(place: number): number {
+    return (((place & -blockSize) * (this.#width + 1)) >> 4) + (place & 7);
+  }
+}
+
+function bitOf(place: number): number {
+  return (place >> 3) & 15;
+}
+
+/** Their levels stay in the caches of the processor between the two loops of the kernel. */
+const estimatedAtOnce = 256;
+
+export function codeBytesOf(width: number): number {
+  return (width + 1) / 8 + width / 2 + 4 + 2;
+}
+
+function inBlocks(places: number): number {
+  return Math.ceil(places / blockSize) * blockSize;
+}

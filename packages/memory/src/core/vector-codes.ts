@@ -1,0 +1,157 @@
+import { blockSize } from './code-kernels.js';
+import { codeBytesOf, CodePage, type CodeColumn } from './code-page.js';
+import type { CodedCue } from './coded-cue.js';
+import { admitsAll, type Filter } from './filters.js';
+import { grown } from './growable.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
+import { rotated, widthOf } from './vector-rotation.js';
+
+/** A page has at most this many components, which take 5 MiB. */
+const pageComponentsMax = 2 ** 23;
+
+/** Slots of codes, and what was estimated for them. */
+export class Found {
+  count = 0;
+  slots = new Uint32Array(64);
+  cosines = new Float64Array(64);
+
+  makeRoom(more: number): void {
+    this.slots = grown(this.slots, this.count + more);
+    this.cosines = grown(this.cosines, this.count + more);
+  }
+}
+
+/**
+ * Short codes for the vectors of a large space: five bits for each component (`code-page.ts`). A code depends only on its
+ * vector. The slots in use have no gaps: the last code takes the place of one that is removed.
+ */
+export class VectorCodes implements ImagePart {
+  readonly width: number;
+  readonly #pageSlots: number;
+  readonly #isFast: boolean;
+  /** The codes from an image stay as they are until they are used, so a thread that only reads texts copies none. */
+  #pages: (CodePage | Uint8Array)[] = [];
+  /** Per ordinal: its slot plus one, so that 0 means none. */
+  #slotPlusOne = new Uint32Array(0);
+  #ordinals = new Uint32Array(0);
+  #size = 0;
+
+  /** A test can ask for small pages, and for the kernels in JavaScript. */
+  constructor(dimension: number, { pageComponents = pageComponentsMax, isFast = true } = {}) {
+    this.width = widthOf(dimension);
+    this.#pageSlots = Math.max(blockSize, 2 ** (31 - Math.clz32(pageComponents / this.width)));
+    this.#isFast = isFast;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** The system provides memory for the part of a page that is in use. */
+  get bytes(): number {
+    return (
+      this.#size * Math.ceil(codeBytesOf(this.width) + 2) + this.#slotPlusOne.byteLength + this.#ordinals.byteLength
+    );
+  }
+
+  /** -1 for a memory without a vector. */
+  slotOf(ordinal: number): number {
+    return ordinal < this.#slotPlusOne.length ? this.#slotPlusOne[ordinal]! - 1 : -1;
+  }
+
+  ordinalAt(slot: number): number {
+    return this.#ordinals[slot]!;
+  }
+
+  /** @param vector Of length 1. @param lot Below `columnEnd`, evenly distributed, and the same on every replica. */
+  add(ordinal: number, vector: Float32Array, lot: number): void {
+    const slot = this.#size;
+    if (slot === this.#pages.length * this.#pageSlots) this.#pages.push(this.#newPage());
+    this.#slotPlusOne = grown(this.#slotPlusOne, ordinal + 1);
+    this.#ordinals = grown(this.#ordinals, slot + 1);
+    this.#pageOf(slot).write(slot % this.#pageSlots, rotated(vector), lot);
+    this.#slotPlusOne[ordinal] = slot + 1;
+    this.#ordinals[slot] = ordinal;
+    this.#size++;
+  }
+
+  /** The memory must have a vector. */
+  remove(ordinal: number): void {
+    const slot = this.slotOf(ordinal);
+    const last = this.#size - 1;
+    this.#pageOf(slot).take(slot % this.#pageSlots, this.#pageOf(last), last % this.#pageSlots);
+    this.#ordinals[slot] = this.#ordinals[last]!;
+    this.#slotPlusOne[this.#ordinals[slot]] = slot + 1;
+    this.#slotPlusOne[ordinal] = 0;
+    this.#size--;
+    // Not at once, so that a space at the end of a page does not allocate one for every second write.
+    if (this.#size <= (this.#pages.length - 1.25) * this.#pageSlots) this.#pages.pop();
+  }
+
+  /** Sets the cue of `sumSigns` and `estimate`. */
+  begin(cue: CodedCue): void {
+    for (let first = 0; first < this.#size; first += this.#pageSlots) this.#pageOf(first).begin(cue);
+  }
+
+  /** Reads the signs of all vectors. */
+  sumSigns(): void {
+    for (let first = 0; first < this.#size; first += this.#pageSlots) this.#pageOf(first).sumSigns(this.#usedAt(first));
+  }
+
+  /** What `sumSigns` has found. */
+  signSum(slot: number): number {
+    return this.#pageOf(slot).signSums[slot & (this.#pageSlots - 1)]!;
+  }
+
+  /** Appends the slots whose value is in `[low, high)`, and whose memory passes the filter. */
+  select(column: CodeColumn, low: number, high: number, admits: Filter, found: Found): void {
+    const ordinals = this.#ordinals;
+    for (let first = 0; first < this.#size; first += this.#pageSlots) {
+      const places = this.#pageOf(first).select(column, this.#usedAt(first), low, high);
+      found.makeRoom(places.length);
+      const { slots } = found;
+      let { count } = found;
+      for (let i = 0; i < places.length; i++)
+        if (admits === admitsAll || admits(ordinals[first + places[i]!]!)) slots[count++] = first + places[i]!;
+      found.count = count;
+    }
+  }
+
+  /** Estimates the cosines of the slots from `from` on by their levels. */
+  estimate({ slots, cosines, count }: Found, from: number): void {
+    for (let at = from; at < count; ) {
+      const first = slots[at]! & -this.#pageSlots;
+      at = this.#pageOf(first).estimate(first, slots, at, count, cosines);
+    }
+  }
+
+  writeTo(image: ImageWriter): void {
+    image.addNumbers(this.#size, this.#pages.length);
+    const pages = this.#pages.map((page) => (page instanceof CodePage ? page.codes : page));
+    image.addArrays(this.#slotPlusOne, this.#ordinals, ...pages);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#size = image.number();
+    this.#slotPlusOne = image.array(this.#slotPlusOne);
+    this.#ordinals = image.array(this.#ordinals);
+    this.#pages = Array.from({ length: image.number() }, () => image.array(new Uint8Array(0)));
+  }
+
+  #usedAt(first: number): number {
+    return Math.min(this.#pageSlots, this.#size - first);
+  }
+
+  #pageOf(slot: number): CodePage {
+    const number = slot >>> (31 - Math.clz32(this.#pageSlots));
+    const held = this.#pages[number]!;
+    if (held instanceof CodePage) return held;
+    const page = this.#newPage();
+    page.codes.set(held);
+    return (this.#pages[number] = page);
+  }
+
+  #newPage(): CodePage {
+    return new CodePage(this.#pageSlots, this.width, this.#isFast);
+  }
+}
