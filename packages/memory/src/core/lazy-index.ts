@@ -24,10 +24,12 @@ export class LazyIndex {
   readonly #unread: UnreadTexts;
   readonly #owner: IndexOwner | undefined;
   #held: PackedMemories | GuardedTable = new PackedMemories();
+  #hasLateVectors = false;
 
-  constructor(unread: UnreadTexts, owner?: IndexOwner) {
+  constructor(unread: UnreadTexts, owner?: IndexOwner, table?: MemoryTable) {
     this.#unread = unread;
     this.#owner = owner;
+    if (table !== undefined) this.#held = new GuardedTable(table, owner);
   }
 
   /** Undefined while it is packed. */
@@ -61,6 +63,11 @@ export class LazyIndex {
 
   get dimension(): number | undefined {
     return this.table?.dimension;
+  }
+
+  /** Whether `addVector` has added any. */
+  get hasLateVectors(): boolean {
+    return this.#hasLateVectors;
   }
 
   get withoutVector(): number {
@@ -105,7 +112,9 @@ export class LazyIndex {
   }
 
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    return this.has(id) && this.#ownTable().addVector(id, vector);
+    const isAdded = this.has(id) && this.#ownTable().addVector(id, vector);
+    this.#hasLateVectors ||= isAdded;
+    return isAdded;
   }
 
   removeVectors(): void {

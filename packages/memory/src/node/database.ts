@@ -29,6 +29,8 @@ import {
   type IdempotencyRecord,
   type SpaceRecord,
 } from './record-codec.js';
+import { segmentFilesIn, type SegmentFiles } from './segments/segment-files.js';
+import { segmentKeyPrefix } from './segments/segment-records.js';
 import {
   allDeletions,
   nextDeletionStep,
@@ -149,14 +151,20 @@ export class Database {
     for (const [space, id] of this.#conflicts.getKeys({})) yield { space, id };
   }
 
-  /** For the start: nothing may be written meanwhile. */
-  *allMemories(): Iterable<{ space: SpaceId; id: MemoryId; bytes: Uint8Array }> {
-    let space = '' as SpaceId;
-    for (const { key, value: bytes } of readTable(this.directory, 'memories')) {
+  /** For the start: nothing may be written meanwhile. @param skips Spaces whose records are not wanted. */
+  allMemories(skips?: (space: SpaceId) => boolean): Iterable<{ space: SpaceId; id: MemoryId; bytes: Uint8Array }> {
+    return this.#allRecords('memories', skips);
+  }
+
+  *#allRecords(table: string, skips = (_space: SpaceId) => false): ReturnType<Database['allMemories']> {
+    const spaceIn = (key: string): SpaceId => key.slice(0, key.indexOf('\0')) as SpaceId;
+    let [space, isSkipped] = ['' as SpaceId, false];
+    const isSkippedRange = (from: string, to: string): boolean => spaceIn(from) === spaceIn(to) && skips(spaceIn(from));
+    for (const { key, value: bytes } of readTable(this.directory, table, isSkippedRange)) {
       const end = key.indexOf('\0');
       // One string for all memories of a space: look-ups by a new string take longer.
-      if (end !== space.length || !key.startsWith(space)) space = key.slice(0, end) as SpaceId;
-      yield { space, id: key.slice(end + 1) as MemoryId, bytes };
+      if (end !== space.length || !key.startsWith(space)) isSkipped = skips((space = spaceIn(key)));
+      if (!isSkipped) yield { space, id: key.slice(end + 1) as MemoryId, bytes };
     }
   }
 
@@ -184,8 +192,21 @@ export class Database {
     }
   }
 
-  *allTombstones(): Iterable<{ space: SpaceId; id: MemoryId }> {
-    for (const [space, id] of this.#tombstones.getKeys({})) yield { space, id };
+  /** As `allMemories`. */
+  allTombstones(skips?: (space: SpaceId) => boolean): Iterable<{ space: SpaceId; id: MemoryId }> {
+    return this.#allRecords('tombstones', skips);
+  }
+
+  get segments(): SegmentStorage {
+    const range = { start: segmentKeyPrefix, end: `${segmentKeyPrefix}${afterEveryId}` };
+    return {
+      files: segmentFilesIn(join(this.directory, 'segments')),
+      records: () => this.#state.getRange(range).map(({ key, value }) => [key, value] as const),
+      areCurrent: () => {
+        const applied = this.#state.get('applied');
+        return applied !== undefined && appliedRecord.knowsSegments(applied);
+      },
+    };
   }
 
   *allSpaces(): Iterable<{ space: SpaceId; record: SpaceRecord }> {
@@ -372,6 +393,8 @@ export class Database {
     }
     for (const [partition, position] of overlay.partitions)
       void this.#partitions.put(partition, partitionRecord.encode(position));
+    for (const [key, bytes] of overlay.segmentRecords)
+      void (bytes === undefined ? this.#state.remove(key) : this.#state.put(key, bytes));
     const applied = appliedRecord.encode(overlay);
     void this.#state.put('applied', applied);
     this.#hasRemains ||= overlay.leavesRemains;
@@ -417,12 +440,19 @@ export class Database {
   }
 }
 
+/** The files of segments, and the records about them. */
+export interface SegmentStorage {
+  readonly files: SegmentFiles;
+  /** In the order of their keys. */
+  records(): Iterable<readonly [key: string, bytes: Uint8Array]>;
+  /** False if a release without segments has written to the database since. */
+  areCurrent(): boolean;
+}
+
+type Optional = 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments';
+
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<
-  Database,
-  Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions'>
-> &
-  Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions'>>;
+export type StoreDatabase = Pick<Database, Exclude<keyof Database, Optional>> & Partial<Pick<Database, Optional>>;
 
 function openRoot(directory: string): RootDatabase {
   // Event-turn batching would add writes whose failures no caller can await.

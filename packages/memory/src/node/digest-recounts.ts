@@ -35,6 +35,10 @@ export class DigestRecounts {
     this.#owed.set(space, undefined);
   }
 
+  isOwed(space: SpaceId): boolean {
+    return this.#owed.has(space);
+  }
+
   /** Must be called when damage is found. */
   restart(space: SpaceId): void {
     if (this.#owed.has(space)) this.owe(space);

@@ -1,5 +1,7 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { expiryOf, pinnedTag, type Memory } from '../core/index.js';
+import type { Memory } from '../core/memory.js';
+import { expiryOf } from '../core/metadata.js';
+import { pinnedTag } from '../core/reserved-names.js';
 
 interface TimesOfSpace {
   readonly byId: Map<MemoryId, number>;
@@ -23,6 +25,17 @@ export class ExpiryTimes {
   removed(space: SpaceId, id: MemoryId): void {
     const times = this.#spaces.get(space);
     if (times?.byId.delete(id) === true && times.byId.size === 0) this.#spaces.delete(space);
+  }
+
+  /** Also has those that are added while it is iterated. */
+  of(space: SpaceId): Iterable<readonly [MemoryId, number]> {
+    return this.#spaces.get(space)?.byId ?? [];
+  }
+
+  /** For a space that has none yet. */
+  restore(space: SpaceId, times: Iterable<readonly [MemoryId, number]>): void {
+    const byId = new Map(times);
+    if (byId.size > 0) this.#spaces.set(space, { byId, firstMs: -Infinity });
   }
 
   spaceRemoved(space: SpaceId): void {

@@ -1,4 +1,4 @@
-import { copyFile, mkdir } from 'node:fs/promises';
+import { copyFile, cp, mkdir } from 'node:fs/promises';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -23,7 +23,12 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('repeat' as const), back: fc.integer({ min: 1, max: 50 }) }) },
 );
 
-const options = { flushEveryMs: 60_000, flushAtOperations: 60_000, backlogOperationsMax: 60_000 };
+const options = {
+  flushEveryMs: 60_000,
+  flushAtOperations: 60_000,
+  backlogOperationsMax: 60_000,
+  segmentFromMemories: 1,
+};
 
 /** The disk of a store, and its state after a process is killed. */
 interface Disk {
@@ -100,6 +105,7 @@ function lmdbDisk(directory: string): Disk {
       const to = `${directory}/copy`;
       await mkdir(to);
       await copyFile(`${directory}/data.mdb`, `${to}/data.mdb`);
+      await cp(`${directory}/segments`, `${to}/segments`, { recursive: true }).catch(() => undefined);
       return lmdbDisk(to);
     },
   };

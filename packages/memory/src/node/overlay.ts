@@ -32,6 +32,8 @@ export class Overlay {
   readonly partitions = new Map<number, Position>();
   /** By the lsn that added the key; undefined marks a key to delete. Filled by `freeze`. */
   readonly idempotency = new Map<number, Uint8Array | undefined>();
+  /** By key; undefined marks a record to delete. Filled when the commit begins. */
+  readonly segmentRecords = new Map<string, Uint8Array | undefined>();
   readonly #changedKeys = new Map<number, IdempotencyRecord | undefined>();
   /** The log position after the changes in this overlay. */
   lsn = 0;

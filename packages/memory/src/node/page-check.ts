@@ -35,16 +35,24 @@ export interface FileRecord {
   readonly value: Buffer;
 }
 
+export type KeyRangeTest = (from: string, to: string) => boolean;
+
 /**
  * Reads all records of a table, in the order of their keys. The file must have passed `inspectDataFile`, and nobody may
  * write to it meanwhile. lmdb can do the same, but takes longer, and then the whole file counts as memory of this
  * process.
+ *
+ * @param isSkipped Whether no key from the first to the second is wanted. Some of them may be read all the same.
  */
-export function* readTable(directory: string, name: string): Iterable<FileRecord> {
+export function* readTable(
+  directory: string,
+  name: string,
+  isSkipped: KeyRangeTest = () => false,
+): Iterable<FileRecord> {
   const path = join(directory, 'data.mdb');
   const fd = openSync(path, 'r');
   try {
-    yield* new PageWalk(fd, fstatSync(fd).size, path).records(name);
+    yield* new PageWalk(fd, fstatSync(fd).size, path).records(name, isSkipped);
   } finally {
     closeSync(fd);
   }
@@ -108,8 +116,8 @@ class PageWalk {
   }
 
   /** @yields the records of a table in the order of their keys */
-  *records(name: string): Iterable<FileRecord> {
-    for (const [number, page] of this.#leavesOf(this.#tableAt(name))) {
+  *records(name: string, isSkipped: KeyRangeTest): Iterable<FileRecord> {
+    for (const [number, page] of this.#leavesOf(this.#tableAt(name), isSkipped)) {
       for (const node of this.#nodes(page, number)) yield { key: keyOf(page, node), value: this.#valueOf(page, node) };
     }
   }
@@ -125,14 +133,21 @@ class PageWalk {
   }
 
   /** The pages of a tree with its entries, in the order of their keys. */
-  *#leavesOf(tree: Tree): Iterable<readonly [number: bigint, page: Buffer]> {
+  *#leavesOf(tree: Tree, isSkipped?: KeyRangeTest): Iterable<readonly [number: bigint, page: Buffer]> {
     const pending = tree.root === noPage ? [] : [{ number: tree.root, depth: 1 }];
     for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
       const { number, depth } = next;
       const page = this.#read(Number(number));
-      if (depth === tree.depth) yield [number, page];
-      else
-        for (const child of this.#children(page, number).reverse()) pending.push({ number: child, depth: depth + 1 });
+      if (depth === tree.depth) {
+        yield [number, page];
+        continue;
+      }
+      // A child has the keys from its own up to that of the next. The first child has no key.
+      const keys = this.#nodes(page, number).map((node) => keyOf(page, node));
+      const children = this.#children(page, number).filter(
+        (_, at) => at === 0 || at === keys.length - 1 || isSkipped?.(keys[at]!, keys[at + 1]!) !== true,
+      );
+      for (const child of children.reverse()) pending.push({ number: child, depth: depth + 1 });
     }
   }
 

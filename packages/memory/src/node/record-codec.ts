@@ -151,7 +151,10 @@ export const idempotencyRecord = {
 };
 
 export const appliedRecord = {
-  encode: ({ lsn, hlc }: AppliedRecord): Uint8Array => seal([recordVersion, lsn, hlc.toString()]),
+  /** Releases without segments accept a leading zero in the stamp and never write one, so it tells who has committed last. */
+  encode: ({ lsn, hlc }: AppliedRecord): Uint8Array => seal([recordVersion, lsn, hlc.toString().padStart(20, '0')]),
+  /** Whether the last commit has kept the tails of segments complete. */
+  knowsSegments: (bytes: Uint8Array): boolean => /^0\d/.test(String(open(bytes, 3, 'the applied position')[2])),
   decode(bytes: Uint8Array): AppliedRecord {
     const what = 'the applied position';
     const [, lsn, hlc] = open(bytes, 3, what);
@@ -169,14 +172,14 @@ export const partitionRecord = {
   },
 };
 
-function seal(fields: readonly unknown[]): Uint8Array {
+export function seal(fields: readonly unknown[]): Uint8Array {
   const bytes = pack(fields, checksumBytes);
   bytes.writeUInt32LE(crc32(bytes.subarray(checksumBytes)), 0);
   return bytes;
 }
 
 /** @param optional How many further fields there may be. */
-function open(bytes: Uint8Array, length: number, what: string, optional = 0): readonly unknown[] {
+export function open(bytes: Uint8Array, length: number, what: string, optional = 0): readonly unknown[] {
   if (bytes.byteLength <= checksumBytes) throw damaged(what, 'is cut short');
   if (!matchesChecksum(bytes)) throw damaged(what, 'does not match its checksum');
   const fields = unpackArray(bytes.subarray(checksumBytes), what);

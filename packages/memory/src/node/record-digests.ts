@@ -106,6 +106,9 @@ export class RecordDigests {
   }
 }
 
+/** A digest without one of its fingerprints. */
+export const without = (digest: number, fingerprint: number): number => (digest + modulus - fingerprint) % modulus;
+
 /** The fingerprint of a stored memory. Its encoded record begins with a checksum of the rest. */
 export function memoryFingerprint(space: SpaceId, id: MemoryId, record: Uint8Array): number {
   const checksum = record[0]! + record[1]! * 2 ** 8 + record[2]! * 2 ** 16 + record[3]! * 2 ** 24;

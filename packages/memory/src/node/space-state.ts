@@ -2,8 +2,11 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/node';
 import type { Memory, UnreadTexts } from '../core/index.js';
 import { LazyIndex } from '../core/lazy-index.js';
+import { MemoryTable } from '../core/memory-table.js';
 import type { SpacePolicy } from './operation.js';
 import type { SpaceRecord } from './record-codec.js';
+import type { Segment } from './segments/segment-codec.js';
+import type { SpaceCounts } from './segments/segment-records.js';
 
 /** The statistics and the policy of a space. */
 export interface SpaceSummary {
@@ -213,6 +216,40 @@ export class SpaceState {
     if (id === this.#embedded) this.#embedded = undefined;
     this.#host.onGone(this.space, id);
     return true;
+  }
+
+  /**
+   * Gives an empty space the index of a segment. Returns whether that had any of the changed ids. Changes nothing if it throws.
+   *
+   * @param stored The memories that those ids have now.
+   */
+  restore(segment: Segment, changed: ReadonlySet<MemoryId>, stored: Iterable<Memory>, counts: SpaceCounts): boolean {
+    const table = MemoryTable.fromImage(segment.image, this.#host.unread);
+    const before = table.size;
+    table.removeAll(changed);
+    const hadAny = table.size < before;
+    let embedded = changed.has(segment.embedded!) ? undefined : segment.embedded;
+    try {
+      for (const memory of stored) {
+        const searchable = this.#searchable(memory);
+        table.add(searchable);
+        if (searchable.embedding !== undefined) embedded ??= memory.id;
+      }
+      if (table.size !== counts.memories) throw new Error(`it leads to ${table.size} of ${counts.memories} memories`);
+    } catch (error) {
+      table.release();
+      throw error;
+    }
+    this.#index = new LazyIndex(this.#host.unread, this, table);
+    [this.#peak, this.#embedded, this.#forgotten] = [table.ordinalsEnd, embedded, counts.forgotten];
+    this.#bytes = this.#bytesMost = counts.bytes;
+    this.#host.counted(this.partition, counts.memories, counts.bytes);
+    return hadAny;
+  }
+
+  /** Whether the index is complete, compact, and has only what the records have. */
+  get fitsSegment(): boolean {
+    return this.isIndexed && !this.isSparse && !this.#index.hasLateVectors;
   }
 
   /** Whether a new index would be much smaller. */

@@ -5,6 +5,7 @@ import { clearWordCaches } from '../core/word-caches.js';
 import type { StoreDatabase } from './database.js';
 import type { IdempotencyTable } from './idempotency-table.js';
 import type { PooledRecalls } from './pooled-recalls.js';
+import type { SegmentKeeper } from './segments/segment-keeper.js';
 import type { SpaceTable } from './space-table.js';
 
 /** Takes forgotten memories off the disk of a store, while it is read and written. */
@@ -24,6 +25,7 @@ export interface StorePurgeParts {
   readonly database: StoreDatabase;
   readonly spaces: SpaceTable;
   readonly idempotency: Pick<IdempotencyTable, 'watchRemoval'>;
+  readonly segments: Pick<SegmentKeeper, 'purge'> | undefined;
   readonly clock: Clock | undefined;
   readonly pool?: Pick<PooledRecalls, 'endThreads'> | undefined;
   /** @throws EngramError `shutting_down` */
@@ -41,6 +43,8 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
   let latest: Promise<unknown> = Promise.resolve();
   const run = async (signal: AbortSignal): Promise<void> => {
     await finishDeletions(parts, signal);
+    // First, because the rewrite ends the debt.
+    await parts.segments?.purge();
     await database.rewrite?.(signal);
     await rebuildIndexes(parts, signal);
     await parts.pool?.endThreads();

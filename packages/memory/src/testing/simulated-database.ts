@@ -1,6 +1,6 @@
 import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import type { StoreDatabase } from '../node/database.js';
+import type { SegmentStorage, StoreDatabase } from '../node/database.js';
 import type { Overlay, PendingRecord, Position } from '../node/overlay.js';
 import {
   idempotencyRecord,
@@ -9,6 +9,7 @@ import {
   type IdempotencyRecord,
   type SpaceRecord,
 } from '../node/record-codec.js';
+import { simulatedSegmentFiles } from './simulated-segment-files.js';
 
 /** The data on the simulated disk. It survives the processes that open it. */
 export class SimulatedTables {
@@ -24,6 +25,10 @@ export class SimulatedTables {
   readonly idempotency = new Map<number, Uint8Array>();
   /** @internal */
   readonly partitions = new Map<number, Position>();
+  /** @internal */
+  readonly segmentRecords = new Map<string, Uint8Array>();
+  /** @internal */
+  readonly segmentFiles = new Map<number, Uint8Array>();
   /** @internal */
   applied: AppliedRecord = { lsn: 0, hlc: 0n };
   /** Records that were deleted or replaced, which a real file keeps in its free pages. @internal */
@@ -90,9 +95,9 @@ class SimulatedDatabase implements StoreDatabase {
     for (const [space, conflicts] of this.#tables.conflicts) for (const id of conflicts.keys()) yield { space, id };
   }
 
-  *allMemories(): Iterable<{ space: SpaceId; id: MemoryId; bytes: Uint8Array }> {
+  *allMemories(skips?: (space: SpaceId) => boolean): Iterable<{ space: SpaceId; id: MemoryId; bytes: Uint8Array }> {
     for (const space of [...this.#tables.records.keys()].sort())
-      for (const memory of this.memoriesOf(space, undefined)) yield { space, ...memory };
+      if (skips?.(space) !== true) for (const memory of this.memoriesOf(space, undefined)) yield { space, ...memory };
   }
 
   *memoriesOf(space: SpaceId, after: MemoryId | undefined): Iterable<{ id: MemoryId; bytes: Uint8Array }> {
@@ -105,9 +110,9 @@ class SimulatedDatabase implements StoreDatabase {
       if (record.kind === 'forgotten') yield { id, atMs: record.atMs };
   }
 
-  *allTombstones(): Iterable<{ space: SpaceId; id: MemoryId }> {
+  *allTombstones(skips?: (space: SpaceId) => boolean): Iterable<{ space: SpaceId; id: MemoryId }> {
     for (const space of this.#tables.records.keys())
-      for (const { id } of this.tombstonesOf(space, undefined)) yield { space, id };
+      if (skips?.(space) !== true) for (const { id } of this.tombstonesOf(space, undefined)) yield { space, id };
   }
 
   *allSpaces(): Iterable<{ space: SpaceId; record: SpaceRecord }> {
@@ -125,6 +130,15 @@ class SimulatedDatabase implements StoreDatabase {
 
   *allPartitions(): Iterable<readonly [number, Position]> {
     yield* this.#tables.partitions;
+  }
+
+  get segments(): SegmentStorage {
+    const { segmentRecords, segmentFiles } = this.#tables;
+    return {
+      files: simulatedSegmentFiles(segmentFiles, this.#options),
+      records: () => [...segmentRecords].sort(([a], [b]) => (a < b ? -1 : 1)),
+      areCurrent: () => true,
+    };
   }
 
   async commit(overlay: Overlay): Promise<void> {
@@ -170,6 +184,10 @@ class SimulatedDatabase implements StoreDatabase {
       else idempotency.set(order, bytes);
     }
     for (const [partition, position] of overlay.partitions) partitions.set(partition, position);
+    for (const [key, bytes] of overlay.segmentRecords) {
+      if (bytes === undefined) this.#tables.segmentRecords.delete(key);
+      else this.#tables.segmentRecords.set(key, bytes);
+    }
     this.#tables.applied = { lsn: overlay.lsn, hlc: overlay.hlc };
   }
 

@@ -32,6 +32,11 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
         ...options.memory,
         directory: directory.storePath,
         partitionOf: (space) => partitions.of(space),
+        onSegmentProblem: (space, reason) =>
+          options.log?.warn(
+            { space, reason },
+            'the index segment of a space is unavailable; no data is lost, but a start takes longer',
+          ),
         onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
           options.log?.warn(
             { space, id, reason },

@@ -1,0 +1,162 @@
+/**
+ * The file of a segment: `header | arrays | pages of expiry times | empty page`. The header and each page are JSON, behind
+ * their length and CRC-32. Arrays are in the byte order of the machine, without the zeros at their end.
+ */
+import { crc32 } from 'node:zlib';
+import type { MemoryId } from '@engram/kernel';
+import { zeros, type Column, type ColumnType } from '../../core/growable.js';
+import type { TableImage } from '../../core/table-image.js';
+import type { ReadInto } from './segment-files.js';
+
+export type ExpiryTime = readonly [id: MemoryId, atMs: number];
+
+/** What a start needs of a space besides its records. */
+export interface Segment {
+  readonly image: TableImage;
+  /** Ids of which the table does not show what is stored. */
+  readonly unsettled: readonly MemoryId[];
+  /** A memory that was stored with a vector. */
+  readonly embedded: MemoryId | undefined;
+  /** May change while it is written. */
+  readonly expiryTimes: Iterable<ExpiryTime>;
+}
+
+interface Header extends Pick<Segment, 'unsettled' | 'embedded'> {
+  readonly numbers: readonly number[];
+  readonly arrays: readonly (readonly [type: number, length: number, bytesInFile: number])[];
+}
+
+const types: readonly ColumnType<Column>[] = [
+  Int8Array,
+  Uint8Array,
+  Uint16Array,
+  Uint32Array,
+  Int32Array,
+  Float32Array,
+  Float64Array,
+];
+/** Copying this much and its checksum take about a millisecond. */
+const chunkBytes = 2 ** 20;
+const timesPerPage = 4_096;
+const jsonBytesMax = 2 ** 26;
+const noBytes = new Uint8Array(4_096);
+
+/** Turns a segment into chunks. Its table must not change before `onCopied` or `copyRest` is called. */
+export class SegmentEncoder {
+  /** About the size of the file. */
+  readonly bytes: number;
+  /** Of the chunks so far. */
+  checksum = 0;
+  readonly #header: Uint8Array;
+  readonly #expiryTimes: Iterable<ExpiryTime>;
+  /** What is not in a chunk yet, the next one last. */
+  #rest: Uint8Array[];
+
+  constructor({ image, unsettled, embedded, expiryTimes }: Segment) {
+    const parts = image.arrays.map((array) => withoutLastZeros(bytesOf(array)));
+    const arrays = image.arrays.map(
+      (array, at) => [types.indexOf(array.constructor as ColumnType<Column>), array.length, parts[at]!.length] as const,
+    );
+    this.#header = framed({ numbers: image.numbers, arrays, unsettled, embedded } satisfies Header);
+    this.#expiryTimes = expiryTimes;
+    this.#rest = parts.reverse();
+    this.bytes = this.restBytes;
+  }
+
+  /** How much of the table is not in a chunk yet. */
+  get restBytes(): number {
+    return this.#rest.reduce((sum, part) => sum + part.length, 0);
+  }
+
+  /** Frees the table. Takes about half a millisecond for each MiB of `restBytes`. */
+  copyRest(): void {
+    this.#rest = this.#rest.map((part) => part.slice());
+  }
+
+  /** @yields chunks that are valid until the next is asked for @param onCopied Called when the table may change. */
+  *chunks(onCopied: () => void): Generator<Uint8Array, void> {
+    yield this.#summed(this.#header);
+    const chunk = new Uint8Array(Math.min(chunkBytes, this.bytes));
+    while (this.#rest.length > 0) yield this.#summed(this.#fill(chunk));
+    onCopied();
+    let page: ExpiryTime[] = [];
+    for (const time of this.#expiryTimes) {
+      if (page.push(time) < timesPerPage) continue;
+      yield this.#summed(framed(page));
+      page = [];
+    }
+    if (page.length > 0) yield this.#summed(framed(page));
+    yield this.#summed(framed([]));
+  }
+
+  #fill(chunk: Uint8Array): Uint8Array {
+    let end = 0;
+    for (let part = this.#rest.pop(); part !== undefined; part = this.#rest.pop()) {
+      const taken = part.subarray(0, chunk.length - end);
+      chunk.set(taken, end);
+      end += taken.length;
+      if (taken.length === part.length) continue;
+      this.#rest.push(part.subarray(taken.length));
+      break;
+    }
+    return chunk.subarray(0, end);
+  }
+
+  #summed(chunk: Uint8Array): Uint8Array {
+    this.checksum = continued(this.checksum, chunk);
+    return chunk;
+  }
+}
+
+/** Throws for a file that is damaged. @param shared Whether the arrays are to be in shared memory. */
+export function decodeSegment(readInto: ReadInto, expectedChecksum: number, shared: boolean): Segment {
+  let checksum = 0;
+  const read = (target: Uint8Array): Uint8Array => {
+    // In pieces, so that the checksum finds them in the cache of the CPU.
+    for (let at = 0; at < target.length; at += chunkBytes / 4) {
+      const piece = target.subarray(at, at + chunkBytes / 4);
+      readInto(piece);
+      checksum = continued(checksum, piece);
+    }
+    return target;
+  };
+  const readJson = (): unknown => {
+    const frame = Buffer.from(read(new Uint8Array(8)));
+    const json = frame.readUInt32LE(0) > jsonBytesMax ? undefined : read(new Uint8Array(frame.readUInt32LE(0)));
+    if (json === undefined || crc32(json) !== frame.readUInt32LE(4)) throw new Error('its header is damaged');
+    return JSON.parse(new TextDecoder().decode(json));
+  };
+
+  const { numbers, unsettled, embedded, ...header } = readJson() as Header;
+  const arrays = header.arrays.map(([type, length, bytesInFile]) => {
+    const array = zeros(types[type]!, length, shared);
+    if (bytesInFile > 0) read(bytesOf(array).subarray(0, bytesInFile));
+    return array;
+  });
+  const expiryTimes: ExpiryTime[] = [];
+  for (let page = readJson() as ExpiryTime[]; page.length > 0; page = readJson() as ExpiryTime[])
+    expiryTimes.push(...page);
+  if (checksum !== expectedChecksum) throw new Error('it does not match its checksum');
+  return { image: { numbers, arrays }, unsettled, embedded, expiryTimes };
+}
+
+/** zlib starts again for a buffer without memory. */
+const continued = (checksum: number, bytes: Uint8Array): number =>
+  bytes.length === 0 ? checksum : crc32(bytes, checksum);
+
+const bytesOf = (array: Column): Uint8Array => new Uint8Array(array.buffer, array.byteOffset, array.byteLength);
+
+function framed(value: unknown): Uint8Array {
+  const bytes = Buffer.from(`${' '.repeat(8)}${JSON.stringify(value)}`);
+  bytes.writeUInt32LE(bytes.length - 8, 0);
+  bytes.writeUInt32LE(crc32(bytes.subarray(8)), 4);
+  return bytes;
+}
+
+/** An array that grows by doubling is up to half empty, and the system provides no memory for that half. */
+function withoutLastZeros(bytes: Uint8Array): Uint8Array {
+  let end = bytes.length;
+  while (end >= noBytes.length && Buffer.compare(bytes.subarray(end - noBytes.length, end), noBytes) === 0)
+    end -= noBytes.length;
+  return bytes.subarray(0, end);
+}

@@ -1,0 +1,69 @@
+import type { SpaceId } from '@engram/kernel';
+import { backgroundClock } from '@engram/kernel/node';
+import type { Committer } from '../committer.js';
+import type { StoreDatabase } from '../database.js';
+import type { ExpiryTimes } from '../expiry-times.js';
+import type { StoreIndexes } from '../recall-indexes.js';
+import { deletionFingerprint, policyFingerprint, without, type RecordDigests } from '../record-digests.js';
+import type { SpaceState } from '../space-state.js';
+import type { SpaceTable } from '../space-table.js';
+import type { ResolvedStoreOptions } from '../store-options.js';
+import { loadSegments } from './load-segments.js';
+import { SegmentKeeper } from './segment-keeper.js';
+import type { SpaceCounts } from './segment-records.js';
+
+export interface StoreParts {
+  readonly database: StoreDatabase;
+  readonly options: ResolvedStoreOptions;
+  readonly committer: Committer;
+  readonly spaces: SpaceTable;
+  readonly indexes: StoreIndexes;
+  readonly digests: RecordDigests;
+  readonly expiryTimes: ExpiryTimes;
+  generationOf(space: SpaceId): number;
+  /** Whether the space has damage, or a digest that damage has left wrong. */
+  isInDoubt(space: SpaceId): boolean;
+  askForCommit(): void;
+}
+
+/** Restores the spaces that have a segment. Undefined for a database without segments. */
+export function openSegments(store: StoreParts): SegmentKeeper | undefined {
+  const { database, options, committer, spaces, digests, expiryTimes } = store;
+  const { ram, recallThreads, onSegmentProblem: onProblem = () => undefined } = options;
+  if (database.segments === undefined) return undefined;
+  const loaded = loadSegments({
+    database,
+    spaces,
+    digests,
+    expiryTimes,
+    roomBytes: (ram?.limitBytes ?? Infinity) / 2,
+    isShared: (memories) =>
+      recallThreads !== undefined && recallThreads.count > 0 && memories >= recallThreads.memoriesMin,
+    onLoaded: (bytes) => store.indexes.added(bytes),
+    onUnusable: (space, reason) => onProblem(space, `it cannot be used: ${reason}`),
+  });
+  return new SegmentKeeper(
+    {
+      files: database.segments.files,
+      spaces,
+      expiryTimes,
+      clock: options.clock ?? backgroundClock,
+      tailMin: options.segmentFromMemories,
+      countsOf: (state) => (store.isInDoubt(state.space) ? undefined : countsOf(state, store)),
+      hasPending: (space) => committer.overlay.memories.has(space),
+      hasRoomFor: (bytes) => ram === undefined || bytes <= ram.limitBytes / (ram.shortage === undefined ? 8 : 64),
+      askForCommit: store.askForCommit,
+      flush: () => committer.flush(),
+      onProblem,
+    },
+    loaded,
+  );
+}
+
+function countsOf(state: SpaceState, { digests, generationOf }: StoreParts): SpaceCounts {
+  const { space, memories, bytes, forgotten } = state;
+  const generation = generationOf(space);
+  const deletion = generation === 0 ? 0 : deletionFingerprint(space, generation);
+  const digest = without(without(digests.ofSpace(space), policyFingerprint(space, state.record().policy)), deletion);
+  return { memories, bytes, forgotten, digest };
+}

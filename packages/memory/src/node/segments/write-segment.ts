@@ -1,0 +1,60 @@
+import type { GuardedTable, TableReader } from '../../core/guarded-table.js';
+import type { ExpiryTimes } from '../expiry-times.js';
+import type { SpaceState } from '../space-state.js';
+import { SegmentEncoder } from './segment-codec.js';
+import { segmentEdition } from './segment-edition.js';
+import type { SegmentFiles } from './segment-files.js';
+import type { SegmentFile } from './segment-records.js';
+
+export interface SegmentWriterParts {
+  readonly files: SegmentFiles;
+  readonly expiryTimes: ExpiryTimes;
+  /** Whether there is RAM for a copy of this size. */
+  hasRoomFor(bytes: number): boolean;
+}
+
+/**
+ * Writes the index of a space as it is now. Changes of the table wait meanwhile. If they cannot wait any longer, the rest of the
+ * table is copied in RAM.
+ *
+ * @param work Once it is cancelled, the file is left incomplete.
+ */
+export async function writeSegment(
+  { files, expiryTimes, hasRoomFor }: SegmentWriterParts,
+  file: number,
+  { space, held, embedded }: SpaceState,
+  table: GuardedTable,
+  work: { readonly isCancelled: boolean },
+): Promise<SegmentFile> {
+  const encoder = new SegmentEncoder({
+    image: table.forReading().image(),
+    unsettled: [...(held ?? [])].filter(([, { shown, stored }]) => shown !== stored).map(([id]) => id),
+    embedded,
+    expiryTimes: expiryTimes.of(space),
+  });
+  let isLost = false;
+  const reader: TableReader = {
+    revoke() {
+      try {
+        isLost = !hasRoomFor(encoder.restBytes);
+        if (!isLost) encoder.copyRest();
+      } catch {
+        isLost = true;
+      }
+    },
+  };
+  const chunks = function* (): Iterable<Uint8Array> {
+    for (const chunk of encoder.chunks(() => table.leave(reader))) {
+      if (isLost) throw new Error('the space changes fast, and there is no RAM for a copy of its index');
+      if (work.isCancelled) return;
+      yield chunk;
+    }
+  };
+  table.enter(reader);
+  try {
+    await files.write(file, encoder.bytes, chunks());
+  } finally {
+    table.leave(reader);
+  }
+  return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
+}
