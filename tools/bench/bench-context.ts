@@ -1,11 +1,12 @@
 /** Shared by all figures: sizes, the corpus, temporary directories, and a node that is filled once for several. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startServerProcess, type ServerOptions, type ServerProcess } from '../e2e/harness/server-process.js';
 import type { Corpus } from './corpus.js';
 import { startEcho, type EchoProcess } from './echo-process.js';
 import { fillNode, type FilledNode } from './filled-node.js';
+import { keptData } from './kept-data.js';
 
 export interface Sizes {
   /** Number of memories in the space that is used to measure recall, start-up and size. */
@@ -53,15 +54,20 @@ export class BenchContext {
   readonly progress: (text: string) => void;
   readonly #scratch = mkdtempSync(join(tmpdir(), 'engram-bench-'));
   readonly #running = new Set<() => Promise<unknown>>();
+  readonly #cache: string;
   #directories = 0;
   #filled: Promise<FilledNode> | undefined;
 
-  constructor(sizes: Sizes, corpus: Corpus, progress: (text: string) => void) {
+  /** @param cache a directory that keeps filled systems for later runs */
+  constructor(sizes: Sizes, corpus: Corpus, progress: (text: string) => void, cache?: string) {
     // An interrupted run does not get to `close`.
     process.once('exit', () => this.#removeData());
     this.sizes = sizes;
     this.corpus = corpus;
     this.progress = progress;
+    this.#cache = cache ?? this.#scratch;
+    // In a run as root, PostgreSQL is another user, who must reach its directory.
+    if (process.getuid?.() === 0) chmodSync(this.#scratch, 0o711);
   }
 
   directory(): string {
@@ -97,6 +103,11 @@ export class BenchContext {
   filled(): Promise<FilledNode> {
     this.#filled ??= fillNode(this);
     return this.#filled;
+  }
+
+  /** See `keptData`. There is one directory for each name and number of memories. */
+  kept<Facts>(name: string, inputs: unknown, fill: (empty: string) => Promise<Facts>): Promise<Facts> {
+    return keptData(join(this.#cache, `${name}-${this.sizes.memories}`), inputs, fill);
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,5 @@
 /** Checks that the build is up to date, because a benchmark of an old build measures outdated code. */
+import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
@@ -15,6 +16,14 @@ export function complaintAboutBuild(projects: readonly string[]): string | undef
     }
   }
   return undefined;
+}
+
+/** A hash of the code of the built server. */
+export function serverBuild(): string {
+  const dist = join(root, 'apps/server/dist');
+  const hash = createHash('sha256');
+  for (const name of readdirSync(dist).sort()) if (/\.[cm]?js$/.test(name)) hash.update(readFileSync(join(dist, name)));
+  return hash.digest('hex');
 }
 
 /** Adds the dependencies of each project within this repository, in front of the project. */

@@ -134,3 +134,10 @@ export function liveStoreBody(corpus: Corpus, index: number, space: string): Buf
   const { content, tags } = corpus.memory(index);
   return Buffer.from(JSON.stringify({ memory_space: space, content, tags }));
 }
+
+/** The words of a cue that say something, for systems that have no list of stop words. */
+export function keywordsOf(text: string): string[] {
+  const words = text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
+  const keywords = words.filter((word) => !functionWords.includes(word) && !questionWords.includes(word));
+  return keywords.length > 0 ? keywords : words;
+}

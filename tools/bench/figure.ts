@@ -34,3 +34,6 @@ export interface Figure {
   readonly noise?: Noise & { readonly baseline: string; readonly unit: string };
   readonly notes: readonly string[];
 }
+
+/** A part of a figure. */
+export type Rows = Pick<Figure, 'bars' | 'findings'>;

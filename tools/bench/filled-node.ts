@@ -1,7 +1,10 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expectMemories, storeStreamed } from './node-api.js';
 import { diskBytes, residentBytes, type ResidentBytes } from './process-facts.js';
 import type { BenchContext } from './bench-context.js';
+import { serverBuild } from './build-check.js';
 import { storeBody } from './corpus.js';
 
 export const FILLED_SPACE = 'bench';
@@ -20,24 +23,50 @@ export interface FilledNode {
   readonly logDiskBytes: number;
 }
 
-/** Stores the whole corpus through the API and stops the node in order. */
-export async function fillNode(world: BenchContext): Promise<FilledNode> {
-  const { corpus, sizes } = world;
-  world.progress(`storing ${sizes.memories} memories`);
-  const dataDirectory = world.directory();
-  const server = await world.startNode(dataDirectory);
-  await pause(1_000);
-  const residentEmpty = residentBytes(server.pid);
+/** Stores the whole corpus through the API and stops the node in order. A cache serves only the build that filled it. */
+export function fillNode(
+  world: BenchContext,
+  name = 'text',
+  bodyOf = (index: number): Buffer => storeBody(world.corpus, index, FILLED_SPACE),
+): Promise<FilledNode> {
+  return world.kept(`Engram-${name}`, [serverBuild(), bodyOf(0).toString()], (empty) => fill(world, empty, bodyOf));
+}
+
+/** A data directory that may be changed. */
+export async function copyOfFilled(world: BenchContext): Promise<string> {
+  const copy = world.directory();
+  cpSync((await world.filled()).dataDirectory, copy, { recursive: true });
+  // Otherwise the first sync of the node would wait for the whole copy.
+  spawnSync('sync', ['-f', copy]);
+  return copy;
+}
+
+/** Stores memories in one stream. @returns the bytes of their JSON */
+export async function storeAll(url: string, count: number, bodyOf: (index: number) => Buffer): Promise<number> {
   let jsonBytes = 0;
   const lines = function* (): Generator<Buffer> {
-    for (let index = 0; index < sizes.memories; index += 1) {
-      const body = storeBody(corpus, index, FILLED_SPACE);
+    for (let index = 0; index < count; index += 1) {
+      const body = bodyOf(index);
       jsonBytes += body.length;
       yield Buffer.concat([body, Buffer.from('\n')]);
     }
   };
-  const stored = await storeStreamed(server.url, lines());
-  if (stored !== sizes.memories) throw new Error(`${stored} of ${sizes.memories} memories were answered as stored`);
+  const stored = await storeStreamed(url, lines());
+  if (stored !== count) throw new Error(`${stored} of ${count} memories were answered as stored`);
+  return jsonBytes;
+}
+
+async function fill(
+  world: BenchContext,
+  dataDirectory: string,
+  bodyOf: (index: number) => Buffer,
+): Promise<FilledNode> {
+  const { sizes } = world;
+  world.progress(`storing ${sizes.memories} memories`);
+  const server = await world.startNode(dataDirectory);
+  await pause(1_000);
+  const residentEmpty = residentBytes(server.pid);
+  const jsonBytes = await storeAll(server.url, sizes.memories, bodyOf);
   await expectMemories(server.url, FILLED_SPACE, sizes.memories);
   // Commits to the store are behind by a fraction of a second.
   await pause(1_000);

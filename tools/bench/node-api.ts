@@ -53,7 +53,7 @@ function* chunksOf(lines: Iterable<Buffer>): Generator<Buffer> {
   if (bytes > 0) yield Buffer.concat(gathered);
 }
 
-/** Recalls by text. @throws Error unless it finds something */
+/** Recalls by text. @throws Error unless it finds something, and is complete */
 export async function recallOnce(url: string, space: string, text: string): Promise<void> {
   const { statusCode, body } = await request(`${url}/api/v1/recall`, {
     method: 'POST',
@@ -61,6 +61,14 @@ export async function recallOnce(url: string, space: string, text: string): Prom
     body: JSON.stringify({ cue: { text }, spaces: [space], limit: 10, timeout_ms: 60_000 }),
   });
   const response = await body.text();
-  if (statusCode !== 200 || !response.includes('"score"'))
+  if (statusCode !== 200 || !response.includes('"score"') || response.includes('"partial":true'))
     throw new Error(`a recall in ${space} was answered ${statusCode}: ${response.slice(0, 500)}`);
+}
+
+/** Tries to store one memory. */
+export async function isAccepted(url: string, json: Buffer): Promise<boolean> {
+  const headers = { 'content-type': 'application/json' };
+  const { statusCode, body } = await request(`${url}/api/v1/memory`, { method: 'POST', headers, body: json });
+  await body.dump();
+  return statusCode === 201;
 }

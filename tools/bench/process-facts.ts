@@ -6,15 +6,43 @@ import { join } from 'node:path';
 const TICKS_PER_SECOND = 100;
 
 /** Processor seconds of all threads, user and system. Undefined without /proc. */
-export function processorSeconds(pid: number): number | undefined {
+export function processorSeconds(pid: number, withEndedChildren = false): number | undefined {
   try {
     // The second field is the name in parentheses, which may contain spaces. utime and stime are fields 14 and 15.
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
       .replace(/^.*\) /s, '')
       .split(' ');
-    return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+    return (
+      fields.slice(11, withEndedChildren ? 15 : 13).reduce((sum, ticks) => sum + Number(ticks), 0) / TICKS_PER_SECOND
+    );
   } catch {
     return undefined;
+  }
+}
+
+/** Processor seconds of a process and its children. */
+export function familySeconds(pid: number): number {
+  return familyOf(pid).reduce((sum, member) => sum + (processorSeconds(member, true) ?? 0), 0);
+}
+
+/** The RAM of a process and its children, in which a shared page counts once. NaN without /proc. */
+export function proportionalMegabytes(pid: number): number {
+  const kib = (member: number): number => Number(/^Pss:\s+(\d+)/m.exec(procFile(`${member}/smaps_rollup`))?.[1]);
+  return (
+    (familyOf(pid).reduce((sum, member) => sum + (member === pid ? kib(member) : kib(member) || 0), 0) * 1_024) / 1e6
+  );
+}
+
+function familyOf(pid: number): number[] {
+  return [pid, ...(procFile(`${pid}/task/${pid}/children`).match(/\d+/g) ?? []).map(Number)];
+}
+
+/** Empty if the process has ended. */
+function procFile(path: string): string {
+  try {
+    return readFileSync(`/proc/${path}`, 'utf8');
+  } catch {
+    return '';
   }
 }
 

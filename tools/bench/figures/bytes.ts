@@ -9,7 +9,7 @@ import type { BenchContext } from '../bench-context.js';
 
 const restartedLabel = 'resident after a restart';
 /** For how long a node is idle before it is measured. */
-export const REST_MS = 2_000;
+const REST_MS = 2_000;
 /** The aim holds from this size on. In a smaller space, much is what any space costs: the cache of words, and room for garbage. */
 const AIM_MEMORIES = 1_000_000;
 

@@ -1,80 +1,84 @@
-/**
- * What has an aim at a million memories on one node: resident bytes, recalls, and the start after a kill. The figures
- * `bytes`, `recall` and `start` measure the same with their baselines, but start a node with all memories ten times. Here one
- * node is restarted three times, and each restart serves the next measurement too.
- */
+/** A space of a million memories: the growth of a search, the start, and the first recall after a failover. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BenchContext } from '../bench-context.js';
-import type { Figure } from '../figure.js';
-import { FILLED_SPACE, fillNode } from '../filled-node.js';
-import { expectMemories } from '../node-api.js';
-import { residentBytes } from '../process-facts.js';
-import { noiseOf } from '../ratio.js';
-import { REST_MS } from './bytes.js';
-import { askRecalls, CHECKED, countFound, cueBodies } from './recall.js';
-import { restartAfterKill, type Restart } from './start.js';
+import { storeBody } from '../corpus.js';
+import type { Figure, Rows } from '../figure.js';
+import { FILLED_SPACE, storeAll } from '../filled-node.js';
+import { isAccepted, recallOnce } from '../node-api.js';
+import { usedSeconds } from '../node-cost.js';
+import { engramSystem, primariesOf } from '../peers/engram-system.js';
+import { PeerCluster } from '../peers/peer-cluster.js';
+import { extremes, untilIdle } from '../rounds.js';
+import { compareSizes } from './growth.js';
+import { measureStart } from './start.js';
+
+export const millionParts = ['text', 'vectors', 'start', 'failover'];
 
 const KILLS = 2;
+const FAILOVER_LIMIT_MS = 120_000;
 
-/** @param world Its `sizes.memories` are the million. */
-export async function measureMillion(world: BenchContext): Promise<Figure> {
-  const emptyStartMs = async (): Promise<number> => {
-    const empty = await world.startNode(world.directory());
-    await empty.kill('SIGTERM');
-    return empty.startMs;
-  };
-  const emptyBefore = await emptyStartMs();
-  // A directory of its own, so that the kills need no copy.
-  const { dataDirectory, memories, residentEmpty } = await fillNode(world);
-
-  world.progress('million: a restart, and recalls');
-  let node = await world.startNode(dataDirectory);
-  const orderlyMs = node.startMs;
-  await expectMemories(node.url, FILLED_SPACE, memories);
-  await pause(REST_MS);
-  const bytes = (residentBytes(node.pid).total - residentEmpty.total) / memories;
-  const bodies = cueBodies(world);
-  const found = await countFound(world, node.url, bodies);
-  const recalls = await askRecalls(node.url, bodies, 1, { requests: bodies.length });
-  const latency = recalls.latency.summary();
-
-  const restarts: Restart[] = [];
-  while (restarts.length < KILLS) {
-    world.progress(`million: kill ${restarts.length + 1} of ${KILLS}`);
-    const restart = await restartAfterKill(world, node, dataDirectory);
-    restarts.push(restart);
-    ({ node } = restart);
-  }
-  await node.kill('SIGTERM');
-
-  const slowest = restarts.reduce((a, b) => (b.startMs > a.startMs ? b : a));
-  const killed = `start with ${memories} memories after kill -9 under load`;
+/** @param large Its `sizes.memories` are the million. */
+export async function measureMillion(
+  small: BenchContext,
+  large: BenchContext,
+  parts: readonly string[],
+): Promise<Figure> {
+  const rows: Rows[] = [];
+  for (const kind of ['text', 'vectors'] as const)
+    if (parts.includes(kind)) rows.push(await compareSizes(small, large, kind));
+  if (parts.includes('start')) rows.push(await measureStart(large));
+  if (parts.includes('failover')) rows.push(await recallAfterFailover(large));
   return {
     name: 'million',
-    title: `One node with ${memories} memories in one space`,
-    bars: [{ label: 'engram recall, one at a time', perSecond: [recalls.perSecond], latency }],
+    title: `${large.sizes.memories} memories in one space`,
+    bars: rows.flatMap(({ bars }) => bars),
+    findings: rows.flatMap(({ findings }) => findings),
+    notes: ['Files are in the page cache.'],
+  };
+}
+
+/** The cluster is filled in this run, so that the first successor has never been restarted or asked. */
+async function recallAfterFailover(world: BenchContext): Promise<Rows> {
+  const { corpus, sizes } = world;
+  const cluster = await PeerCluster.start(await engramSystem(world, 3));
+  const { servers } = cluster;
+  const primary = async (): Promise<number> => (await primariesOf(servers[0]!, [FILLED_SPACE]))[0]!;
+  const bodyOf = (index: number): Buffer => storeBody(corpus, index, FILLED_SPACE);
+  world.progress(`failover, storing ${sizes.memories} memories on three nodes`);
+  await storeAll(servers[0]!.url, 1, bodyOf);
+  await storeAll(servers[await primary()]!.url, sizes.memories - 1, (index) => bodyOf(index + 1));
+  const recallS: number[] = [];
+  const totalS: number[] = [];
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    world.progress(`failover, kill ${kill + 1} of ${KILLS}`);
+    await cluster.restartKilled();
+    await untilIdle({ cpuSeconds: () => servers.reduce((sum, server) => sum + usedSeconds(server), 0) });
+    const victim = await primary();
+    const { url } = servers[(victim + 1) % servers.length]!;
+    const killedAt = performance.now();
+    await cluster.kill(victim);
+    while (!(await isAccepted(url, bodyOf(kill)))) {
+      if (performance.now() - killedAt > FAILOVER_LIMIT_MS) throw new Error('no node took over the space');
+      await pause(20);
+    }
+    const promotedAt = performance.now();
+    await recallOnce(url, FILLED_SPACE, corpus.cue(kill).text);
+    recallS.push((performance.now() - promotedAt) / 1_000);
+    totalS.push((performance.now() - killedAt) / 1_000);
+  }
+  await cluster.close();
+  const slowest = (label: string, seconds: readonly number[]) =>
+    ({
+      label: `${label}, slowest of ${KILLS}`,
+      value: Math.max(...seconds),
+      unit: 's',
+      range: extremes(seconds),
+    }) as const;
+  return {
+    bars: [],
     findings: [
-      {
-        label: `resident per memory of ${memories}, after a restart`,
-        value: bytes,
-        unit: 'bytes',
-        aim: { atMost: 600 },
-      },
-      { label: `p99 of one recall at a time among ${memories}`, value: latency.p99Ms, unit: 'ms', aim: { atMost: 30 } },
-      { label: `cues that found the memory they ask for, of the first ${CHECKED}`, value: found * 100, unit: '%' },
-      { label: 'start after an orderly stop', value: orderlyMs / 1_000, unit: 's' },
-      {
-        label: `${killed}, to the first recall, slowest of ${KILLS}`,
-        value: slowest.startMs / 1_000,
-        unit: 's',
-        aim: { atMost: 10 },
-      },
-      { label: 'processor time of that start', value: slowest.processorS, unit: 's' },
-    ],
-    noise: { ...noiseOf([emptyBefore, await emptyStartMs()]), baseline: 'start of an empty node', unit: 'ms' },
-    notes: [
-      'Resident bytes are the difference to a node with an empty directory. Files are in the page cache.',
-      'After every start the node had all acknowledged memories. Every recall was answered 200 with at least one hit.',
+      { ...slowest('failover: the first recall, once a write is accepted again', recallS), aim: { atMost: 1 } },
+      slowest('failover: from kill -9 to the response to that recall', totalS),
     ],
   };
 }

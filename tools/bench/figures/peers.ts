@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { missing } from '../../e2e/harness/local-servers.js';
 import type { BenchContext } from '../bench-context.js';
-import type { Figure, Finding } from '../figure.js';
+import type { Figure, Finding, Rows } from '../figure.js';
 import { costOf, type Cost } from '../node-cost.js';
 import { engramSystem, SPACES } from '../peers/engram-system.js';
 import { etcdSystem } from '../peers/etcd-system.js';
@@ -25,8 +25,6 @@ interface Pair {
   /** Undefined if it is not installed. */
   readonly etcd: PeerCluster | undefined;
 }
-
-type Rows = Pick<Figure, 'bars' | 'findings'>;
 
 export async function measurePeers(world: BenchContext, parts: readonly string[]): Promise<Figure> {
   const wants = (part: string): boolean => parts.includes(part);

@@ -19,7 +19,7 @@ const COMMON_WORDS = 3;
 /** Scans of 100 000 memories. A larger space is scanned less often, because each scan takes longer. */
 const SCANS = 60;
 /** Cues that are sent before the measurement, to check whether they find their memory. */
-export const CHECKED = 300;
+const CHECKED = 300;
 /** A text that all memories of a space have, and words of it. All matches are equal, so the ids decide. */
 const SHARED = {
   content: 'the quick brown fox remembers where it left the lazy dog '.repeat(5),
@@ -118,7 +118,6 @@ export async function measureRecall(world: BenchContext): Promise<Figure> {
     noise: { ...noiseOf([scanned.p50Ms, scanAfter.summary().p50Ms]), baseline: 'linear scan, p50', unit: 'ms' },
     notes: [
       `The echo's p50 was ${idle.p50Ms} ms before and ${echoAfter.latency.summary().p50Ms} ms after.`,
-      `At ${SEVERAL} connections a recall waits for those before it: one thread answers them all.`,
       'Every recall was answered 200 with at least one hit. Nothing caches answers.',
     ],
   };
@@ -134,7 +133,7 @@ function cueBody(text: string): Buffer {
 }
 
 /** Sends these recalls in turn. @throws Error if one finds nothing */
-export function askRecalls(
+function askRecalls(
   url: string,
   bodies: readonly Buffer[],
   connections: number,
@@ -175,12 +174,12 @@ function commonestWords({ corpus }: BenchContext, count: number): string {
     .join(' ');
 }
 
-function expectHits(body: Buffer): void {
+export function expectHits(body: Buffer): void {
   if (!body.includes('"score"')) throw new Error(`a recall found nothing: ${body.toString().slice(0, 500)}`);
 }
 
 /** The share of the first cues that find their memory. A recall that finds far fewer than half is fast but wrong. */
-export async function countFound(world: BenchContext, url: string, bodies: readonly Buffer[]): Promise<number> {
+async function countFound(world: BenchContext, url: string, bodies: readonly Buffer[]): Promise<number> {
   const checked = bodies.slice(0, CHECKED);
   let found = 0;
   for (const [index, body] of checked.entries()) {

@@ -2,9 +2,8 @@
 import type { ServerProcess } from '../../e2e/harness/server-process.js';
 import type { BenchContext } from '../bench-context.js';
 import { storeBody } from '../corpus.js';
-import { firstRecall } from '../figures/start.js';
 import { FILLED_SPACE } from '../filled-node.js';
-import { expectMemories, storeStreamed } from '../node-api.js';
+import { expectMemories, recallOnce, storeStreamed } from '../node-api.js';
 import { usedSeconds } from '../node-cost.js';
 import { Costs, inTurns, slicesOf, type Pair } from './costs.js';
 
@@ -36,7 +35,7 @@ export async function compareStarts(world: BenchContext, other: string, rounds: 
       [corpus.cue(round).text],
       async (start, cue) => {
         const node = await start();
-        await firstRecall(node.url, cue);
+        await recallOnce(node.url, FILLED_SPACE, cue);
         const used = usedSeconds(node);
         await expectMemories(node.url, FILLED_SPACE, sizes.memories);
         await node.kill('SIGTERM');
