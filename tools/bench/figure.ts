@@ -20,7 +20,7 @@ export interface Finding {
   readonly unit: Unit;
   /** The lowest and highest ratio of the rounds. */
   readonly range?: readonly [number, number];
-  /** What was divided. */
+  /** The medians of what was compared. Their ratio may differ from the median ratio of the rounds. */
   readonly sides?: { readonly ours: number; readonly theirs: number; readonly unit: Unit };
   readonly aim?: Aim;
 }

@@ -191,10 +191,12 @@ if (complained !== undefined) {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
 
 const world = worldOf(sizes);
+const before = probeMachine(world.directory());
+const figures: Figure[] = [];
 try {
-  const before = probeMachine(world.directory());
-  const figures: Figure[] = [];
-  for (const [name, itsParts] of wanted) figures.push(await measurements[name]!(world, itsParts));
+  for (const [name, parts] of wanted) figures.push(await measurements[name]!(world, parts));
+} finally {
+  // A figure that fails must not take the finished ones with it.
   const report: Report = {
     format: 1,
     quick: values.quick,
@@ -205,6 +207,5 @@ try {
     figures,
   };
   console.log(values.json ? JSON.stringify(report, undefined, 2) : renderReport(report));
-} finally {
   await world.close();
 }

@@ -30,7 +30,8 @@ export async function storeStreamed(url: string, lines: Iterable<Buffer>): Promi
   if (statusCode !== 200) throw new Error(`the stream was answered ${statusCode}: ${await body.text()}`);
   let stored = 0;
   for await (const chunk of body as AsyncIterable<Buffer>) {
-    if (chunk.includes('"refused"')) throw new Error(`a line was refused: ${chunk.toString().slice(0, 500)}`);
+    const refused = chunk.indexOf('"refused"');
+    if (refused !== -1) throw new Error(`a line was ${chunk.toString('utf8', refused, refused + 500)}`);
     for (let at = chunk.indexOf(0x0a); at !== -1; at = chunk.indexOf(0x0a, at + 1)) stored += 1;
   }
   return stored;

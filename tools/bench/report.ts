@@ -54,7 +54,10 @@ function renderAims(figures: readonly Figure[]): string[] {
   const rows = figures.flatMap(({ name, findings }) =>
     findings
       .filter(({ aim }) => aim !== undefined)
-      .map((finding) => ({ ...finding, label: `${name}: ${finding.label}` })),
+      .map((finding) => ({
+        ...finding,
+        label: finding.label.startsWith(name) ? finding.label : `${name}: ${finding.label}`,
+      })),
   );
   return ['── aims', ...renderFindings(rows)];
 }
@@ -84,7 +87,7 @@ function renderFindings(findings: readonly Finding[]): string[] {
   const width = Math.max(...findings.map(({ label }) => label.length), 0);
   return findings.map(({ label, value, unit, range, sides, aim }) => {
     const divided =
-      sides === undefined ? '' : `  = ${quantity(sides.ours, sides.unit)} ÷ ${quantity(sides.theirs, sides.unit)}`;
+      sides === undefined ? '' : `  ${quantity(sides.ours, sides.unit)} against ${quantity(sides.theirs, sides.unit)}`;
     const rounds = range === undefined ? '' : `  (rounds ${quantity(range[0], unit)} to ${quantity(range[1], unit)})`;
     return `  ${label.padEnd(width)}  ${quantity(value, unit).padStart(10)}${rounds}${divided}${aim === undefined ? '' : `  ${verdict(value, aim, unit)}`}`;
   });

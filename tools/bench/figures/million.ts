@@ -14,6 +14,8 @@ import { measureStart } from './start.js';
 
 export const millionParts = ['text', 'vectors', 'start', 'failover'];
 
+const SLICE = 20_000;
+const REPEATS_MAX = 10;
 const KILLS = 2;
 const FAILOVER_LIMIT_MS = 120_000;
 
@@ -45,8 +47,26 @@ async function recallAfterFailover(world: BenchContext): Promise<Rows> {
   const primary = async (): Promise<number> => (await primariesOf(servers[0]!, [FILLED_SPACE]))[0]!;
   const bodyOf = (index: number): Buffer => storeBody(corpus, index, FILLED_SPACE);
   world.progress(`failover, storing ${sizes.memories} memories on three nodes`);
-  await storeAll(servers[0]!.url, 1, bodyOf);
-  await storeAll(servers[await primary()]!.url, sizes.memories - 1, (index) => bodyOf(index + 1));
+  // A cluster on a busy machine may refuse writes for a moment. With ids, a repeated slice stores nothing twice.
+  for (let from = 0, failures = 0; from < sizes.memories; ) {
+    const count = Math.min(SLICE, sizes.memories - from);
+    const withId = (at: number): Buffer =>
+      Buffer.from(
+        JSON.stringify({
+          id: `m${`${from + at}`.padStart(9, '0')}`,
+          memory_space: FILLED_SPACE,
+          ...corpus.memory(from + at),
+        }),
+      );
+    try {
+      await storeAll(servers[from === 0 ? 0 : await primary()]!.url, count, withId);
+      from += count;
+    } catch (error) {
+      if ((failures += 1) > REPEATS_MAX) throw error;
+      world.progress(`failover, repeating ${count} memories: ${String(error).split('\n')[0]}`);
+      await cluster.system.settled(servers);
+    }
+  }
   const recallS: number[] = [];
   const totalS: number[] = [];
   for (let kill = 0; kill < KILLS; kill += 1) {
