@@ -68,13 +68,17 @@ export class CommonWords implements LateMatches {
     const column = this.#sources.length === 0 ? undefined : postings.column(term);
     if (column === undefined) return postings.of(term);
     const { count: lastRow, ordinals } = this.#evidence;
-    selected = grown(selected, lastRow);
+    const { counts } = column;
+    const into = (selected = grown(selected, lastRow));
     let next = 0;
+    // Each is written and only some are kept, because the processor cannot foresee which.
     for (let row = 1; row <= lastRow; row++) {
-      const count = column.count(ordinals[row]!);
-      if (count > 0) selected[next++] = packPosting(ordinals[row]!, count);
+      const ordinal = ordinals[row]!;
+      const count = ordinal < counts.length ? counts[ordinal]! : 0;
+      into[next] = packPosting(ordinal, count);
+      next += (count + 255) >> 8;
     }
-    return selected.subarray(0, next);
+    return into.subarray(0, next);
   }
 
   /** For a filter that only these memories can pass: reads them all, so that there is nothing left to search. */
@@ -149,7 +153,7 @@ export class CommonWords implements LateMatches {
     const { postings } = this.#table;
     for (const term of words.flatMap((word) => [word.term, ...word.related.map((other) => other.term)])) {
       if (term === undefined || postings.column(term) !== undefined) continue;
-      for (const posting of postings.of(term)) this.#evidence.admit(ordinalIn(posting));
+      this.#evidence.admitAll(postings.of(term));
     }
   }
 

@@ -75,9 +75,16 @@ export class LookAlikes implements ImagePart {
       this.#eachWord(compare);
       return found;
     }
-    this.#beginnings.each(beginningOf(word), sharersMax, compare);
+    // Unless it is a typo, a look-alike shares `least` letters at one end. Most terms of a chain share only three.
+    const least = isHash || likeness === 'typo' ? 0 : leastShared(word);
+    const follow = (chains: TermChains, key: number, place: number): void => {
+      const chain = chains.group(key, sharersMax);
+      const count = least === 0 ? chain.length : terms.keepWithLetter(chain, place, word.at(place)?.charCodeAt(0));
+      for (let at = 0; at < count; at++) compare(chain[at]);
+    };
+    follow(this.#beginnings, beginningOf(word), least - 1);
     if (isHash || likeness === 'beginning') return found;
-    this.#endings.each(endingOf(word), sharersMax, compare);
+    follow(this.#endings, endingOf(word), -least);
     if (likeness === 'typo') for (const corrected of earlySlips(word)) compare(terms.find(this.#kind, corrected));
     return found;
   }
@@ -122,6 +129,9 @@ function hashCloseness(word: string, other: string): number {
   return word.startsWith(other) || other.startsWith(word) ? 1 : 0;
 }
 
+/** Hebrew, Arabic and the scripts of India write few vowels as letters, so three letters say as much as four. */
+const leastShared = (word: string): number => (word.charCodeAt(0) >= 0x590 ? 3 : 4);
+
 function closenessOf(word: string, other: Letters, likeness: Likeness): number {
   const longer = Math.max(word.length, other.length);
   const shorter = Math.min(word.length, other.length);
@@ -131,8 +141,7 @@ function closenessOf(word: string, other: Letters, likeness: Likeness): number {
   while (last < shorter && word.charCodeAt(word.length - 1 - last) === other.charCodeAt(other.length - 1 - last))
     last++;
 
-  // Hebrew, Arabic and the scripts of India write few vowels as letters, so three letters say as much as four.
-  const least = word.charCodeAt(0) >= 0x590 ? 3 : 4;
+  const least = leastShared(word);
   // A short word is inside many long ones by chance.
   if (other.length <= least && word.length >= 2 * other.length) return 0;
   const byShared = (shared: number): number => Math.min(1, shared / longer + 0.2);

@@ -140,12 +140,27 @@ function strongest(table: MemoryTable, weights: Weights, seedsMax: number, late:
     bar.least = own[worst]!;
     bar.before = ordinals[worst]!;
   };
-  for (let row = 1; row <= evidence.count; row++) {
-    own[row] = ownOf(weights, row);
-    if (own[row] !== 0 && own[row]! >= bar.least) offer(row);
-  }
+  writeOwn(weights, own);
+  for (let row = nextReaching(0, bar.least); row !== 0; row = nextReaching(row, bar.least)) offer(row);
   late.search(bar, offer);
   return { seeds: best.inOrder().map((row) => ordinals[row]!), unreadMost: bar.least };
+}
+
+/** `ownOf` for all candidates. */
+function writeOwn({ lexical: ofLexical, vector: ofVector, time: ofTime }: Weights, own: Float64Array): void {
+  const { count, lexical, vector, time } = evidence;
+  for (let row = 1; row <= count; row++)
+    own[row] = ofLexical * lexical[row]! + ofVector * vector[row]! + ofTime * time[row]!;
+}
+
+/** The next candidate whose match and activation add up to `least`, and to more than 0. Returns 0 if there is none. */
+function nextReaching(after: number, least: number): number {
+  const { count, score: own, neighbours } = evidence;
+  for (let row = after + 1; row <= count; row++) {
+    const sum = own[row]! + neighbours[row]!;
+    if (sum >= least && sum !== 0) return row;
+  }
+  return 0;
 }
 
 /**
@@ -185,7 +200,8 @@ function bestOf(
     if (best.worstOfFull === undefined) return;
     bar.least = evidenceFor(Math.max(minConfidence, score[best.worstOfFull]!), weights);
   };
-  for (let row = 1; row <= evidence.count; row++) offer(row);
+  // No prior is above 1.
+  for (let row = nextReaching(0, bar.least); row !== 0; row = nextReaching(row, bar.least)) offer(row);
   if (unreadMost >= bar.least) late.search(bar, offer);
   return resultOf(
     best.inOrder().map(

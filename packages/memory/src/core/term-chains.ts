@@ -44,13 +44,16 @@ export class TermChains implements ImagePart {
     return this.#links[2 * term]!;
   }
 
-  /** Visits all terms of a group, or none if it has more than `max`. Their order carries no meaning. */
-  each(key: number, max: number, visit: (term: number) => void): void {
+  /** All terms of a group, or none if it has more than `max`. Their order carries no meaning. Valid until the next call. */
+  group(key: number, max: number): Int32Array {
     const links = this.#links;
-    const first = this.first(key);
+    const terms = (gathered = grown(gathered, max));
     let count = 0;
-    for (let term = first; term !== noTerm; term = links[2 * term]!) if (++count > max) return;
-    for (let term = first; term !== noTerm; term = links[2 * term]!) visit(term);
+    for (let term = this.first(key); term !== noTerm; term = links[2 * term]!) {
+      if (count === max) return terms.subarray(0, 0);
+      terms[count++] = term;
+    }
+    return terms.subarray(0, count);
   }
 
   get bytes(): number {
@@ -104,3 +107,6 @@ export class TermChains implements ImagePart {
 }
 
 const homeOf = (key: number, mask: number): number => (mix32(key) << 1) & mask;
+
+/** What `group` returned last. */
+let gathered = new Int32Array(0);
