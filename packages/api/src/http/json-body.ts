@@ -38,8 +38,13 @@ export async function readJson(bytes: Buffer, integers?: LargeIntegers): Promise
  * then reads it, or says what is wrong.
  */
 export function readShortJson(bytes: Buffer): unknown {
-  // Such a short text cannot exceed any limit.
-  if (bytes.length > jsonLevelsMax || !isUtf8(bytes)) return undefined;
+  if (bytes.length > scanBytes || !isUtf8(bytes)) return undefined;
+  // A shorter text cannot exceed any limit.
+  if (bytes.length > jsonLevelsMax) {
+    const scan = new JsonScan(bytes);
+    scan.advance(scanBytes);
+    if (scan.complaint !== undefined) return undefined;
+  }
   try {
     return parseUtf8(bytes);
   } catch {
@@ -76,6 +81,7 @@ export function parseUtf8(bytes: Buffer, start = 0, end = bytes.length, integers
   const text = decode(bytes, start + lengthOfBom(bytes, start), end);
   const value: unknown = JSON.parse(text);
   if (mayNamePrototype(text)) refusePrototypeKeys(value);
+  if (!hasLongNumber(value)) return value;
   if (integers === 'as-strings') {
     const quoted = quoteRoundedIntegers(text);
     return quoted === text ? value : JSON.parse(quoted);
@@ -141,6 +147,17 @@ function refusePrototypeKeys(value: unknown): void {
     }
     for (const item of Object.values(next)) if (typeof item === 'object' && item !== null) pending.push(item);
   }
+}
+
+/** Only a number of 16 digits can have been rounded. Searching the text of a vector for one takes half as long as parsing it. */
+function hasLongNumber(value: unknown): boolean {
+  const pending: object[] = [[value]];
+  for (let next = pending.pop(); next !== undefined; next = pending.pop())
+    for (const item of Array.isArray(next) ? next : Object.values(next))
+      if (typeof item === 'number') {
+        if (Math.abs(item) >= 1e15) return true;
+      } else if (typeof item === 'object' && item !== null) pending.push(item);
+  return false;
 }
 
 function prototypeKey(key: string): EngramError {

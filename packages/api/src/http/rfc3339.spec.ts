@@ -48,6 +48,7 @@ test('a formatted time parses back to the same millisecond', () => {
   });
   fc.assert(
     fc.property(dates, (date) => {
+      expect(formatTimestamp(date.getTime())).toBe(date.toISOString());
       expect(parseTimestamp('when', formatTimestamp(date.getTime()))).toBe(date.getTime());
     }),
     { numRuns: 500 },

@@ -21,18 +21,25 @@ export function dateAsTimestamp(text: string): string {
   return /^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : text;
 }
 
-let formattedMs = NaN;
-let formattedText = '';
+const dayMs = 86_400_000;
+/** `toISOString` is slow, and a recall has two times for each hit. Most of them share their day with another. */
+const days = new Map<number, string>();
+const daysMax = 4_096;
+const twoDigits = Array.from({ length: 100 }, (_, number) => String(number).padStart(2, '0'));
 
-/**
- * Formats an instant as RFC 3339 text in UTC with milliseconds. The last result is cached, because the answer to a
- * batch contains the same instant many times.
- */
+/** Formats an instant as RFC 3339 text in UTC with milliseconds. */
 export function formatTimestamp(ms: number): string {
-  if (ms === formattedMs) return formattedText;
-  formattedText = new Date(ms).toISOString();
-  formattedMs = ms;
-  return formattedText;
+  if (!Number.isInteger(ms)) return new Date(ms).toISOString();
+  const day = Math.floor(ms / dayMs);
+  let date = days.get(day);
+  if (date === undefined) {
+    if (days.size === daysMax) days.clear();
+    days.set(day, (date = new Date(ms).toISOString().slice(0, -'00:00:00.000Z'.length)));
+  }
+  const ofDay = (ms - day * dayMs) | 0;
+  const seconds = (ofDay / 1_000) | 0;
+  const time = `${twoDigits[(seconds / 3_600) | 0]}:${twoDigits[((seconds / 60) | 0) % 60]}:${twoDigits[seconds % 60]}`;
+  return `${date}${time}.${twoDigits[((ofDay % 1_000) / 10) | 0]}${ofDay % 10}Z`;
 }
 
 function refused(field: string, text: string): EngramError {
