@@ -30,6 +30,7 @@ export interface ApiParts {
   readonly log: Logger;
   /** What health reports besides the state of the node. */
   readonly warnings: () => readonly string[];
+  readonly onHttpRequest: () => void;
   readonly onShutdownRequested: () => void;
 }
 
@@ -81,9 +82,10 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     backups: backup.backups,
     restores: backup.restores,
     purges: node.purges,
+    admitClient,
+    onRequest: parts.onHttpRequest,
     onShutdownRequested: parts.onShutdownRequested,
   });
-  if (admitClient) http.addHook('onRequest', async ({ url }) => (url === '/livez' ? undefined : admitClient()));
   stack.use(http);
   const httpAddress = await listenHttp(http, config.server.http_bind);
 

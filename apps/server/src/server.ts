@@ -84,6 +84,7 @@ export function startServer(
 
     // APIs.
     const stopRequest = new AbortController();
+    let calledAtMs = performance.now();
     const { http, httpAddress, grpc } = await openApis(
       loaded,
       {
@@ -103,12 +104,11 @@ export function startServer(
           ...models.warnings(),
           ...(keysFile?.problem === undefined ? [] : [`the new keys of the cluster are not used: ${keysFile.problem}`]),
         ],
+        onHttpRequest: () => (calledAtMs = performance.now()),
         onShutdownRequested: () => stopRequest.abort(),
       },
       stack,
     );
-    let calledAtMs = performance.now();
-    http.server.on('request', () => (calledAtMs = performance.now()));
     metrics.observe({
       certificates: () => certificates.states(Date.now()),
       disk: () => statfs(dataDirectory),

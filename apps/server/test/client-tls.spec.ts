@@ -1,4 +1,5 @@
 /** A node that serves its clients over TLS, with real sockets and files. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get, request } from 'node:https';
 import { text } from 'node:stream/consumers';
@@ -84,6 +85,23 @@ test('memories are stored and recalled over HTTPS and over gRPC with TLS, and th
   client.close();
 
   expect(memories).toHaveLength(1);
+});
+
+test('a plain store over HTTPS takes the short path', async () => {
+  const [host, port] = (await start()).httpAddress.split(':') as [string, string];
+  const ordinary = vi.fn();
+  subscribe('http.server.request.start', ordinary);
+  const headers = { host: 'localhost', 'content-type': 'application/json' };
+  const status = await new Promise((resolve, reject) =>
+    request(
+      { host, port, method: 'POST', path: '/api/v1/memory', ca: readFileSync(file('ca.crt')), headers },
+      (answer) => resolve(answer.resume().statusCode),
+    )
+      .once('error', reject)
+      .end('{"content":"A grey cat"}'),
+  ).finally(() => unsubscribe('http.server.request.start', ordinary));
+
+  expect([status, ordinary.mock.calls.length]).toEqual([201, 0]);
 });
 
 test('only TLS 1.3 is spoken, and the names of the certificate are names of the node', async () => {

@@ -5,3 +5,5 @@ const escapes = /\\(?:\\|ud[89a-f]..)/g;
 export function wellFormedJson(json: string): string {
   return json.includes('\\ud') ? json.replace(escapes, (found) => (found === '\\\\' ? found : '\uFFFD')) : json;
 }
+
+export const jsonOf = (value: unknown): string => wellFormedJson(JSON.stringify(value));

@@ -113,7 +113,7 @@ export class Access {
       this.#options.onWithoutKey?.();
       return anybody;
     }
-    const before = authorization === undefined ? undefined : this.#known(authorization);
+    const before = this.knownClient(authorization);
     if (before !== undefined) return before;
     const given = /^Bearer +(\S+) *$/i.exec(authorization ?? '')?.[1];
     if (given === undefined)
@@ -144,9 +144,9 @@ export class Access {
     return found.client;
   }
 
-  /** The client that the same header stood for before. Undefined if the key has changed since. */
-  #known(authorization: string): Client | undefined {
-    const found = this.#checked.get(authorization);
+  /** The client that the same header stood for before. Undefined if the key has changed since. Counts no refusal. */
+  knownClient(authorization: string | undefined): Client | undefined {
+    const found = authorization === undefined ? undefined : this.#checked.get(authorization);
     if (found === undefined || this.#find(found.key.id) !== found.key) return undefined;
     return this.#options.wallClockMs() < found.untilMs ? found.client : undefined;
   }

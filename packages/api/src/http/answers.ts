@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { OperationName } from '@engram/engine/node';
 import { turnForShortWork } from '@engram/kernel/node';
 import { largeAnswerBytes, type Admission } from './admission.js';
 import type { HttpServer } from './context.js';
@@ -20,8 +21,7 @@ export function boundAnswers(server: HttpServer, waiting: Admission, bodyTimeout
     else before.once('close', () => void (socket.destroyed || done()));
   });
   server.addHook('preHandler', (request, _reply, done) => {
-    const { operation } = request.routeOptions.config;
-    if (operation === 'list' || operation === 'recall') void turnForShortWork().then(() => done());
+    if (takesTurns(request.routeOptions.config.operation)) void turnForShortWork().then(() => done());
     else done();
   });
   server.addHook('onSend', (request, { raw: answer }, payload, done) => {
@@ -40,3 +40,6 @@ export function boundAnswers(server: HttpServer, waiting: Admission, bodyTimeout
     }
   });
 }
+
+export const takesTurns = (operation: OperationName | undefined): boolean =>
+  operation === 'list' || operation === 'recall';

@@ -5,6 +5,7 @@ import type { AuditAction } from '../access/audit-log.js';
 import type { Client } from '../access/client.js';
 import type { HttpServer } from './context.js';
 import { permissionOf } from './resources.js';
+import { begunOf } from './short-path/begun.js';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -33,7 +34,7 @@ export function authorize(server: HttpServer, access: Access | undefined): void 
   server.addHook('onRequest', (request, _reply, done) => {
     const id = operationIdOf(request.routeOptions.schema);
     const permission = id === undefined ? 'nothing' : permissionOf(id)!;
-    if (permission === 'nothing') return done();
+    if (permission === 'nothing' || begunOf(request.raw) !== undefined) return done();
     try {
       request.client = access.clientOf(request.headers.authorization);
       request.client.mustBeAllowed(permission);

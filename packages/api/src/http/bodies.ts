@@ -1,4 +1,5 @@
 import { Transform, type Readable } from 'node:stream';
+import type { OperationName } from '@engram/engine/node';
 import { errorCodes, type FastifyRequest } from 'fastify';
 import type { Admission } from './admission.js';
 import type { HttpServer } from './context.js';
@@ -113,10 +114,9 @@ export function admitBodies(
     // A body that is announced as too large is refused later by the body limit, with a better message.
     const announced = Number(headers['content-length'] ?? Infinity);
     const bytes = endless ? lineBytesMax : Math.min(announced, routeOptions.bodyLimit);
-    const { operation } = routeOptions.config;
     let share: BodyShare;
     try {
-      share = new BodyShare(admission, bytes, operation === 'store' || operation === 'store_batch' ? 'store' : 'other');
+      share = new BodyShare(admission, bytes, kindOf(routeOptions.config.operation));
       if (announced > stepBytes) shares.set(request, share);
     } catch (error) {
       return done(error as Error);
@@ -140,6 +140,10 @@ export function admitBodies(
     });
     done();
   });
+}
+
+export function kindOf(operation: OperationName | undefined): 'store' | 'other' {
+  return operation === 'store' || operation === 'store_batch' ? 'store' : 'other';
 }
 
 function isStream({ headers }: FastifyRequest): boolean {

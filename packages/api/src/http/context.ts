@@ -113,6 +113,11 @@ declare module 'fastify' {
     readonly operation?: OperationName;
     /** A POST that changes nothing if its answer is not read. */
     readonly answersReads?: boolean;
+    /**
+     * Plain requests to this POST route skip the framework, with the body parsed or as bytes. The handler must return a promise,
+     * and use only `id`, `headers`, `query` and `body` of its request, and `code`, `header` and `serializer` of its reply.
+     */
+    readonly shortPath?: 'json' | 'bytes';
     /** Traced although it has no `operation`. */
     readonly isTraced?: boolean;
     /** Errors of this route in addition to those of every route, for the OpenAPI document. */

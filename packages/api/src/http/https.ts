@@ -25,6 +25,7 @@ export function httpsServer(tls: ClientTls, handshakeMs: number, nextRequestId: 
     server.removeAllListeners('connection');
     const encrypted = tls.accepting('http/1.1', handshakeMs, (connection) => {
       for (const listener of serve) listener.call(server, connection);
+      server.emit('secureConnection', connection);
     });
     server.on('connection', (connection: Socket) =>
       onFirstBytes(connection, handshakeMs, (first) => {

@@ -62,6 +62,11 @@ export class KnownHosts {
     return new EngramError('host_not_allowed', `this node is not known as ${describeValue(foreign)}`);
   }
 
+  /** Whether a request for a path with this header would be accepted. Counts and logs nothing. */
+  accepts(host: string | undefined): boolean {
+    return host !== undefined && (host === this.#usual || this.#knows(host));
+  }
+
   #knows(host: string): boolean {
     const name = nameOf(host.replace(/:\d*$/, ''));
     const isKnown =

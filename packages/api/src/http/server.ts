@@ -4,6 +4,7 @@
  */
 import { OpenConnections } from '../open-connections.js';
 import { randomBytes } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
 import { EngramError, type NodeId } from '@engram/kernel';
 import { DEFAULT_PARTITIONS, partitionOf } from '@engram/placement';
 import { unsplit, type ClusterAdmin, type PlacementView } from '@engram/cluster/node';
@@ -40,8 +41,10 @@ import { resolveHttpLimits, type HttpLimits } from './limits.js';
 import { lingerOnClose } from './linger.js';
 import { PrimaryHeader } from './primary-header.js';
 import { allSchemas, resources } from './resources.js';
+import { begunOf } from './short-path/begun.js';
+import { addShortPath, type FailedRequest } from './short-path/routes.js';
 import { isVerbose } from '../verbose.js';
-import { wellFormedJson } from '../well-formed-json.js';
+import { jsonOf } from '../well-formed-json.js';
 import type { Backups, Restores } from '@engram/backup/node';
 import type { ClientTls } from '../tls/client-tls.js';
 import type { Tracing } from '../tracing/tracing.js';
@@ -96,6 +99,10 @@ export interface HttpServerOptions {
   readonly purges?: RouteContext['purges'];
   /** Every effective configuration value, without secrets. @default none */
   readonly effectiveConfig?: () => readonly PrintableValue[];
+  /** Throws while no client may be answered. @default clients are always answered */
+  readonly admitClient?: (() => void) | undefined;
+  /** Called when a request arrives. */
+  readonly onRequest?: () => void;
   /** Called after the answer to `POST /api/v1/shutdown` was written. */
   readonly onShutdownRequested: () => void;
 }
@@ -141,6 +148,8 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     operator = noClusterAdmin,
     onShutdownRequested,
     access,
+    admitClient,
+    onRequest = () => undefined,
   } = options;
   const membership = options.membership ?? new SingleNodeMembership(engine.nodeId, engine.status().startedAtMs);
   const limits = resolveHttpLimits(options.limits);
@@ -153,12 +162,13 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     metrics,
   });
   const nextRequestId = requestIds();
+  const idOf = ({ headers }: IncomingMessage): string => givenRequestId(headers[requestIdHeader]) ?? nextRequestId();
 
   const server: HttpServer = fastify<RawServerDefault>({
     loggerInstance: log,
     logController: new LogController({ disableRequestLogging: true }),
     childLoggerFactory: (logger) => logger,
-    genReqId: ({ headers }) => givenRequestId(headers[requestIdHeader]) ?? nextRequestId(),
+    genReqId: (request) => begunOf(request)?.id ?? idOf(request),
     bodyLimit: limits.bodyBytesMax,
     requestTimeout: limits.requestTimeoutMs,
     keepAliveTimeout: limits.keepAliveTimeoutMs,
@@ -180,7 +190,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
           ({ schema, httpPart }: { schema: object; httpPart?: string }) =>
             validators.validate(schema, httpPart)) as never,
         // Compiled serializers would save a microsecond per request but cost half a second at every start.
-        buildSerializer: () => () => (value) => wellFormedJson(JSON.stringify(value)),
+        buildSerializer: () => () => jsonOf,
       },
     },
     schemaErrorFormatter: (errors, part) => validationError(errors, part),
@@ -195,6 +205,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     if (!open.admit(socket, Infinity, Math.ceil(limits.connectionsMax * 0.9))) socket.destroy();
   });
   server.server.maxRequestsPerSocket = 0;
+  server.server.on('request', onRequest);
   // Expectations other than 100-continue are ignored, as RFC 9110 allows. By default Node.js answers a 417 without a
   // body.
   server.server.on('checkExpectation', (request, response) => server.routing(request, response));
@@ -209,22 +220,23 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     hasLeft: (node) => membership.stateOf(node) === 'left',
   });
 
-  const answerError = (error: unknown, request: FastifyRequest, reply: FastifyReply): void => {
-    const known = toEngramError(error, request.routeOptions?.schema?.consumes) ?? unforeseen(error);
-    const { operation } = request.routeOptions?.config ?? {};
+  /** Counts and logs a failure. */
+  const report = (error: unknown, { id, method, url, operation }: FailedRequest, consumes?: readonly string[]) => {
+    const known = toEngramError(error, consumes) ?? unforeseen(error);
     if (operation) metrics.failed(operation, known.code);
-    const { status, headers, body } = errorResponse(known, request.id);
+    const response = errorResponse(known, id);
     // The query is not logged, because it may contain private text.
-    const about = {
-      requestId: request.id,
-      method: request.method,
-      path: request.url.split('?', 1)[0],
-      code: known.code,
-    };
+    const about = { requestId: id, method, path: url.split('?', 1)[0], code: known.code };
     // Retryable errors are normal, for example while a cluster elects a primary, so they are not logged as errors.
-    if (status >= 500 && !known.retryable)
+    if (response.status >= 500 && !known.retryable)
       log.error({ err: error, ...about }, 'a request failed with an internal error');
-    else log[status >= 500 ? 'warn' : 'debug'](about, known.message);
+    else log[response.status >= 500 ? 'warn' : 'debug'](about, known.message);
+    return response;
+  };
+  const answerError = (error: unknown, request: FastifyRequest, reply: FastifyReply): void => {
+    const { id, method, url, routeOptions } = request;
+    const failed = { id, method, url, operation: routeOptions?.config?.operation };
+    const { status, headers, body } = report(error, failed, routeOptions?.schema?.consumes);
     // The rest of an unread body must not be parsed as the next request, so the connection closes after the client
     // has read the answer. The framework closes the connection after every bad body, which is unnecessary when the
     // body was read completely.
@@ -256,6 +268,26 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   admitBodies(server, admission, limits);
   readBodies(server);
   publishOpenApi(server, engine.version);
+  if (admitClient)
+    server.addHook('onRequest', (request, _reply, done) => {
+      if (request.url !== '/livez' && begunOf(request.raw) === undefined) admitClient();
+      done();
+    });
+  // The short path runs no hooks: one that concerns its routes needs a counterpart there, or must be named here.
+  if (options.tracing === undefined && !isVerbose(log)) {
+    const { bodyBytesMax } = limits;
+    addShortPath(server, {
+      access,
+      admission,
+      hosts,
+      validators,
+      bodyBytesMax,
+      admitClient,
+      idOf,
+      onRequest,
+      onFailed: report,
+    });
+  }
   const memoryFor: RouteContext['memoryFor'] = (request, signal) => operationsFor(callerOf(request, signal));
   const context: RouteContext = {
     engine,

@@ -145,6 +145,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         bodyLimit: limits.batchBodyBytesMax,
         config: {
           operation: 'store_batch',
+          shortPath: 'bytes',
           errors: ['payload_too_large', 'unsupported_media_type', 'overloaded', 'shutting_down', 'runs_alone'],
         },
         schema: {

@@ -39,6 +39,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     {
       config: {
         operation: 'store',
+        shortPath: 'json',
         errors: [
           'payload_too_large',
           'unsupported_media_type',

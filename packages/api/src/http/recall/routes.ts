@@ -92,7 +92,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
   server.post(
     '/api/v1/recall',
     {
-      config: byBody,
+      config: { ...byBody, shortPath: 'json' },
       schema: { ...bodySchema, ...answered, operationId: 'recall', summary: 'Recall memories from a cue' },
     },
     (request, reply) => answer(request, reply, recallOfBody(request)),
@@ -191,7 +191,7 @@ async function writeInTurns(reply: FastifyReply, answer: Wire<'RecallAnswer'>): 
   if (answer.memories.reduce((length, { content }) => length + content.length, 0) < shortAnswer) return answer;
   const text = await jsonInTurns(answer);
   // According to its type a serializer returns a string, but the framework also accepts a buffer.
-  void reply.type('application/json; charset=utf-8').serializer(() => text as unknown as string);
+  void reply.header('content-type', 'application/json; charset=utf-8').serializer(() => text as unknown as string);
   return answer;
 }
 

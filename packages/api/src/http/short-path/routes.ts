@@ -1,0 +1,179 @@
+/**
+ * Calls the handlers of the busiest routes without the framework. The checks are those of the ordinary path, but refuse nothing:
+ * a request that fails one goes to that path, which alone defines errors.
+ */
+import type { IncomingMessage } from 'node:http';
+import type { OperationName } from '@engram/engine/node';
+import { turnForShortWork } from '@engram/kernel/node';
+import { requestIdHeader } from '@engram/rpc/headers';
+import type { FastifyReply, RouteOptions } from 'fastify';
+import type { Access } from '../../access/access.js';
+import type { Permission } from '../../access/roles.js';
+import { jsonOf } from '../../well-formed-json.js';
+import { largeAnswerBytes, type Admission } from '../admission.js';
+import { takesTurns } from '../answers.js';
+import { kindOf } from '../bodies.js';
+import type { HttpServer } from '../context.js';
+import { faultOfEmbedding } from '../cross-origin.js';
+import { readShortJson, scanBytes } from '../json-body.js';
+import type { KnownHosts } from '../known-hosts.js';
+import { permissionOf } from '../resources.js';
+import type { RequestValidators, Validate } from '../validation.js';
+import { begunOf, type Begun, type ShortResponse, type ShortRoute } from './begun.js';
+import { takePlainRequests } from './connection.js';
+
+export interface ShortPathParts {
+  readonly access: Access | undefined;
+  readonly admission: Admission;
+  readonly hosts: KnownHosts;
+  readonly validators: RequestValidators;
+  readonly bodyBytesMax: number;
+  /** Throws while no client may be answered. */
+  readonly admitClient: (() => void) | undefined;
+  readonly idOf: (request: IncomingMessage) => string;
+  /** Called for each request whose handler runs. */
+  readonly onRequest: () => void;
+  /** Called for a failure that no client waits for. */
+  readonly onFailed: (error: unknown, request: FailedRequest) => void;
+}
+
+export interface FailedRequest {
+  readonly id: string;
+  readonly method: string;
+  readonly url: string;
+  readonly operation: OperationName | undefined;
+}
+
+const jsonType = /^application\/json(?:; ?charset=utf-8)?$/i;
+const printable = /^[ -~]*$/;
+const noQuery = Object.freeze({});
+
+/** Serves the routes that have `config.shortPath`. Must be called before they are added. */
+export function addShortPath(server: HttpServer, parts: ShortPathParts): void {
+  const routes = new Map<string, { readonly bytesMax: number; readonly begin: ShortRoute }>();
+  server.addHook('onRoute', (route) => {
+    if (route.config?.shortPath === undefined) return;
+    const bytesMax = Math.min(route.bodyLimit ?? parts.bodyBytesMax, scanBytes);
+    routes.set(route.url, { bytesMax, begin: shortRoute(server, route, parts) });
+    const { handler } = route;
+    route.handler = function (request, reply) {
+      return begunOf(request.raw)?.finishWith(reply) ?? handler.call(this, request, reply);
+    };
+  });
+  takePlainRequests(server.server, (request) => {
+    const { method, url = '', httpVersionMajor, httpVersionMinor } = request;
+    if (method !== 'POST' || httpVersionMajor !== 1 || httpVersionMinor !== 1) return undefined;
+    const queryAt = url.indexOf('?');
+    const route = routes.get(queryAt < 0 ? url : url.slice(0, queryAt));
+    if (route === undefined) return undefined;
+    const { headers } = request;
+    const bytes = Number(headers['content-length']);
+    const isPlain =
+      bytes > 0 &&
+      bytes <= route.bytesMax &&
+      jsonType.test(headers['content-type'] ?? '') &&
+      headers['transfer-encoding'] === undefined &&
+      headers.expect === undefined &&
+      headers.upgrade === undefined &&
+      faultOfEmbedding(request) === undefined &&
+      parts.hosts.accepts(headers.host);
+    return isPlain ? route.begin : undefined;
+  });
+}
+
+function shortRoute(server: HttpServer, route: RouteOptions, parts: ShortPathParts): ShortRoute {
+  const { access, admission, validators, admitClient } = parts;
+  const { operation, shortPath } = route.config!;
+  const schema = route.schema as Record<'headers' | 'querystring' | 'body', object> & { operationId: string };
+  const permission = permissionOf(schema.operationId) as Permission;
+  const areHeaders = validators.validate(schema.headers, 'headers');
+  const isQuery = validators.validate(schema.querystring, 'querystring');
+  const isBody: Validate = shortPath === 'json' ? validators.validate(schema.body, 'body') : () => true;
+  const handler = route.handler as unknown as (request: object, reply: ShortCall) => Promise<unknown>;
+  const kind = kindOf(operation);
+
+  return (raw, bytes) => {
+    const { headers, url = '' } = raw;
+    let query: unknown, body: unknown, leave: () => void;
+    try {
+      admitClient?.();
+      if (access !== undefined && access.knownClient(headers.authorization)?.may(permission) !== true) return undefined;
+      query = url === route.url ? noQuery : server.findRoute({ method: 'POST', url })?.searchParams;
+      body = shortPath === 'json' ? readShortJson(bytes) : bytes;
+      if (!areHeaders(headers) || !isQuery(query) || !isBody(body)) return undefined;
+      leave = admission.enter(bytes.length, kind);
+    } catch {
+      return undefined;
+    }
+    parts.onRequest();
+    const id = parts.idOf(raw);
+    const call = new ShortCall(id, leave, (error) => parts.onFailed(error, { id, method: 'POST', url, operation }));
+    const request = { id, headers, query, body };
+    try {
+      call.result = takesTurns(operation)
+        ? turnForShortWork().then(() => handler(request, call))
+        : handler(request, call);
+    } catch (error) {
+      call.result = Promise.reject(error);
+    }
+    return call;
+  };
+}
+
+/** Also the reply that the handler gets. */
+class ShortCall implements Begun {
+  readonly id: string;
+  readonly leave: () => void;
+  result!: Promise<unknown>;
+  readonly #onFailed: (error: unknown) => void;
+  readonly #headers: [name: string, value: string][] = [];
+  #status = 200;
+  #serializer: ((value: unknown) => string) | undefined;
+
+  constructor(id: string, leave: () => void, onFailed: (error: unknown) => void) {
+    this.id = id;
+    this.leave = leave;
+    this.#onFailed = onFailed;
+  }
+
+  code(status: number): this {
+    this.#status = status;
+    return this;
+  }
+
+  header(name: string, value: string): this {
+    this.#headers.push([name, value]);
+    return this;
+  }
+
+  serializer(serializer: (value: unknown) => string): this {
+    this.#serializer = serializer;
+    return this;
+  }
+
+  responseTo(result: unknown): ShortResponse | undefined {
+    if (this.#serializer !== undefined) return undefined;
+    const json = jsonOf(result);
+    if (json.length >= largeAnswerBytes) {
+      this.header('content-type', 'application/json; charset=utf-8').serializer(() => json);
+      return undefined;
+    }
+    let headerLines = `${requestIdHeader}: ${this.id}\r\n`;
+    for (const [name, value] of this.#headers) {
+      if (!printable.test(value)) return undefined;
+      headerLines += `${name}: ${value}\r\n`;
+    }
+    return { status: this.#status, headerLines, json };
+  }
+
+  async finishWith(reply: FastifyReply): Promise<unknown> {
+    const result = await this.result;
+    void reply.code(this.#status).headers(Object.fromEntries(this.#headers));
+    if (this.#serializer !== undefined) void reply.serializer(this.#serializer);
+    return result;
+  }
+
+  abandon(): void {
+    this.result.catch(this.#onFailed);
+  }
+}
