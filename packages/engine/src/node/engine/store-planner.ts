@@ -10,6 +10,7 @@ import {
   spaceOfOperation,
   sameMemory,
   type IdempotencyRecord,
+  type LookupResult,
   type Memory,
   type MemoryDraft,
   type MemoryStore,
@@ -92,7 +93,7 @@ export class StorePlanner {
     if (id !== undefined) {
       const pending = this.#parts.locks.whenReleased(idLock(id));
       if (pending) return { kind: 'wait', until: pending };
-      const found = this.#parts.store.lookup(draft.space, id);
+      const found = this.#lookup(draft.space, id);
       if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, id);
       // Another replica may have it. On a node that runs alone, storing it again is the repair.
       if (found.kind === 'damaged' && this.#parts.commitLog().isReplicated) throw memoryDamaged(draft.space, id);
@@ -112,6 +113,13 @@ export class StorePlanner {
     const operation: Operation = idempotency ? { kind: 'store', memory, idempotency } : { kind: 'store', memory };
     this.#parts.store.checkCapacity(operation);
     return { kind: 'append', write: newWrite(this.#parts.store, operation, locks), outcome: 'stored' };
+  }
+
+  /** Nearly every id is new, and finding that out on the disk takes two reads. */
+  #lookup(space: SpaceId, id: MemoryId): LookupResult {
+    const { store } = this.#parts;
+    const isUnused = store.damaged(space) === 0 && store.held?.isUnused(space, id) === true;
+    return isUnused ? { kind: 'absent' } : store.lookup(space, id);
   }
 
   /**

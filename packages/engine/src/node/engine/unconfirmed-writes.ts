@@ -44,8 +44,8 @@ interface PartitionWrites {
   /** In log order. */
   writes: UnconfirmedWrite[];
   bytes: number;
-  /** The progress at which they were last examined. */
-  examinedAt: string;
+  /** The progress at which they were last examined. Undefined if they have changed since. */
+  examinedAt: ReplicaProgress | undefined;
   /** Those in doubt at that time. */
   doubts: UnconfirmedWrite[];
   /** The one without a space. */
@@ -69,7 +69,8 @@ export class UnconfirmedWrites {
   readonly #parts: UnconfirmedWritesParts;
   readonly #levels = new WeakMap<Operation, AckLevel>();
   readonly #partitions = new Map<number, PartitionWrites>();
-  readonly #byId = new Map<string, UnconfirmedWrite[]>();
+  /** By the id alone, because building a key with the space would cost more than the rest of a write here. */
+  readonly #byId = new Map<MemoryId, readonly UnconfirmedWrite[]>();
   #bytes = 0;
 
   constructor(parts: UnconfirmedWritesParts) {
@@ -132,21 +133,42 @@ export class UnconfirmedWrites {
   /** Shows an operation that is applied. Earlier ones that it makes irrelevant are no longer waited for. */
   show(operation: Operation, lsn = Infinity): void {
     const target = targetOf(operation);
-    const writes = target && this.#byId.get(keyOf(target));
-    if (!target || !writes) return;
+    if (target && this.#show(target, lsn)) this.#changed(this.#parts.partitionOf(target.space));
+  }
+
+  #changed(partition: number): void {
+    const ofPartition = this.#partitions.get(partition);
+    if (ofPartition) ofPartition.examinedAt = undefined;
+  }
+
+  /** Returns whether the target had unconfirmed writes. */
+  #show(target: Target, lsn: number): boolean {
+    const writes = this.#writesOf(target);
+    if (writes.length === 0) return false;
+    const { space, id, operation } = target;
     const isForget = operation.kind === 'forget';
     for (const write of writes)
       if (isForget || write.lsn === lsn || (write.lsn < lsn && write.target!.operation.kind !== 'forget'))
         write.isOver = true;
-    const left = writes.filter(({ isOver }) => !isOver);
-    const ofPartition = this.#partitions.get(this.#parts.partitionOf(target.space));
-    if (ofPartition) ofPartition.examinedAt = '';
-    if (left.length === 0) this.#byId.delete(keyOf(target));
-    else this.#byId.set(keyOf(target), left);
+    const ofId = this.#byId.get(id)!;
+    if (ofId.every(isOver)) this.#byId.delete(id);
+    else
+      this.#byId.set(
+        id,
+        ofId.filter((write) => !write.isOver),
+      );
     // The holds of a space end when it is deleted.
-    if ((operation.generation ?? 0) < this.#parts.generationOf(target.space)) return;
-    if (left.length === 0) this.#parts.held.release(target.space, target.id);
+    if ((operation.generation ?? 0) < this.#parts.generationOf(space)) return true;
+    if (writes.every(isOver)) this.#parts.held.release(space, id);
     else if ('memory' in operation) this.#parts.held.show(operation.memory);
+    return true;
+  }
+
+  /** The writes to the same id, in the same generation of the same space. */
+  #writesOf({ space, id, operation: { generation = 0 } }: Target): readonly UnconfirmedWrite[] {
+    const writes = this.#byId.get(id);
+    if (writes === undefined) return none;
+    return writes.filter(({ target }) => target!.space === space && (target!.operation.generation ?? 0) === generation);
   }
 
   /** Shows the writes that have reached their level by now. Without a space, those of all spaces. */
@@ -191,7 +213,7 @@ export class UnconfirmedWrites {
     for (const { target, position } of writes) {
       if (!target || position.seq <= seq) continue;
       const { space, id, operation } = target;
-      const ofId = this.#byId.get(keyOf(target)) ?? none;
+      const ofId = this.#writesOf(target);
       if (!ofId.every(isPlain) || (operation.generation ?? 0) < this.#parts.generationOf(space)) continue;
       // The snapshot can cover a write that is still hidden here, such as one that waits for this very replica.
       const covered = ofId.filter((write) => write.position.seq <= seq).map((write) => write.target!.operation);
@@ -226,7 +248,7 @@ export class UnconfirmedWrites {
     const ofPartition = this.#partitions.get(partition) ?? {
       writes: [],
       bytes: 0,
-      examinedAt: '',
+      examinedAt: undefined,
       doubts: [],
       unhidden: undefined,
     };
@@ -248,7 +270,7 @@ export class UnconfirmedWrites {
     ofPartition.bytes += bytes;
     this.#bytes += bytes;
     if (!hasRoom) ofPartition.unhidden = write;
-    if (target) this.#byId.set(keyOf(target), [...(this.#byId.get(keyOf(target)) ?? none), write]);
+    if (target) this.#byId.set(target.id, this.#byId.get(target.id)?.concat(write) ?? [write]);
   }
 
   /** Brings a partition up to date. That costs nothing unless it has unconfirmed writes and has made progress. */
@@ -256,9 +278,8 @@ export class UnconfirmedWrites {
     const ofPartition = this.#partitions.get(partition);
     const progress = ofPartition && (known ?? this.#parts.progress(partition));
     if (!ofPartition || !progress) return ofPartition;
-    const { position, primaryIn, reached, hasDiverged } = progress;
-    const at = `${position.epoch} ${primaryIn} ${reached.replica} ${reached.quorum} ${reached.all} ${hasDiverged}`;
-    if (at === ofPartition.examinedAt) return ofPartition;
+    if (ofPartition.examinedAt && isSameProgress(ofPartition.examinedAt, progress)) return ofPartition;
+    const { position, primaryIn, hasDiverged } = progress;
     for (const write of ofPartition.writes) {
       if (write.isOver) continue;
       if (write.position.epoch !== primaryIn) write.level = undefined;
@@ -266,17 +287,37 @@ export class UnconfirmedWrites {
       if (!hasDiverged && !progress.has(write.position)) [write.position, write.isTraced] = [position, false];
       if (!hasReached(write.position, write.level, progress) || (hasDiverged && !write.space)) continue;
       write.isOver = true;
-      if (write.target) this.show(write.target.operation, write.lsn);
+      if (write.target) this.#show(write.target, write.lsn);
       if (write === ofPartition.unhidden) ofPartition.unhidden = undefined;
     }
-    const writes = ofPartition.writes.filter(({ isOver }) => !isOver);
+    if (ofPartition.writes.every(isOver)) {
+      this.#bytes -= ofPartition.bytes;
+      this.#partitions.delete(partition);
+      return undefined;
+    }
+    const writes = ofPartition.writes.filter((write) => !write.isOver);
     const bytes = writes.reduce((sum, write) => sum + write.bytes, 0);
     this.#bytes += bytes - ofPartition.bytes;
-    Object.assign(ofPartition, { writes, bytes, examinedAt: at, doubts: writes.filter(({ level }) => !level) });
-    if (writes.length > 0) return ofPartition;
-    this.#partitions.delete(partition);
-    return undefined;
+    ofPartition.writes = writes;
+    ofPartition.bytes = bytes;
+    ofPartition.examinedAt = progress;
+    ofPartition.doubts = writes.filter(({ level }) => !level);
+    return ofPartition;
   }
+}
+
+const isOver = (write: UnconfirmedWrite): boolean => write.isOver;
+
+/** Whether no write can have reached its level between the two. */
+function isSameProgress(a: ReplicaProgress, b: ReplicaProgress): boolean {
+  return (
+    a.position.epoch === b.position.epoch &&
+    a.primaryIn === b.primaryIn &&
+    a.hasDiverged === b.hasDiverged &&
+    a.reached.replica === b.reached.replica &&
+    a.reached.quorum === b.reached.quorum &&
+    a.reached.all === b.reached.all
+  );
 }
 
 function hasReached(position: Position, level: AckLevel | undefined, progress: ReplicaProgress): boolean {
@@ -289,8 +330,6 @@ function targetOf(operation: Operation): Target | undefined {
   if (operation.kind === 'forget') return { space: operation.space, id: operation.id, operation };
   return 'memory' in operation ? { space: operation.memory.space, id: operation.memory.id, operation } : undefined;
 }
-
-const keyOf = ({ space, id, operation }: Target): string => `${space} ${id} ${operation.generation ?? 0}`;
 
 /** About the bytes of RAM that a write takes while it waits. */
 function weightOf(operation: Operation): number {

@@ -115,6 +115,11 @@ function reachedIn(
 
 /** This runs several times for each write, with a handful of numbers. Sorting them would take ten times as long. */
 function nthHighest(holders: readonly ReplicaHolder[], of: (holder: ReplicaHolder) => number, n: number): number {
+  if (holders.length === 3) {
+    const [a, b, c] = [of(holders[0]!), of(holders[1]!), of(holders[2]!)];
+    if (n === 2) return Math.max(Math.min(a, b), Math.min(Math.max(a, b), c));
+    if (n === 3) return Math.min(a, b, c);
+  }
   const seqs = holders.map(of);
   let highest = 0;
   for (const seq of seqs) {
