@@ -60,9 +60,13 @@ export class HeldWrites {
     return outage ? this.#nowMs() - outage.sinceMs : 0;
   }
 
+  /** A write of the partition has succeeded. */
+  written(partition: number): void {
+    if (this.#outages.size > 0) this.#outages.delete(partition);
+  }
+
   /** @param bytesOf Only called for a write that has to wait. */
-  begin(partition: number, budgetMs: number, bytesOf: () => number = () => 0): Hold {
-    const beganMs = this.#nowMs();
+  begin(partition: number, budgetMs: number, bytesOf: () => number = () => 0, beganMs = this.#nowMs()): Hold {
     let heldBytes: number | undefined;
     return {
       allows: (pauseMs) => {
@@ -76,7 +80,7 @@ export class HeldWrites {
           this.#writes -= 1;
           this.#bytes -= heldBytes;
         }
-        if (outcome === 'written') this.#outages.delete(partition);
+        if (outcome === 'written') this.written(partition);
         else if (outcome === 'no-primary') this.#failed(partition, beganMs);
       },
     };

@@ -71,7 +71,7 @@ export interface OperationsParts {
 }
 
 export type Terms = Pick<RoutedRequest<unknown>, 'operation' | 'kind' | 'space'> &
-  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags' | 'bytes'>> &
+  Partial<Pick<RoutedRequest<unknown>, 'consistency' | 'idempotent' | 'budgetMs' | 'lags' | 'bytes' | 'attempted'>> &
   Pick<ReadTarget, 'id'>;
 export type LocalAndRemote<Result> = Pick<RoutedRequest<Result>, 'local' | 'remote'>;
 
@@ -248,7 +248,7 @@ export class RequestContext {
     { local, remote }: LocalAndRemote<Result>,
     budgetMs = terms.budgetMs ?? this.budgetMs(),
   ): Promise<Result> {
-    const { operation, kind, space, consistency = this.consistency, idempotent = true, lags, bytes } = terms;
+    const { operation, kind, space, consistency = this.consistency, idempotent = true, lags, bytes, attempted } = terms;
     const [mayForward, caller] = [this.mayForward, this.caller];
     const isLinearizableWrite = kind === 'write' && consistency === 'linearizable';
     if (isLinearizableWrite) checkLinearizable(this.parts);
@@ -263,6 +263,7 @@ export class RequestContext {
       caller,
       lags,
       bytes,
+      attempted,
       local: isLinearizableWrite ? () => writeLinearizably(this.parts, terms, () => local(undefined)) : local,
       remote,
     });

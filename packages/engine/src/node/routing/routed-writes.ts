@@ -14,6 +14,8 @@ import { checkLinearizable, isFinding } from './confirmed-reads.js';
 import type { OperationName } from './operation-names.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import { isWithoutPrimary, mayTryAgain } from './retry.js';
+import type { Route } from './route.js';
+import type { FailedAttempt } from './router.js';
 import type { RequestContext, LocalAndRemote, LocalEngine, Terms } from './request-context.js';
 
 /** How long a write that may be provisional looks for a primary that is not expected to take over soon. */
@@ -26,7 +28,7 @@ interface WriteWays<Result> {
   remote(node: NodeId, deadlineMs: number, isProvisional: boolean): Promise<Result>;
 }
 
-export async function store(
+export function store(
   context: RequestContext,
   operation: OperationName,
   given: MemoryDraft,
@@ -34,8 +36,7 @@ export async function store(
   budgetMs: number,
 ): Promise<StoreResult> {
   const draft = repeatableDraft(context, given, options);
-  const result = await storeDraft(context, operation, draft, options, budgetMs);
-  return draft === given ? result : asNew(result);
+  return storeDraft(context, operation, draft, options, budgetMs, draft !== given);
 }
 
 /**
@@ -52,35 +53,86 @@ function asNew<Result extends BatchResult>(result: Result): Result {
   return result.outcome === 'already-stored' ? { ...result, outcome: 'stored' } : result;
 }
 
-/** @param draft Has an id, unless `options` have an idempotency key. */
-function storeDraft(
+/**
+ * Nearly every write succeeds at its first attempt. So that one is made directly, and what retries need is only set up after it
+ * has failed.
+ *
+ * @param draft Has an id, unless `options` have an idempotency key.
+ * @param isNew Whether it got that id here.
+ */
+async function storeDraft(
   context: RequestContext,
   operation: OperationName,
   draft: MemoryDraft,
   options: WriteOptions,
   budgetMs: number,
+  isNew = false,
 ): Promise<StoreResult> {
-  const { engine, requests } = context.parts;
-  const { ack, idempotencyKey } = options;
-  const bytes = (): number => bytesOf(draft);
-  return write(context, { operation, kind: 'write', space: draft.space, idempotent: true, budgetMs, bytes }, options, {
-    local: async () => context.wrote(await engine.store(draft, options)),
+  const { engine, router } = context.parts;
+  const { space } = draft;
+  const partition = router.partitionOf(space);
+  const route = directRoute(context, space, partition);
+  let attempted: FailedAttempt | undefined;
+  if (route !== undefined) {
+    const beganMs = router.nowMs();
+    try {
+      const result =
+        route.kind === 'remote'
+          ? await forwardStore(context, route.node, draft, options, Math.max(0, budgetMs), false)
+          : context.wrote(await engine.store(draft, options));
+      router.count(operation, route);
+      router.held.written(partition);
+      return isNew ? asNew(result) : result;
+    } catch (error) {
+      attempted = { route, beganMs, error };
+    }
+  }
+  const result = await storeWithRetries(
+    context,
+    { operation, kind: 'write', space, budgetMs, attempted },
+    draft,
+    options,
+  );
+  return isNew ? asNew(result) : result;
+}
+
+/** The route of a first attempt that only goes to the primary, with the whole time limit. Undefined if `write` has more to do. */
+function directRoute(context: RequestContext, space: SpaceId, partition: number): Route | undefined {
+  const { engine, router } = context.parts;
+  if (context.consistency === 'linearizable' || isHandedIn(context) || engine.withoutPrimary?.accepts(space) === true)
+    return undefined;
+  const route = router.chooseRoute(partition, 'write', 'primary');
+  if (route.kind === 'local') return route;
+  return route.kind === 'remote' && context.mayForward && router.cluster.hasQuorum?.() !== false ? route : undefined;
+}
+
+function storeWithRetries(
+  context: RequestContext,
+  terms: Terms,
+  draft: MemoryDraft,
+  options: WriteOptions,
+): Promise<StoreResult> {
+  return write(context, { ...terms, idempotent: true, bytes: () => bytesOf(draft) }, options, {
+    local: async () => context.wrote(await context.parts.engine.store(draft, options)),
     provisional: (replica) => replica.store(draft, options),
-    remote: async (node, deadlineMs, isProvisional) => {
-      // Validates the draft like the engine does, with a placeholder id, so that an invalid one is refused
-      // without a request to another node.
-      completeDraft(draft, draft.id ?? ('unnamed' as MemoryId), 0);
-      return storeResultOf(
-        await requests.forward(
-          node,
-          'store',
-          { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey },
-          context.writing(deadlineMs, true, isProvisional),
-        ),
-        draft,
-      );
-    },
+    remote: (node, deadlineMs, isProvisional) => forwardStore(context, node, draft, options, deadlineMs, isProvisional),
   });
+}
+
+async function forwardStore(
+  context: RequestContext,
+  node: NodeId,
+  draft: MemoryDraft,
+  { ack, idempotencyKey }: WriteOptions,
+  deadlineMs: number,
+  isProvisional: boolean,
+): Promise<StoreResult> {
+  // Validates the draft like the engine does, with a placeholder id, so that an invalid one is refused without a request to
+  // another node.
+  completeDraft(draft, draft.id ?? ('unnamed' as MemoryId), 0);
+  const request = { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey };
+  const call = context.writing(deadlineMs, true, isProvisional);
+  return storeResultOf(await context.parts.requests.forward(node, 'store', request, call), draft);
 }
 
 /** About how much memory a draft takes. */
@@ -88,7 +140,7 @@ function bytesOf({ content, embedding, tags, metadata }: MemoryDraft): number {
   return JSON.stringify([content, tags, metadata]).length + (embedding?.byteLength ?? 0);
 }
 
-/** Items for other nodes are forwarded one by one. Items for this node are stored together. */
+/** Items for this node are stored together. Those for another leave in one frame, and each has its own answer and retries. */
 export async function storeBatch(
   context: RequestContext,
   given: readonly MemoryDraft[],
@@ -182,8 +234,11 @@ export async function write<Result>(
     remote: (node, deadlineMs) => ways.remote(node, deadlineMs, false),
   };
   if (withoutPrimary === undefined) return context.run(terms, ordinary);
-  const isHandedIn = !context.mayForward && context.caller.header(provisionalHeader) === '1';
-  if ((isHandedIn && !router.cluster.leads(partition)) || goesWithoutPrimary(engine, space, options))
+  const { attempted } = terms;
+  if (
+    attempted === undefined &&
+    ((isHandedIn(context) && !router.cluster.leads(partition)) || goesWithoutPrimary(engine, space, options))
+  )
     return ways.provisional(withoutPrimary);
   const accepts = withoutPrimary.accepts(space);
   const hasReplica = router.hasReplica(partition);
@@ -192,7 +247,7 @@ export async function write<Result>(
     return context.run(terms, ordinary).catch((error: unknown) => {
       throw accepts && isWithoutPrimary(error) && !isIndeterminate(error) ? wouldBeAccepted(error) : error;
     });
-  const endsAtMs = router.nowMs() + budgetMs;
+  const endsAtMs = (attempted?.beganMs ?? router.nowMs()) + budgetMs;
   // Where a majority can be reached, another primary takes over within seconds.
   const hasQuorum = router.cluster.hasQuorum?.() !== false;
   const patienceMs = hasQuorum ? budgetMs / 2 - router.held.outageMs(partition) : 0;
@@ -240,6 +295,11 @@ async function provisionally<Result>(
   return ways.provisional(withoutPrimary).catch((refusal: unknown) => {
     throw isIndeterminate(error) ? error : refusal;
   });
+}
+
+/** Whether a node that reaches no primary has sent the write. */
+function isHandedIn({ mayForward, caller }: RequestContext): boolean {
+  return !mayForward && caller.header(provisionalHeader) === '1';
 }
 
 /** Whether this node, as the primary, takes a write provisionally instead of waiting for replicas that are gone. */

@@ -104,6 +104,21 @@ test('a write with an unknown outcome is repeated if it is idempotent', async ()
   ]);
 });
 
+test('an attempt that the caller has made counts: its failure, its unknown outcome, and its time', async () => {
+  const router = routerOf();
+  const attempted = (agoMs: number) => ({
+    idempotent: true,
+    attempted: { route: { kind: 'remote', node: n2 }, beganMs: router.nowMs() - agoMs, error: lost } as const,
+  });
+  const asked: NodeId[] = [];
+  await expect(router.run(work([error('disk_full')], asked, attempted(0)))).rejects.toMatchObject({
+    code: 'disk_full',
+    details: { indeterminate: true },
+  });
+  await expect(router.run(work(['done'], asked, attempted(60_000)))).rejects.toBe(lost);
+  expect(asked).toEqual([n2]);
+});
+
 test('a request that no node could answer is retried as soon as there is another map', async () => {
   const { cluster } = routerOf();
   const mapChanged = (limitMs: number): Promise<void> =>

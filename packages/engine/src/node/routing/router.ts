@@ -101,10 +101,19 @@ export interface RoutedRequest<Result> {
   readonly caller?: { readonly signal?: AbortSignal | undefined };
   /** For reads: whether the local replica lacks writes of the client. @default never */
   readonly lags?: (() => boolean) | undefined;
+  /** The first attempt, if the caller has made it. The time limit counts from its start. @internal */
+  readonly attempted?: FailedAttempt | undefined;
   /** Answers on this node. @param staleReason Why the answer may miss the latest writes. */
   local(staleReason: string | undefined): Result | Promise<Result>;
   /** Asks another node. */
   remote(node: NodeId, deadlineMs: number, staleReason: string | undefined): Promise<Result>;
+}
+
+/** An attempt that was made without `Router.run`. @internal */
+export interface FailedAttempt {
+  readonly route: Route;
+  readonly beganMs: number;
+  readonly error: unknown;
 }
 
 /** An answer, and the route that led to it. */
@@ -225,19 +234,21 @@ export class Router {
    */
   async run<Result>(work: RoutedRequest<Result>): Promise<Result> {
     const partition = this.partitionOf(work.space);
-    const endsAtMs = this.nowMs() + work.budgetMs;
+    const beganMs = work.attempted?.beganMs ?? this.nowMs();
+    const endsAtMs = beganMs + work.budgetMs;
     let failed = nobody;
     let redirectTo: NodeId | undefined;
     let behind: EngramError | undefined;
     let mayHaveHappened = false;
-    const hold = work.kind === 'write' ? this.held.begin(partition, work.budgetMs, work.bytes) : undefined;
-    for (let tries = 1; ; ) {
+    const hold = work.kind === 'write' ? this.held.begin(partition, work.budgetMs, work.bytes, beganMs) : undefined;
+    for (let tries = 1, { attempted } = work; ; attempted = undefined) {
       const route: Route =
         redirectTo === undefined
-          ? this.chooseRoute(partition, work.kind, work.consistency, failed, work.lags?.())
+          ? (attempted?.route ?? this.chooseRoute(partition, work.kind, work.consistency, failed, work.lags?.()))
           : { kind: 'remote', node: redirectTo };
       redirectTo = undefined;
       try {
+        if (attempted) throw attempted.error;
         const answer = await this.#follow(route, work, partition, endsAtMs, failed);
         this.count(work.operation, answer.route);
         hold?.end('written');

@@ -76,6 +76,17 @@ test('new writes are combined with the earlier ones', () => {
   expect(decodeSession(token.token!).positions).toEqual([at(1, 9), at(2, 4), at(8, 1)]);
 });
 
+test('a token that was read still takes further writes, and keeps the highest position of each partition', () => {
+  const token = session(undefined);
+  token.mergeToken(tokenOf([at(8, 2)]));
+  expect(decodeSession(token.token!).positions).toEqual([at(8, 2)]);
+  token.recordWrite(at(3, 5));
+  expect(decodeSession(token.token!).positions).toEqual([at(3, 5), at(8, 2)]);
+  token.recordWrite(at(3, 4));
+  token.mergeToken(tokenOf([at(8, 7)], { more: true }));
+  expect(decodeSession(token.token!)).toMatchObject({ positions: [at(3, 5), at(8, 7)], more: true });
+});
+
 test.each([
   ['an invalid token', 'nonsense', {}, 'invalid_argument', 'nonsense'],
   ['an empty header', '', {}, 'invalid_argument', 'no session token'],

@@ -36,10 +36,10 @@ export class ClientSession {
   readonly #view: SessionView;
   /** The earlier writes of the client, from the token that it sent. */
   readonly #given: Session | undefined;
-  /** These writes and those of this request. Undefined until this request has written. */
-  #written: Session | undefined;
-  /** The token of another node, while there is nothing to merge it with. It then goes to the client unread. */
-  #unread: string | undefined;
+  /** The writes of this request, as positions and as tokens of other nodes. They are merged once, when the token is needed. */
+  readonly #positions: SessionPosition[] = [];
+  readonly #tokens: string[] = [];
+  #token: string | undefined;
 
   /**
    * @param header Value of `x-engram-session`.
@@ -53,21 +53,20 @@ export class ClientSession {
 
   /** The new session token, with which the client reads its own writes. Undefined until this request has written. */
   get token(): string | undefined {
-    return this.#unread ?? (this.#written && encodeSession(this.#written));
+    return (this.#token ??= this.#merged());
   }
 
   /** Records a write that this node acknowledged. */
   recordWrite(position: SessionPosition): void {
-    const clusterId = this.#view.clusterId();
-    if (clusterId !== undefined)
-      this.#add({ cluster: sessionClusterOf(clusterId), positions: [position], more: false });
+    this.#positions.push(position);
+    this.#token = undefined;
   }
 
   /** Records a write that another node acknowledged with this token. */
   mergeToken(token: string | undefined): void {
     if (token === undefined) return;
-    if ((this.#given ?? this.#written ?? this.#unread) === undefined && isLikeToken(token)) this.#unread = token;
-    else this.#addToken(token);
+    this.#tokens.push(token);
+    this.#token = undefined;
   }
 
   /** Whether a read of the partition depends on earlier writes of the client. */
@@ -120,22 +119,37 @@ export class ClientSession {
     return this.#given?.positions.find((position) => position.partition === partition);
   }
 
-  #addToken(token: string): void {
-    try {
-      this.#add(decodeSession(token));
-    } catch (error) {
-      // The write has happened, so an invalid token must not fail the request. Nodes with another token format have
-      // another protocol version, and refuse each other earlier.
-      if (!(error instanceof EngramError)) throw error;
-    }
+  #merged(): string | undefined {
+    const [tokens, positions, given] = [this.#tokens, this.#positions, this.#given];
+    // With nothing to merge it with, the token of another node goes to the client unread.
+    if (given === undefined && positions.length === 0 && tokens.length === 1 && isLikeToken(tokens[0]!))
+      return tokens[0];
+    const clusterId = this.#view.clusterId();
+    if (clusterId === undefined) return undefined;
+    const cluster = sessionClusterOf(clusterId);
+    if (given === undefined && tokens.length === 0 && positions.length === 1)
+      return encodeSession({ cluster, positions, more: false });
+    const theirs = tokens.flatMap(sessionsIn);
+    const written = {
+      cluster,
+      positions: [...positions, ...theirs.flatMap((session) => session.positions)],
+      more: theirs.some(({ more }) => more),
+    };
+    if (written.positions.length === 0) return undefined;
+    return encodeSession(mergeSessions(given ?? { cluster, positions: [], more: false }, written));
   }
+}
 
-  #add(session: Session): void {
-    const unread = this.#unread;
-    this.#unread = undefined;
-    if (unread !== undefined) this.#addToken(unread);
-    const before = this.#written ?? this.#given;
-    this.#written = before === undefined ? session : mergeSessions(before, session);
+/**
+ * The write has happened, so an invalid token must not fail the request. Nodes with another token format have another protocol
+ * version, and refuse each other earlier.
+ */
+function sessionsIn(token: string): Session[] {
+  try {
+    return [decodeSession(token)];
+  } catch (error) {
+    if (!(error instanceof EngramError)) throw error;
+    return [];
   }
 }
 
