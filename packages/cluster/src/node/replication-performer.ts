@@ -10,6 +10,7 @@ import {
   type ReplicationEffect,
   type ReplicationInput,
 } from '@engram/replication/core';
+import { BusyShare } from './busy-share.js';
 import { LogCursors } from './storage/log-cursors.js';
 import { PendingRequests, type RequestOutcome } from './pending-requests.js';
 import type { ReviewedState, ReplicatedState, StateSnapshot } from './replicated-state.js';
@@ -22,7 +23,7 @@ export interface PeerStreams {
   /** Opens a stream to a node. The result is the event `stream-opened` or `stream-open-failed`. */
   openStream(peer: NodeId): void;
   /** Sends a frame. The frames of a stream arrive in order and without gaps until it ends. */
-  send(stream: number, bytes: Uint8Array): void;
+  send(stream: number, bytes: Uint8Array, hasMore?: boolean): void;
   /** Closes a stream after the frames that were sent before. */
   closeStream(stream: number, reason: string): void;
 }
@@ -74,6 +75,7 @@ export class ReplicationPerformer {
   readonly #dispatchEvent: (event: ReplicationInput) => void;
   readonly #options: PerformerOptions;
   readonly #clock: Clock;
+  readonly #busy: BusyShare;
   readonly #walks: LogCursors;
   readonly #snapshots = new Map<number, StateSnapshot>();
   readonly #underWay = new Set<Promise<void>>();
@@ -99,6 +101,7 @@ export class ReplicationPerformer {
     this.#dispatchEvent = dispatch;
     this.#options = options;
     this.#clock = options.clock ?? backgroundClock;
+    this.#busy = new BusyShare(this.#clock);
     this.requests = new PendingRequests(options.clock);
     this.#walks = new LogCursors(parts.log);
   }
@@ -125,7 +128,7 @@ export class ReplicationPerformer {
       case 'open-stream':
         return this.#streams.openStream(effect.peer);
       case 'send-stream':
-        return this.#streams.send(effect.stream, effect.bytes);
+        return this.#streams.send(effect.stream, effect.bytes, effect.hasMore);
       case 'close-stream':
         return this.#streams.closeStream(effect.stream, effect.reason);
       case 'open-snapshot':
@@ -203,7 +206,7 @@ export class ReplicationPerformer {
       const { storage } = this.#parts.state;
       if (storage.isSaturated()) await storage.flush();
       const { first } = await this.#parts.log.append(entries, { now: true });
-      this.#dispatch({ kind: 'log-appended', id, first });
+      this.#dispatch({ kind: 'log-appended', id, first, busy: this.#busy.read() });
     } catch (cause) {
       const error = engramError(cause);
       this.#lastLogError = error;

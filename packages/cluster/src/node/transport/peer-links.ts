@@ -293,11 +293,13 @@ export class PeerLinks {
   /**
    * Sends a frame on a replication stream. Does nothing if the stream has ended. A stream is closed if too much is
    * queued on it, or if the frame is too large. Returns whether the next frame can be sent without queueing.
+   *
+   * @param hasMore Whether another frame for this stream follows at once.
    */
-  send(stream: number, bytes: Uint8Array): boolean {
+  send(stream: number, bytes: Uint8Array, hasMore = false): boolean {
     const known = this.#streams.get(stream);
     if (known === undefined) return false;
-    const outcome = known.frames.send(bytes);
+    const outcome = known.frames.send(bytes, hasMore);
     if (outcome === 'too-large') {
       known.frames.fail(
         new EngramError(

@@ -92,7 +92,13 @@ export type CurrentEvent =
       readonly nodes: readonly NodeId[];
     }
   /** All entries of the append are durable. `first` is the position of the first one. */
-  | { readonly kind: 'log-appended'; readonly id: number; readonly first: Lsn }
+  | {
+      readonly kind: 'log-appended';
+      readonly id: number;
+      readonly first: Lsn;
+      /** The share of its time that this node has been at work lately. A busy node makes larger groups. @default 0 */
+      readonly busy?: number;
+    }
   /**
    * The append failed. With `indeterminate`, its entries may or may not be in the log, and this node acknowledges
    * nothing until it restarts.
@@ -188,7 +194,13 @@ export type ReplicationEffect =
   | { readonly kind: 'apply'; readonly entries: readonly AppliedEntry[] }
   /** Answer: stream-opened or stream-open-failed. Every opened stream ends with stream-closed. */
   | { readonly kind: 'open-stream'; readonly peer: NodeId }
-  | { readonly kind: 'send-stream'; readonly stream: number; readonly bytes: Uint8Array }
+  | {
+      readonly kind: 'send-stream';
+      readonly stream: number;
+      readonly bytes: Uint8Array;
+      /** Another message for this stream follows among the same effects, so both can leave in one write. */
+      readonly hasMore?: boolean;
+    }
   /** Messages sent earlier should still be delivered. The answer stream-closed is optional. */
   | { readonly kind: 'close-stream'; readonly stream: number; readonly reason: string }
   | {
