@@ -39,6 +39,7 @@ import {
   type DeletionTables,
   type UnfinishedDeletions,
 } from './stored-deletions.js';
+import { UnmappedTable } from './unmapped-table.js';
 
 /** Not readonly, because the key type of lmdb is not. */
 type Key = [SpaceId, MemoryId];
@@ -67,6 +68,7 @@ export class Database {
   readonly directory: string;
   #root!: RootDatabase;
   #memories!: Table<Uint8Array, Key>;
+  #unmapped!: UnmappedTable;
   #tombstones!: Table<Uint8Array, Key>;
   #conflicts!: Table<Uint8Array, Key>;
   #spaces!: Table<Uint8Array, string>;
@@ -98,6 +100,7 @@ export class Database {
 
   #attach(root: RootDatabase): void {
     this.#root = root;
+    this.#unmapped = new UnmappedTable(join(this.directory, dataFile), 'memories');
     this.#memories = root.openDB<Uint8Array, Key>('memories', { encoding: 'binary' });
     this.#tombstones = root.openDB<Uint8Array, Key>('tombstones', { encoding: 'binary' });
     this.#conflicts = root.openDB<Uint8Array, Key>('conflicts', { encoding: 'binary' });
@@ -134,7 +137,8 @@ export class Database {
   }
 
   memory(space: SpaceId, id: MemoryId): Uint8Array | undefined {
-    return this.#unfinished.has(space) ? undefined : this.#memories.get([space, id]);
+    if (this.#unfinished.has(space)) return undefined;
+    return this.#unmapped.get(`${space}\0${id}`) ?? this.#memories.get([space, id]);
   }
 
   /** When the id was forgotten, in milliseconds since 1970 UTC; undefined if it was not. */
@@ -170,6 +174,11 @@ export class Database {
 
   *memoriesOf(space: SpaceId, after: MemoryId | undefined): Iterable<{ id: MemoryId; bytes: Uint8Array }> {
     if (this.#unfinished.has(space)) return;
+    const records = this.#unmapped.range(`${space}\0${after ?? ''}`, `${space}\0${afterEveryId}`);
+    let step = records.next();
+    for (; step.done !== true; step = records.next())
+      yield { id: (after = step.value.key.slice(space.length + 1) as MemoryId), bytes: step.value.value };
+    if (step.value) return;
     const start = [space, after ?? beforeEveryId] as unknown as Key;
     const end = [space, afterEveryId] as unknown as Key;
     for (const {
@@ -261,10 +270,12 @@ export class Database {
       if (this.#isRenameUnsynced) await this.#syncRename();
       const step = given ?? nextDeletionStep(this.#deletionTables, this.#unfinished, overlay);
       this.#hasRemains ||= step.stale.length > 0;
-      await this.#root.batch(() => {
-        writeDeletionStep(this.#deletionTables, step);
-        if (step.admitsOverlay) this.#write(overlay);
-      });
+      await this.#unmapped.during(() =>
+        this.#root.batch(() => {
+          writeDeletionStep(this.#deletionTables, step);
+          if (step.admitsOverlay) this.#write(overlay);
+        }),
+      );
       // Later reads must see the commit, not the snapshot that an earlier read left open.
       this.#root.resetReadTxn();
       this.#unfinished = step.unfinished;
@@ -340,6 +351,7 @@ export class Database {
   async #replaceFile(by: string): Promise<void> {
     await ownTurn();
     await this.#root.close();
+    this.#unmapped.close();
     try {
       renameSync(by, join(this.directory, dataFile));
       this.#isRenameUnsynced = true;
@@ -370,6 +382,7 @@ export class Database {
     await this.#rewriting;
     await this.#writing;
     await this.#root.close();
+    this.#unmapped.close();
   }
 
   #write(overlay: Overlay): void {

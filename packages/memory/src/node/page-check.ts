@@ -60,16 +60,16 @@ export function* readTable(
 
 const magic = 0xbeefc0de;
 const dataVersion = 2;
-const headerBytes = 24;
-const nodeHeaderBytes = 8;
-const treeBytes = 48;
+export const headerBytes = 24;
+export const nodeHeaderBytes = 8;
+export const treeBytes = 48;
 const metaFlag = 0x08;
-const branchFlag = 0x01;
-const leafFlag = 0x02;
+export const branchFlag = 0x01;
+export const leafFlag = 0x02;
 const overflowFlag = 0x04;
 /** The bits that state the kind of a page. lmdb uses the higher bits internally while it writes. */
-const kindMask = 0x7f;
-const bigDataFlag = 0x01;
+export const kindMask = 0x7f;
+export const bigDataFlag = 0x01;
 const subTreeFlag = 0x02;
 const noPage = 0xffff_ffff_ffff_ffffn;
 /** lmdb's own limit on the height of a tree. */

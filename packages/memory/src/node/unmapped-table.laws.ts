@@ -1,0 +1,68 @@
+import { mkdtempSync, rmSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { open } from 'lmdb';
+import { expect, onTestFinished, test } from 'vitest';
+import { UnmappedTable } from './unmapped-table.js';
+
+function openTable() {
+  const directory = mkdtempSync(join(tmpdir(), 'unmapped-'));
+  const root = open({ path: directory, noSubdir: false, overlappingSync: false, eventTurnBatching: false, maxDbs: 2 });
+  const table = root.openDB<Buffer, string[]>('memories', { encoding: 'binary' });
+  const path = join(directory, 'data.mdb');
+  const unmapped = new UnmappedTable(path, 'memories');
+  onTestFinished(async () => {
+    unmapped.close();
+    await root.close();
+    rmSync(directory, { recursive: true });
+  });
+  return { root, table, unmapped, path };
+}
+
+/** Long ids make deep trees of few records. */
+const keyOf = (number: number): string =>
+  `${number % 3 === 0 ? 'a' : 'ab'}\0${String(number).repeat(1 + (number % 40))}`;
+const length = fc.oneof(
+  { weight: 9, arbitrary: fc.integer({ min: 1, max: 2_100 }) },
+  { weight: 1, arbitrary: fc.constant(9_000) },
+);
+const changes = fc.array(fc.tuple(fc.nat(999), fc.option(length)), { maxLength: 400, size: 'max' });
+
+test('it reads what the last commit has written, also while the next one is being written', async () => {
+  const { root, table, unmapped } = openTable();
+  const model = new Map<string, string>();
+  const expectModel = (after: string): void => {
+    const wanted = [...model].filter(([key]) => key > after && key < 'ab\0\x7f').sort(([a], [b]) => (a < b ? -1 : 1));
+    const found = Array.from(unmapped.range(after, 'ab\0\x7f'), ({ key, value }) => [key, value.toString()]);
+    expect(found).toEqual(wanted);
+    const keys = Array.from({ length: 1_000 }, (_, number) => keyOf(number));
+    expect(keys.map((key) => unmapped.get(key)?.toString())).toEqual(keys.map((key) => model.get(key)));
+  };
+  await fc.assert(
+    fc.asyncProperty(changes, fc.nat(999), async (changes, after) => {
+      const records = changes.map(
+        ([number, bytes]) => [keyOf(number), bytes && `${after}.`.repeat(bytes).slice(0, bytes)] as const,
+      );
+      await unmapped.during(async () => {
+        await root.batch(() => {
+          for (const [key, value] of records)
+            void (value ? table.put(key.split('\0'), Buffer.from(value)) : table.remove(key.split('\0')));
+        });
+        expectModel(keyOf(after));
+      });
+      for (const [key, value] of records) void (value ? model.set(key, value) : model.delete(key));
+      expectModel('a\0');
+    }),
+    { numRuns: 12, endOnFailure: true },
+  );
+});
+
+test('it gives up on a file that ends too early', async () => {
+  const { root, table, unmapped, path } = openTable();
+  await table.put(['a', 'one'], Buffer.from('tea'));
+  await root.close();
+  truncateSync(path, 100);
+  expect(unmapped.get('a\0one')).toBeUndefined();
+  expect(unmapped.range('a\0', 'b').next()).toEqual({ done: true, value: false });
+});
