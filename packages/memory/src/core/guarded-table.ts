@@ -22,6 +22,8 @@ export interface TableWatcher {
 export interface IndexOwner {
   /** A change that had waited has failed, such as for lack of RAM. The `size` of the table still counts it. */
   dropIndex(): void;
+  /** As `StoredVectors`. */
+  storedVector?(id: MemoryId): Float32Array | undefined;
 }
 
 /** Keeps a table as it is. */
@@ -69,6 +71,7 @@ export class GuardedTable {
   constructor(table: MemoryTable, owner?: IndexOwner) {
     this.#table = table;
     this.#owner = owner;
+    table.vectors.stored ??= owner?.storedVector?.bind(owner);
   }
 
   /** The number of changes so far. */

@@ -35,6 +35,8 @@ export interface SpaceHost {
   readonly unindexed: Set<SpaceState>;
   /** Whether the id has the record of a memory. Asked for those that belong in no index. */
   isStored(space: SpaceId, id: MemoryId): boolean;
+  /** The memory that an id has now. Undefined for a damaged one. */
+  read(space: SpaceId, id: MemoryId): Memory | undefined;
 }
 
 /** What a space remembers of an index that was dropped. */
@@ -117,6 +119,11 @@ export class SpaceState {
     if (held) return held.stored !== undefined;
     if (this.#belongsInIndex(id)) return this.#index.has(id);
     return this.#leftOut?.has(id) !== true && this.#host.isStored(this.space, id);
+  }
+
+  /** The embedding of a memory that the index has. */
+  storedVector(id: MemoryId): Float32Array | undefined {
+    return (this.#held?.get(id)?.shown ?? this.#host.read(this.space, id))?.embedding;
   }
 
   leaveOut(id: MemoryId): void {
@@ -225,6 +232,7 @@ export class SpaceState {
    */
   restore(segment: Segment, changed: ReadonlySet<MemoryId>, stored: Iterable<Memory>, counts: SpaceCounts): boolean {
     const table = MemoryTable.fromImage(segment.image, this.#host.unread);
+    table.vectors.stored = (id) => this.storedVector(id);
     const before = table.size;
     table.removeAll(changed);
     const hadAny = table.size < before;

@@ -54,12 +54,14 @@ export class SpaceTable implements SpaceDirectory {
     partitionOf: (space: SpaceId) => number,
     onGone: VectorsGone,
     isStored: SpaceHost['isStored'] = () => false,
+    read: SpaceHost['read'] = () => undefined,
   ) {
     this.#partitionOf = partitionOf;
     this.#host = {
       unread: new UnreadTexts(),
       onGone,
       isStored,
+      read,
       unindexed: this.unindexed,
       counted: (partition, memories, bytes) => this.#count(partition, 0, memories, bytes),
     };
