@@ -41,17 +41,21 @@ export async function copyOfFilled(world: BenchContext): Promise<string> {
   return copy;
 }
 
-/** Stores memories in one stream. @returns the bytes of their JSON */
+/** A request has a time limit. */
+export const MEMORIES_PER_STREAM = 20_000;
+
+/** Stores memories in streams. @returns the bytes of their JSON */
 export async function storeAll(url: string, count: number, bodyOf: (index: number) => Buffer): Promise<number> {
   let jsonBytes = 0;
-  const lines = function* (): Generator<Buffer> {
-    for (let index = 0; index < count; index += 1) {
+  const lines = function* (from: number): Generator<Buffer> {
+    for (let index = from; index < Math.min(count, from + MEMORIES_PER_STREAM); index += 1) {
       const body = bodyOf(index);
       jsonBytes += body.length;
       yield Buffer.concat([body, Buffer.from('\n')]);
     }
   };
-  const stored = await storeStreamed(url, lines());
+  let stored = 0;
+  for (let from = 0; from < count; from += MEMORIES_PER_STREAM) stored += await storeStreamed(url, lines(from));
   if (stored !== count) throw new Error(`${stored} of ${count} memories were answered as stored`);
   return jsonBytes;
 }

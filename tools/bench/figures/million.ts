@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { BenchContext } from '../bench-context.js';
 import { storeBody } from '../corpus.js';
 import type { Figure, Rows } from '../figure.js';
-import { FILLED_SPACE, storeAll } from '../filled-node.js';
+import { FILLED_SPACE, MEMORIES_PER_STREAM, storeAll } from '../filled-node.js';
 import { isAccepted, recallOnce } from '../node-api.js';
 import { usedSeconds } from '../node-cost.js';
 import { engramSystem, primariesOf } from '../peers/engram-system.js';
@@ -14,7 +14,6 @@ import { measureStart } from './start.js';
 
 export const millionParts = ['text', 'vectors', 'start', 'failover'];
 
-const SLICE = 20_000;
 const REPEATS_MAX = 10;
 const KILLS = 2;
 const FAILOVER_LIMIT_MS = 120_000;
@@ -49,7 +48,7 @@ async function recallAfterFailover(world: BenchContext): Promise<Rows> {
   world.progress(`failover, storing ${sizes.memories} memories on three nodes`);
   // A cluster on a busy machine may refuse writes for a moment. With ids, a repeated slice stores nothing twice.
   for (let from = 0, failures = 0; from < sizes.memories; ) {
-    const count = Math.min(SLICE, sizes.memories - from);
+    const count = Math.min(MEMORIES_PER_STREAM, sizes.memories - from);
     const withId = (at: number): Buffer =>
       Buffer.from(
         JSON.stringify({

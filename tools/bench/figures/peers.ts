@@ -176,7 +176,7 @@ async function compareRest({ engram, etcd }: Pair, restMs: number): Promise<Find
   const [ours, theirs] = await Promise.all(
     [engram, etcd].map((cluster) => cluster && costOf(cluster.servers, () => pause(restMs))),
   );
-  const rows = (name: string, { processor, bytes }: Cost, aim?: Finding['aim']): Finding[] => [
+  const rows = (name: string, { processor, bytes, resident }: Cost, aim?: Finding['aim']): Finding[] => [
     {
       label: `at rest, ${name}: processor of a server, of a core`,
       value: median(processor),
@@ -184,6 +184,7 @@ async function compareRest({ engram, etcd }: Pair, restMs: number): Promise<Find
       range: extremes(processor),
       ...(aim && { aim }),
     },
+    { label: `at rest, ${name}: resident memory of a server`, value: median(resident) / 1e6, unit: 'MB' },
     // Without `ss` of iproute2 they are not counted.
     ...(bytes.some(Number.isNaN)
       ? []
