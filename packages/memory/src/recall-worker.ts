@@ -3,10 +3,14 @@ import { parentPort, workerData } from 'node:worker_threads';
 import type { JobMessage } from './core/pool/messages.js';
 import { TableCopies } from './core/pool/table-copies.js';
 import { isEnglish } from './core/related-terms.js';
+import { avoidWebAssembly } from './core/web-assembly.js';
 import { JobSignals } from './node/job-signals.js';
+import type { WorkerData } from './node/worker-threads.js';
 
 const port = parentPort!;
-const signals = new JobSignals(workerData as SharedArrayBuffer);
+const given = workerData as WorkerData;
+if (given.avoidsWebAssembly) avoidWebAssembly();
+const signals = new JobSignals(given.signals);
 const copies = new TableCopies();
 
 port.on('message', (job: JobMessage) => {

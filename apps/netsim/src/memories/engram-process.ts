@@ -5,7 +5,7 @@ import { memoryCalls, type Caller, type MemoryOperations } from '@engram/engine/
 import { EngramError, nowMs, parseDuration, parseNodeId, type Log, type MemoryId, type SpaceId } from '@engram/kernel';
 import { within } from '@engram/kernel/node';
 import type { SimEnv } from '@engram/kernel/sim';
-import { simulatedDatabase } from '@engram/memory/testing';
+import { simulatedDatabase, simulatedThreads } from '@engram/memory/testing';
 import { MemoryDefinition, toCallHandler } from '@engram/rpc';
 import type { Machine } from './machine.js';
 
@@ -110,8 +110,11 @@ export class EngramProcess {
   /** Opens the node and serves its peers. A test of the server puts its own configuration and gRPC server here. */
   async serve(host: NodeHost, machine: Machine, log: Log): Promise<Serving> {
     const { partitions, expireEveryMs } = machine.settings;
+    const random = host.random.fork('threads');
+    const nextMs = (): number | 'dies' => (random.chance(0.01) ? 'dies' : 2 * random.float());
+    const memory = { recallThreads: simulatedThreads({ clock: host.clock, nextMs }) };
     const node = await openNode(host, {
-      engine: { dataDirectory, version: 'simulated', partitions, log, ...(expireEveryMs && { expireEveryMs }) },
+      engine: { dataDirectory, version: 'simulated', partitions, log, memory, ...(expireEveryMs && { expireEveryMs }) },
       cluster: machine.isAlone ? undefined : settingsOf(host, machine, log),
       routing: { service: 'grpc' },
       reports: log,

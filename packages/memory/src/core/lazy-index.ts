@@ -106,13 +106,13 @@ export class LazyIndex {
   add(memory: Memory): void {
     const held = this.#held;
     const mayFit = memory.embedding === undefined && memory.content.length < smallSpace.charactersMax;
-    if (held instanceof GuardedTable || !mayFit) return this.#ownTable().add(memory);
+    if (held instanceof GuardedTable || !mayFit) return this.ownTable().add(memory);
     held.add(analysed(memory));
-    if (held.size > smallSpace.memoriesMax || held.characters > smallSpace.charactersMax) this.#ownTable();
+    if (held.size > smallSpace.memoriesMax || held.characters > smallSpace.charactersMax) this.ownTable();
   }
 
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    const isAdded = this.has(id) && this.#ownTable().addVector(id, vector);
+    const isAdded = this.has(id) && this.ownTable().addVector(id, vector);
     this.#hasLateVectors ||= isAdded;
     return isAdded;
   }
@@ -141,7 +141,8 @@ export class LazyIndex {
     this.table?.release();
   }
 
-  #ownTable(): GuardedTable {
+  /** Unpacks it, if it is packed. */
+  ownTable(): GuardedTable {
     if (this.#held instanceof GuardedTable) return this.#held;
     const table = new MemoryTable(this.#unread);
     for (const memory of this.#held.unpacked()) table.addAnalysed(memory);

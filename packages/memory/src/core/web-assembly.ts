@@ -61,6 +61,9 @@ export function avoidWebAssembly(): void {
   memoriesMax = 0;
 }
 
+/** Each thread has to be told. @internal */
+export const avoidsWebAssembly = (): boolean => memoriesMax === 0;
+
 /** The part of the global object that is used here; the library `ES2023` does not declare it. */
 declare const WebAssembly: {
   readonly Module: new (bytes: Uint8Array) => object;

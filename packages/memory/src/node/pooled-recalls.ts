@@ -63,8 +63,8 @@ export class PooledRecalls {
     options: RecallOptions,
     inTime: () => boolean,
   ): Promise<RecallResult | undefined> | undefined {
-    const { table } = index;
-    if (table === undefined || this.#threads.count === 0 || table.size < this.#threads.memoriesMin) return undefined;
+    if (this.#threads.count === 0 || index.size < this.#threads.memoriesMin) return undefined;
+    const table = index.ownTable();
     // The floats of vectors are in the store, which only this thread reads.
     const staysHere = this.#isLone() || cue.embedding !== undefined;
     if (staysHere && table.applied === table.accepted) return undefined;

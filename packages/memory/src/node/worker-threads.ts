@@ -2,8 +2,14 @@ import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { OptionsError } from '@engram/kernel';
 import type { JobAnswer, RecallThread, RecallThreadEvents } from '../core/pool/messages.js';
+import { avoidsWebAssembly } from '../core/web-assembly.js';
 import { JobSignals } from './job-signals.js';
 import type { RecallThreads } from './pooled-recalls.js';
+
+export interface WorkerData {
+  readonly signals: SharedArrayBuffer;
+  readonly avoidsWebAssembly: boolean;
+}
 
 /** The main thread parses every request and writes every response, so it cannot keep more threads busy. */
 const countByDefaultMax = 8;
@@ -36,7 +42,7 @@ function start(events: RecallThreadEvents): RecallThread {
   const isSource = import.meta.url.endsWith('.ts');
   const worker = new Worker(new URL(isSource ? '../recall-worker.ts' : './recall-worker.js', import.meta.url), {
     name: 'recall',
-    workerData: signals.buffer,
+    workerData: { signals: signals.buffer, avoidsWebAssembly: avoidsWebAssembly() } satisfies WorkerData,
     execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
     resourceLimits,
   });

@@ -13,13 +13,13 @@ export interface SimulatedThreadsOptions {
 }
 
 /**
- * Threads for the option `recallThreads` that run on a clock. They answer for every space with a table of its own, from
+ * Threads for the option `recallThreads` that run on a clock. They answer for every space of four memories or more, from
  * the same arrays as real ones, and read them only when the time of a job is over.
  */
 export function simulatedThreads({ clock, count = 2, nextMs = () => 1 }: SimulatedThreadsOptions): RecallThreads {
   return {
     count,
-    memoriesMin: 0,
+    memoriesMin: 4,
     keepsLoneRecalls: false,
     start(events) {
       const copies = new TableCopies();
