@@ -26,15 +26,6 @@ export interface IndexOwner {
   storedVector?(id: MemoryId): Float32Array | undefined;
 }
 
-/** Keeps a table as it is. */
-export interface TableHold {
-  /** With all changes so far, and its texts read. */
-  readonly table: MemoryTable;
-  /** False once the table had to change all the same. What was read before that is valid. */
-  readonly isIntact: boolean;
-  release(): void;
-}
-
 /** Beyond these, the readers are revoked. */
 export const waitingLimits = { changesMax: 8_192, bytesMax: 16 * 2 ** 20 } as const;
 
@@ -176,14 +167,6 @@ export class GuardedTable {
   /** Does nothing for a reader that was revoked. */
   leave(reader: TableReader): void {
     if (this.#readers.delete(reader) && this.#readers.size === 0) this.#apply();
-  }
-
-  /** For a reader on this thread. Recalls that arrive behind a change wait for it, and revoke it if that takes long. */
-  hold(): TableHold {
-    this.forReading();
-    const reader: TableReader = { revoke: () => (hold.isIntact = false) };
-    const hold = { table: this.enter(reader), isIntact: true, release: () => this.leave(reader) };
-    return hold;
   }
 
   /** Must be called before it is dropped. */

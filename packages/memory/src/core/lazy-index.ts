@@ -2,7 +2,7 @@ import type { MemoryId } from '@engram/kernel';
 import { analysed, type AnalysedMemory } from './analysed-memory.js';
 import type { Cue, RecallOptions, RecallResult } from './cue.js';
 import { reachOfCue } from './cue-reach.js';
-import { GuardedTable, type IndexOwner, type TableHold } from './guarded-table.js';
+import { GuardedTable, type IndexOwner } from './guarded-table.js';
 import type { Memory } from './memory.js';
 import { MemoryTable } from './memory-table.js';
 import { defaultRecallTuning } from './options.js';
@@ -35,11 +35,6 @@ export class LazyIndex {
   /** Undefined while it is packed. */
   get table(): GuardedTable | undefined {
     return this.#held instanceof GuardedTable ? this.#held : undefined;
-  }
-
-  /** Keeps the table as it is, such as to write it to a file. Undefined while it is packed. */
-  hold(): TableHold | undefined {
-    return this.table?.hold();
   }
 
   get size(): number {

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryWith } from '../../test/memory-fixtures.js';
 import type { Cue, Memory, RecallResult } from '../core/index.js';
-import type { TableHold } from '../core/guarded-table.js';
+import type { TableReader } from '../core/guarded-table.js';
 import { LazyIndex } from '../core/lazy-index.js';
 import { UnreadTexts } from '../core/unread-texts.js';
 import { simulatedThreads } from '../testing/index.js';
@@ -64,7 +64,8 @@ test('a recall on a thread equals one on the main thread at some moment between 
 
       const open = new Set<{ readonly cue: Cue; readonly allowed: RecallResult[] }>();
       const answers: Promise<unknown>[] = [];
-      let held: { readonly hold: TableHold; readonly size: number } | undefined;
+      let heldSize: number | undefined;
+      const holder: TableReader = { revoke: () => (heldSize = undefined) };
       for (const next of list) {
         if (next.kind === 'toggle') {
           const { embedding, older } = next;
@@ -87,11 +88,11 @@ test('a recall on a thread equals one on the main thread at some moment between 
         } else if (next.kind === 'vector') both((one) => one.addVector(next.id, next.vector));
         else if (next.kind === 'recall-at-once') both((one) => one.recall(next.cue, options));
         else if (next.kind === 'ask') both((one) => [one.isSuperseded(next.id), one.idsWithoutVector(3)]);
-        else if (held === undefined) held = { hold: index.hold()!, size: model.size };
-        else held = void held.hold.release();
+        else if (heldSize === undefined) heldSize = index.table!.enter(holder).size;
+        else heldSize = void index.table!.leave(holder);
 
         both((one) => [one.size, one.withoutVector, one.dimension]);
-        if (held?.hold.isIntact === true) expect(held.hold.table.size).toBe(held.size);
+        if (heldSize !== undefined) expect(index.table!.asApplied.size).toBe(heldSize);
         if (next.kind === 'toggle' || next.kind === 'vector')
           for (const { cue: asked, allowed } of open) allowed.push(model.recall(asked, options));
       }

@@ -16,8 +16,6 @@ export const poolLimits = {
   /** Another thread is started when each has so many jobs. */
   jobsOfBusyThread: 2,
   garbageBytesMax: 32 * 2 ** 20,
-  /** A recall waits so long for readers that hold up a change. */
-  blockedTicksMax: 2,
   silentTicksMax: 8,
   startTicksMax: 240,
   idleTicksMax: 120,
@@ -48,7 +46,6 @@ interface Job extends TableReader {
   readonly request: PoolRequest;
   /** The changes that the table had accepted when it arrived. It sees at least these. */
   readonly after: number;
-  readonly arrivedAtTick: number;
   /** A job goes to a thread only once, so none is repeated without end. */
   staysHere: boolean;
   worker: Worker | undefined;
@@ -88,7 +85,6 @@ export class RecallPool implements TableWatcher {
     const job: Job = {
       request,
       after: table.accepted,
-      arrivedAtTick: this.#tick,
       staysHere,
       worker: undefined,
       revoke: () => this.#interrupt(job.worker),
@@ -127,11 +123,6 @@ export class RecallPool implements TableWatcher {
         this.#fail(worker, new Error('it did not answer'));
       else if (quiet > poolLimits.idleTicksMax || worker.garbageBytes > poolLimits.garbageBytesMax) this.#end(worker);
     }
-    const blocked = this.#waiting.filter(
-      ({ request, after, arrivedAtTick }) =>
-        request.table.applied < after && tick - arrivedAtTick >= poolLimits.blockedTicksMax,
-    );
-    for (const { request } of blocked) request.table.forReading();
     this.advance();
   }
 
@@ -160,14 +151,24 @@ export class RecallPool implements TableWatcher {
 
   /** Returns false if the job has to wait. */
   #begin(job: Job, mayAnswer = true): boolean {
-    if (job.request.table.applied < job.after) return false;
-    const worker = job.staysHere ? undefined : this.#leastBusy();
+    const { table } = job.request;
+    if (table.applied < job.after) {
+      if (this.#isOnThread(table)) return false;
+      // Another reader, such as one that writes the table to a file, may take seconds.
+      table.forReading();
+    }
+    const worker = job.staysHere || table.isReleased ? undefined : this.#leastBusy();
     if (worker !== undefined) {
       if (worker.jobs.length >= poolLimits.jobsOfThreadMax) return false;
       if (this.#send(job, worker)) return true;
     }
     if (mayAnswer) this.#answerHere(job);
     return mayAnswer;
+  }
+
+  #isOnThread(table: GuardedTable): boolean {
+    for (const { jobs } of this.#workers) if (jobs.some(({ request }) => request.table === table)) return true;
+    return false;
   }
 
   /** Undefined while none is ready. Starts another one if all are busy. */
