@@ -76,6 +76,7 @@ const noPage = 0xffff_ffff_ffff_ffffn;
 const depthMax = 32;
 /** At least one page. */
 const aheadBytesMax = 65_536;
+const windowBytes = 262_144;
 
 interface Tree {
   readonly depth: number;
@@ -94,6 +95,8 @@ class PageWalk {
   /** The pages that were read last, and the number of the first. */
   #ahead = Buffer.alloc(0);
   #firstAhead = 0;
+  #window: Buffer | undefined;
+  readonly #overflowHeader = Buffer.alloc(headerBytes);
 
   constructor(fd: number, size: number, path: string) {
     this.#fd = fd;
@@ -133,11 +136,11 @@ class PageWalk {
   }
 
   /** The pages of a tree with its entries, in the order of their keys. */
-  *#leavesOf(tree: Tree, isSkipped?: KeyRangeTest): Iterable<readonly [number: bigint, page: Buffer]> {
-    const pending = tree.root === noPage ? [] : [{ number: tree.root, depth: 1 }];
+  *#leavesOf(tree: Tree, isSkipped?: KeyRangeTest): Iterable<readonly [number: number, page: Buffer]> {
+    const pending = tree.root === noPage ? [] : [{ number: Number(tree.root), depth: 1 }];
     for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
       const { number, depth } = next;
-      const page = this.#read(Number(number));
+      const page = this.#read(number);
       if (depth === tree.depth) {
         yield [number, page];
         continue;
@@ -185,39 +188,60 @@ class PageWalk {
     if (tree.root === noPage) return;
     if (tree.depth < 1 || tree.depth > depthMax)
       throw this.#damaged(`states a tree of height ${tree.depth}`, tree.root);
-    const pending: { number: bigint; depth: number }[] = [{ number: tree.root, depth: 1 }];
-    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-      const page = this.#visit(next.number);
-      if (next.depth === tree.depth) this.#checkLeaf(page, next.number, tree);
-      else
-        for (const child of this.#children(page, next.number).reverse())
-          pending.push({ number: child, depth: next.depth + 1 });
+    let level = [Number(tree.root)];
+    for (let depth = 1; depth < tree.depth; depth++) {
+      const below: number[] = [];
+      this.#visitAll(level, (page, number) => below.push(...this.#children(page, number)));
+      level = below;
+    }
+    const trees: Tree[] = [];
+    this.#visitAll(level, (page, number) => this.#checkLeaf(page, number, tree.holdsTrees ? trees : undefined));
+    for (const inner of trees) this.#walkTree(inner);
+  }
+
+  /** Visits pages in the order of the file, in a few large reads. A page is valid only during its visit. */
+  #visitAll(given: readonly number[], visit: (page: Buffer, number: number) => void): void {
+    for (const number of given) this.#claim(number);
+    const numbers = Float64Array.from(given).sort();
+    const pageBytes = this.#pageBytes;
+    const window = (this.#window ??= Buffer.allocUnsafeSlow(windowBytes));
+    for (let from = 0, to = 0; from < numbers.length; from = to) {
+      const first = numbers[from]!;
+      while (to < numbers.length && (numbers[to]! + 1 - first) * pageBytes <= windowBytes) to++;
+      const bytes = (numbers[to - 1]! + 1 - first) * pageBytes;
+      if (readSync(this.#fd, window, 0, bytes, first * pageBytes) < bytes)
+        throw this.#damaged('ends inside a page', first);
+      for (const number of numbers.subarray(from, to)) {
+        const page = window.subarray((number - first) * pageBytes, (number + 1 - first) * pageBytes);
+        visit(this.#expectNumber(page, number), number);
+      }
     }
   }
 
-  #children(page: Buffer, number: bigint): bigint[] {
+  #children(page: Buffer, number: number): number[] {
     this.#expectFlags(page, number, branchFlag);
-    const children: bigint[] = [];
+    const children: number[] = [];
     for (const node of this.#nodes(page, number)) {
-      this.#expectRoom(node + nodeHeaderBytes + page.readUInt16LE(node + 6), number);
-      children.push(BigInt(page.readUInt32LE(node)) | (BigInt(page.readUInt16LE(node + 4)) << 32n));
+      this.#expectRoom(node + nodeHeaderBytes + uint16(page, node + 6), number);
+      children.push(uint32(page, node) + uint16(page, node + 4) * 2 ** 32);
     }
     if (children.length === 0) throw this.#damaged('has a branch page without branches', number);
     return children;
   }
 
-  #checkLeaf(page: Buffer, number: bigint, tree: Tree): void {
+  /** @param trees Receives the trees that the page names, if it may name any. */
+  #checkLeaf(page: Buffer, number: number, trees: Tree[] | undefined): void {
     this.#expectFlags(page, number, leafFlag);
     for (const node of this.#nodes(page, number)) {
-      const dataBytes = page.readUInt32LE(node);
-      const flags = page.readUInt16LE(node + 4);
-      const data = node + nodeHeaderBytes + page.readUInt16LE(node + 6);
+      const dataBytes = uint32(page, node);
+      const flags = uint16(page, node + 4);
+      const data = node + nodeHeaderBytes + uint16(page, node + 6);
       if (flags === bigDataFlag) {
         this.#expectRoom(data + 8, number);
-        this.#checkOverflow(page.readBigUInt64LE(data), dataBytes);
-      } else if (flags === subTreeFlag && tree.holdsTrees) {
+        this.#checkOverflow(uint64(page, data), dataBytes);
+      } else if (flags === subTreeFlag && trees !== undefined) {
         this.#expectRoom(data + treeBytes, number);
-        this.#walkTree(treeAt(page, data, false));
+        trees.push(treeAt(page, data, false));
       } else if (flags === 0) {
         this.#expectRoom(data + dataBytes, number);
       } else {
@@ -226,16 +250,19 @@ class PageWalk {
     }
   }
 
-  #checkOverflow(number: bigint, dataBytes: number): void {
-    const page = this.#visit(number);
+  #checkOverflow(number: number, dataBytes: number): void {
+    this.#claim(number);
+    const page = this.#overflowHeader;
+    readSync(this.#fd, page, 0, headerBytes, number * this.#pageBytes);
+    this.#expectNumber(page, number);
     this.#expectFlags(page, number, overflowFlag);
     const pages = Math.floor((headerBytes - 1 + dataBytes) / this.#pageBytes) + 1;
     if (page.readUInt32LE(20) < pages) throw this.#damaged('has a large entry that is longer than its pages', number);
-    for (let i = 1n; i < BigInt(pages); i++) this.#claim(number + i);
+    for (let i = 1; i < pages; i++) this.#claim(number + i);
   }
 
   /** Offsets of the nodes of a branch or leaf page. */
-  #nodes(page: Buffer, number: bigint): number[] {
+  #nodes(page: Buffer, number: number): number[] {
     const nodes: number[] = [];
     const lower = page.readUInt16LE(20);
     const upper = page.readUInt16LE(22);
@@ -243,7 +270,7 @@ class PageWalk {
       throw this.#damaged(`has a page whose free space runs from ${lower} to ${upper}`, number);
     }
     for (let i = 0; i < lower; i += 2) {
-      const node = headerBytes + page.readUInt16LE(headerBytes + i);
+      const node = headerBytes + uint16(page, headerBytes + i);
       if (node < headerBytes + upper) throw this.#damaged('has an entry inside the free space of its page', number);
       this.#expectRoom(node + nodeHeaderBytes, number);
       nodes.push(node);
@@ -251,21 +278,18 @@ class PageWalk {
     return nodes;
   }
 
-  #visit(number: bigint): Buffer {
-    this.#claim(number);
-    const page = this.#read(Number(number));
-    if (page.readBigUInt64LE(0) !== number)
-      throw this.#damaged(`has page ${page.readBigUInt64LE(0)} where page ${number} belongs`, number);
+  #expectNumber(page: Buffer, number: number): Buffer {
+    if (uint64(page, 0) !== number)
+      throw this.#damaged(`has page ${uint64(page, 0)} where page ${number} belongs`, number);
     return page;
   }
 
-  #claim(number: bigint): void {
-    if (number < 2n || number >= BigInt(this.#pages))
+  #claim(number: number): void {
+    if (number < 2 || number >= this.#pages)
       throw this.#damaged(`refers to page ${number}, but ends after page ${this.#pages - 1}`, number);
-    const index = Number(number);
-    const bit = 1 << (index & 7);
-    if ((this.#visited[index >> 3]! & bit) !== 0) throw this.#damaged(`refers to page ${number} twice`, number);
-    this.#visited[index >> 3]! |= bit;
+    const bit = 1 << (number & 7);
+    if ((this.#visited[number >> 3]! & bit) !== 0) throw this.#damaged(`refers to page ${number} twice`, number);
+    this.#visited[number >> 3]! |= bit;
   }
 
   /** The pages of a tree often follow each other in the file. While they do, twice as many are read each time. */
@@ -285,12 +309,12 @@ class PageWalk {
     return this.#ahead.subarray(from, from + pageBytes);
   }
 
-  #expectFlags(page: Buffer, number: bigint, flags: number): void {
+  #expectFlags(page: Buffer, number: number, flags: number): void {
     const found = page.readUInt16LE(18) & kindMask;
     if (found !== flags) throw this.#damaged(`has a page of kind ${found} where kind ${flags} belongs`, number);
   }
 
-  #expectRoom(end: number, number: bigint): void {
+  #expectRoom(end: number, number: number): void {
     if (end > this.#pageBytes) throw this.#damaged('has an entry that runs over the end of its page', number);
   }
 
@@ -301,6 +325,11 @@ class PageWalk {
     });
   }
 }
+
+/** The methods of `Buffer` check their arguments, which takes most of the time of a walk. */
+const uint16 = (page: Buffer, at: number): number => page[at]! | (page[at + 1]! << 8);
+const uint32 = (page: Buffer, at: number): number => uint16(page, at) + uint16(page, at + 2) * 2 ** 16;
+const uint64 = (page: Buffer, at: number): number => uint32(page, at) + uint32(page, at + 4) * 2 ** 32;
 
 function keyOf(page: Buffer, node: number): string {
   const from = node + nodeHeaderBytes;

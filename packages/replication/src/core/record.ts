@@ -19,9 +19,9 @@ import { lsn, type Lsn } from './lsn.js';
  * valid frame after damage cheap: 52 bytes of checksum per candidate instead of a whole payload.
  */
 export const FRAME_HEADER_BYTES = 56;
-const FRAME_MAGIC = 0x4557;
-const KIND_ENTRY = 1;
-const KIND_SYNC_MARKER = 2;
+export const FRAME_MAGIC = 0x4557;
+export const KIND_ENTRY = 1;
+export const KIND_SYNC_MARKER = 2;
 const KIND_CONTINUED = 3;
 
 /** A frame: an entry or a sync marker. */
@@ -291,7 +291,7 @@ function setUint53(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, Math.floor(value / 0x1_0000_0000), true);
 }
 
-function getUint53(view: DataView, at: number): number {
+export function getUint53(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 0x1_0000_0000;
 }
 

@@ -3,6 +3,7 @@ import type { Checksum } from './checksum.js';
 import { lsn, plus, type Lsn } from './lsn.js';
 import { FrameReader, type FrameFault } from './record.js';
 import { frameSeed, SEGMENT_HEADER_BYTES, type SegmentHeader } from './segment-header.js';
+import { skipSoundFrames } from './sound-prefix.js';
 
 /** The valid content of one segment, up to the first byte that is not the expected frame. */
 export interface SegmentScan {
@@ -42,12 +43,12 @@ export interface SegmentFault {
   readonly proof?: { readonly offset: number; readonly missingThrough: Lsn };
 }
 
-/** Scans a segment with a valid header. Pure, never throws. Reads each byte once if the segment has no fault. */
+/** Scans a segment with a valid header. Pure, never throws. */
 export function scanSegment(bytes: Uint8Array, header: SegmentHeader, checksum: Checksum): SegmentScan {
-  const reader = new FrameReader(bytes, frameSeed(header.logId, header.firstLsn, checksum), checksum);
-  let at = SEGMENT_HEADER_BYTES;
-  let nextLsn = header.firstLsn;
-  let hlcHighWater: Hlc = header.hlcHighWater;
+  const seed = frameSeed(header.logId, header.firstLsn, checksum);
+  const reader = new FrameReader(bytes, seed, checksum);
+  const start = { at: SEGMENT_HEADER_BYTES, nextLsn: header.firstLsn, hlcHighWater: header.hlcHighWater };
+  let { at, nextLsn, hlcHighWater } = skipSoundFrames(bytes, start, seed, checksum);
   let proven = header.firstLsn - 1;
   let unprovenOffset = at;
   let continued = false;
