@@ -103,6 +103,25 @@ test('a permanent error stops the import and reports the progress', async () => 
   expect(batches).toEqual([['a']]);
 });
 
+test('a full node stops the import, and its refusal is printed once', async () => {
+  const error = { code: 'capacity_exhausted', message: 'RAM is full', hint: 'add nodes', retryable: false };
+  const fullAfterTwo: Answer = (lines, response) =>
+    response.end(
+      lines
+        .map(
+          (_, i) =>
+            `${JSON.stringify({ line: i + 1, ...(i < 2 ? { outcome: 'stored' } : { outcome: 'refused', error }) })}\n`,
+        )
+        .join(''),
+    );
+  const { code, err, batches } = await importInto(
+    [fullAfterTwo],
+    drafts(...Array.from({ length: 1_100 }, (_, i) => String(i))),
+  );
+  expect([code, batches.length]).toEqual([1, 1]);
+  expect(err).toMatch(/^stopped after 512 lines: 2 stored, .*\nerror: RAM is full\nhint: add nodes\n$/);
+});
+
 test('a file of any length is sent in chunks of limited size', async () => {
   const { batches, out } = await importInto(
     [storeAll, storeAll, storeAll],

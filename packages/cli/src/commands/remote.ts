@@ -94,9 +94,7 @@ async function accessOf(
       local = await readLocalAccess(dataDir);
     }
     if (local) return { ...(await withCertificate(local)), ...(url !== undefined && { url }) };
-    throw new EngramError('unavailable', `No node that wants keys runs with the data directory ${dataDir}.`, {
-      hint: 'No agent has used that directory. Any other node must run, with server.auth_mode set to "keys" or "optional"; for one in a container, add --url.',
-    });
+    throw noNodeIn(dataDir);
   }
   if (named !== undefined || key !== undefined) return { url: named ?? defaultUrl, key };
   // A node that was started here without further options has its data where this looks for it.
@@ -116,6 +114,17 @@ async function accessOf(
     (await isOfAgents(ofAgents)) &&
     `Add --data-dir ${ofAgents} for the node of your agents, start one with \`engram start\``;
   return { url: defaultUrl, key, ...(otherNode && { otherNode }) };
+}
+
+/** A node writes its address into its data directory only while it runs with keys. */
+function noNodeIn(dataDir: string): EngramError {
+  if (!existsSync(join(dataDir, 'node.json')))
+    return new EngramError('unavailable', `${dataDir} is not the data directory of a node.`, {
+      hint: 'Correct --data-dir, or name a running node with --url.',
+    });
+  return new EngramError('unavailable', `The node of ${dataDir} is stopped, or runs without API keys.`, {
+    hint: 'This command needs a running node: start it, then name it with --url. --data-dir alone finds a node only if server.auth_mode is "keys" or "optional", and not in a container.',
+  });
 }
 
 /** False for the file of another directory's node, which a copy of that directory has. */

@@ -1,4 +1,5 @@
 /** Sends an input to a node, chunk by chunk. A dry run takes the same path, so that it counts the same. */
+import { EngramError } from '@engram/kernel';
 import type { ApiClient, BatchLine, WireError } from '../api-client.js';
 import { print, type Cli } from '../cli.js';
 import type { ImportOptions } from '../import.js';
@@ -88,15 +89,22 @@ export async function storeInput(
   return report.finish(json);
 }
 
-/** Puts the final result of each line into `results`. Lines that are refused with a retryable error are sent again. */
+/**
+ * Puts the final result of each line into `results`. Lines that are refused with a retryable error are sent again. Rejects if the node is
+ * full, because it would refuse the following chunks too.
+ */
 function send(cli: Cli, destination: Destination, chunk: Chunk, results: Map<Line, BatchLine>): Promise<void> {
   return withRetries(cli, async () => {
     const open = chunk.filter((entry): entry is Line => entry.kind === 'draft' && !results.has(entry));
     if (open.length === 0) return;
     let refusal: WireError | undefined;
+    let full: WireError | undefined;
     for (const result of await destination.storeLines(open.map(({ json }) => json)))
-      if (result.error?.retryable === true) refusal = result.error;
+      if (result.error?.code === 'capacity_exhausted') full ??= result.error;
+      else if (result.error?.retryable === true) refusal = result.error;
       else results.set(open[result.line - 1]!, result);
+    if (full !== undefined)
+      throw new EngramError('capacity_exhausted', full.message, { ...(full.hint && { hint: full.hint }) });
     if (refusal !== undefined) throw retryableError(refusal);
   });
 }
