@@ -65,7 +65,7 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "nodes of the cluster do not hear from each other, or one is gone for good and still belongs to it"
+          summary: "nodes of the cluster cannot reach each other, or a lost node has not been decommissioned"
           runbook: docs/operations/no-quorum.md
 
       - alert: EngramDiscoveryFindsNobody
@@ -76,7 +76,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "no source of discovery names a node to {{ $labels.instance }}; new nodes cannot join"
+          summary: "no discovery source names a node to {{ $labels.instance }}; new nodes cannot join"
           runbook: docs/operations/cluster.md
 
       - alert: EngramProvisionalWritesWait
@@ -92,7 +92,7 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "several memories were stored under one id, and somebody must decide"
+          summary: "several memories were stored under one id, and the conflict needs a manual decision"
           runbook: docs/operations/conflicts.md
 
       - alert: EngramCertificateExpires
@@ -108,7 +108,7 @@ groups:
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} cannot take forgotten text off its disk"
+          summary: "{{ $labels.instance }} cannot purge forgotten text from its disk"
           runbook: docs/operations/troubleshooting.md
 
       - alert: EngramClockInDoubt
@@ -165,7 +165,7 @@ groups:
         expr: engram_wal_state{state="failed"} == 1
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} met a disk error while syncing its log and acknowledges nothing until a restart"
+          summary: "{{ $labels.instance }} had a disk error while syncing its log and acknowledges nothing until a restart"
           runbook: docs/operations/node-does-not-acknowledge.md
 
       # Burn rate of a 99.9 % objective: the long window says it matters, the short one says it still happens.
@@ -176,7 +176,7 @@ groups:
           and engram:operation_failures:ratio_rate5m > 14.4 * 0.001
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} answers more than 1.44 % of operations with an error of its own"
+          summary: "{{ $labels.instance }} fails more than 1.44 % of operations with a server error"
           runbook: docs/operations/failing-requests.md
 
       - alert: EngramErrorBudgetBurns
@@ -185,7 +185,7 @@ groups:
           and engram:operation_failures:ratio_rate30m > 6 * 0.001
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} answers more than 0.6 % of operations with an error of its own"
+          summary: "{{ $labels.instance }} fails more than 0.6 % of operations with a server error"
           runbook: docs/operations/failing-requests.md
 
       - alert: EngramErrorBudgetBurnsSlowly
@@ -195,7 +195,7 @@ groups:
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} has answered more than 0.1 % of operations with an error of its own for days"
+          summary: "{{ $labels.instance }} has failed more than 0.1 % of operations with a server error for days"
           runbook: docs/operations/failing-requests.md
 
       # Batches take as long as they are large. Below 30 answers in five minutes, one slow answer would be enough.
@@ -224,7 +224,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "a copy of what {{ $labels.instance }} leads is more than a second behind; /api/v1/cluster/replication/lag names it"
+          summary: "a replica lags more than a second behind its primary {{ $labels.instance }}; /api/v1/cluster/replication/lag names it"
           runbook: docs/operations/replica-behind.md
 
       - alert: EngramMovesStall
@@ -240,7 +240,7 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value }} partitions have fewer copies than there should be; /api/v1/cluster/rebalance/status says what is in the way"
+          summary: "{{ $value }} partitions are under-replicated; /api/v1/cluster/rebalance/status shows why"
           runbook: docs/operations/change-a-cluster.md
 
       - alert: EngramNotConverged
@@ -248,7 +248,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "copies of what {{ $labels.instance }} leads stay different, or cannot be compared"
+          summary: "replicas keep differing from their primary {{ $labels.instance }}, or cannot be compared"
           runbook: docs/operations/copies-differ.md
 
       - alert: EngramCopiesDiffer
@@ -256,7 +256,7 @@ groups:
         for: 2m
         labels: { severity: ticket }
         annotations:
-          summary: "a copy of what {{ $labels.instance }} leads had other records than its log says; look at the disks"
+          summary: "a replica had diverged from its primary {{ $labels.instance }}; check the disks"
           runbook: docs/operations/copies-differ.md
 
       - alert: EngramStoreFallsBehind

@@ -33,7 +33,7 @@ export async function listenHttp(http: HttpServer, bind: Address): Promise<strin
 function cannotListen(address: string, cause: unknown): EngramError {
   const { code, message } = cause as NodeJS.ErrnoException;
   if (code === 'EADDRINUSE') {
-    return new EngramError('address_in_use', `HTTP cannot listen on ${address}: another process does already.`, {
+    return new EngramError('address_in_use', `HTTP cannot listen on ${address}: the address is already in use.`, {
       hint: 'Stop that process, or choose another address with server.http_bind.',
       cause,
     });

@@ -119,7 +119,7 @@ function inOurKeys(cause: unknown, { swim }: Config['cluster']): unknown {
   const bind = formatAddress(swim.bind);
   switch (cause.code) {
     case 'address_in_use':
-      return new EngramError('address_in_use', `SWIM cannot listen on ${bind}: another process does already.`, {
+      return new EngramError('address_in_use', `SWIM cannot listen on ${bind}: the address is already in use.`, {
         hint: 'Stop that process, or choose another address with cluster.swim.bind or --swim-port.',
         cause,
       });
@@ -133,9 +133,9 @@ function inOurKeys(cause: unknown, { swim }: Config['cluster']): unknown {
       const { node, address, epoch } = cause.details as { node: string; address: string; epoch: number };
       return new EngramError(
         'invalid_config',
-        `The node id ${node} is taken: another process runs as ${node}, and answers at ${address}; it was started ${startedAt(epoch)}. This one has not taken part in the cluster.`,
+        `The node id ${node} is taken: another process runs as ${node}, at ${address}; it was started ${startedAt(epoch)}. This process did not join the cluster.`,
         {
-          hint: 'Stop that process, or give this one an id of its own with node.id or --node-id. A node that moves is stopped before it is started elsewhere; two processes on copies of one data directory are never right.',
+          hint: 'Stop that process, or give this one an id of its own with node.id or --node-id. To move a node, stop it before you start it elsewhere; never run two processes on copies of one data directory.',
           details: cause.details,
         },
       );
@@ -180,7 +180,7 @@ function etcdOf({ name, coordination }: Config['cluster']): EtcdEngine {
         'invalid_config',
         `cluster.coordination.${key} cannot be read: ${(cause as Error).message}.`,
         {
-          hint: 'Check the path, and who may read the file.',
+          hint: 'Check the path and the file permissions.',
           cause,
         },
       );

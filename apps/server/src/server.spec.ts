@@ -134,7 +134,7 @@ test('a start with the id of a running process is refused, and leaves nothing be
   await expect(start('copy', asFirst)).rejects.toMatchObject({
     code: 'invalid_config',
     message: expect.stringContaining(
-      `The node id first is taken: another process runs as first, and answers at ${first.swimAddress}`,
+      `The node id first is taken: another process runs as first, at ${first.swimAddress}`,
     ) as string,
   });
   expect(udpSockets()).toBe(before);
@@ -162,9 +162,7 @@ test('a cluster node that has a log but has lost its votes does not start, even 
   for (let tries = 0; tries < 2; tries += 1) {
     await expect(start('node', alone)).rejects.toMatchObject({
       code: 'store_damaged',
-      message: expect.stringMatching(
-        /what it promised to that cluster is gone: there is nothing in .*cluster/,
-      ) as string,
+      message: expect.stringMatching(/its replication state is missing: there is nothing in .*cluster/) as string,
       hint: expect.stringContaining('an empty one, under the same node id') as string,
     });
   }

@@ -160,7 +160,7 @@ describe('two nodes, one the seed of the other,', () => {
     await one.join(services);
     const two = await member('two', { seed: one, env: { ENGRAM_CLUSTER_NAME: 'other' } });
     await two.join(services);
-    expect(two.warned.join()).toContain('no seed answered');
+    expect(two.warned.join()).toContain('no seed responded');
     await expect.poll(() => one.warned.join()).toContain('belongs to another cluster');
     expect([states(one), states(two)]).toEqual([['one alive self'], ['two alive self']]);
   });
@@ -281,7 +281,7 @@ describe('forming a cluster', () => {
     });
     await one.join(services);
     expect(one.formation()?.reason).toContain(
-      'Discovery names 1 address, and none answers as a node of cluster engram: before you form one',
+      'Discovery names 1 address, and none responds as a node of cluster engram: before you form one',
     );
   });
 
@@ -387,7 +387,7 @@ describe('a node id that another process uses', () => {
     await expect(second.checkIdIsUnique()).rejects.toMatchObject({
       code: 'invalid_config',
       message: expect.stringMatching(
-        new RegExp(`node id twin is taken: .* answers at ${first.address}; it was started at 20\\d\\d-`),
+        new RegExp(`node id twin is taken: .* at ${first.address}; it was started at 20\\d\\d-`),
       ) as string,
       hint: expect.stringContaining('--node-id') as string,
     });
@@ -520,7 +520,7 @@ describe('a start that fails', () => {
     const one = await member('one');
     await expect(member('two', { bind: one.address! })).rejects.toMatchObject({
       code: 'address_in_use',
-      message: `SWIM cannot listen on ${one.address}: another process does already.`,
+      message: `SWIM cannot listen on ${one.address}: the address is already in use.`,
       hint: expect.stringContaining('--swim-port') as string,
     });
   });

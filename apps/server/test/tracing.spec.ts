@@ -166,13 +166,13 @@ test('spans that no collector takes are counted, and the log says so once', asyn
 });
 
 test.each([
-  ['OTEL_EXPORTER_OTLP_ENDPOINT', 'collector:4317', 'is no URL such as http://127.0.0.1:4318'],
+  ['OTEL_EXPORTER_OTLP_ENDPOINT', 'collector:4317', 'is not a URL such as http://127.0.0.1:4318'],
   ['OTEL_SDK_DISABLED', 'true', 'OTEL_SDK_DISABLED says so'],
   ['OTEL_TRACES_EXPORTER', 'none', 'OTEL_TRACES_EXPORTER says so'],
 ])('%s=%s traces nothing, and the log says why', async (variable, value, reason) => {
   vi.stubEnv('OTEL_EXPORTER_OTLP_ENDPOINT', 'http://127.0.0.1:9');
   vi.stubEnv(variable, value);
   await start();
-  expect(logged.filter(({ msg }) => msg.startsWith('nothing is traced') && msg.endsWith(reason))).toHaveLength(1);
+  expect(logged.filter(({ msg }) => msg.startsWith('tracing is off') && msg.endsWith(reason))).toHaveLength(1);
   expect(logged.filter(({ msg }) => msg === 'requests are traced')).toEqual([]);
 });

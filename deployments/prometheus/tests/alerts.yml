@@ -98,7 +98,7 @@ tests:
         eval_time: 25m
         exp_samples: []
 
-  - name: every source of discovery fails
+  - name: every discovery source fails
     interval: 1m
     input_series:
       - { series: 'engram_discovery_peers{instance="a", source="dns"}', values: "3x120" }

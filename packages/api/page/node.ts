@@ -48,7 +48,7 @@ export async function ask<Answer>(path: string, init: RequestInit = {}): Promise
   try {
     response = await fetch(path, { signal: AbortSignal.timeout(5_000), ...init, headers });
   } catch (cause) {
-    throw new EngramError('unavailable', 'no node answers', { hint: 'This page tries again by itself.', cause });
+    throw new EngramError('unavailable', 'no node responds', { hint: 'This page tries again by itself.', cause });
   }
   const answer = (await response.json()) as Answer & Partial<Wire<'ErrorAnswer'>>;
   if (response.ok || answer.error === undefined) return answer;

@@ -66,7 +66,7 @@ export class BackupDirectory {
       if (isInside(ours, data))
         throw new EngramError(
           'precondition_failed',
-          `backup.directory (${ours}) lies in the data directory (${data}).`,
+          `backup.directory (${ours}) is inside the data directory (${data}).`,
           {
             hint: 'Choose a directory on another disk. A backup must survive the loss of the data.',
           },

@@ -100,7 +100,7 @@ export async function* readPart(files: BackupFiles, part: BackupPart, groupBytes
 
 function damaged({ where }: BackupFiles, { name }: Pick<BackupPart, 'name'>, complaint: string): EngramError {
   return new EngramError('store_damaged', `${name} of the backup in ${where} ${complaint}.`, {
-    hint: 'Use another copy of this backup, or another backup. Look at the disk.',
+    hint: 'Use another copy of this backup, or another backup. Check the disk.',
     details: { file: name },
   });
 }

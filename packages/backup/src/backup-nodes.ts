@@ -151,7 +151,7 @@ export class NodesOfCluster implements BackupNodes {
     const outcome = await sender.call({ method, request: pack(request, chunk), metadata: new Map(), timeoutMs });
     if (outcome.kind === 'refused') throw outcome.error;
     if (outcome.kind !== 'answered')
-      throw new EngramError('unavailable', `Node ${node} did not answer ${method}: ${outcome.kind}.`);
+      throw new EngramError('unavailable', `Node ${node} did not respond to ${method}: ${outcome.kind}.`);
     const answer = unpack(outcome.response);
     return { ...(answer.head as Requests[Method][1]), ...(answer.chunk.length > 0 && { chunk: answer.chunk }) };
   }
@@ -195,7 +195,6 @@ function pack(head: object, chunk: Uint8Array): Buffer {
 function unpack(bytes: Uint8Array): { readonly head: unknown; readonly chunk: Uint8Array } {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = 4 + (all.length >= 4 ? all.readUInt32LE(0) : 0);
-  if (all.length < 4 || end > all.length)
-    throw new EngramError('invalid_argument', 'A request about a backup is cut short.');
+  if (all.length < 4 || end > all.length) throw new EngramError('invalid_argument', 'A backup request is truncated.');
   return { head: JSON.parse(all.toString('utf8', 4, end)) as unknown, chunk: all.subarray(end) };
 }

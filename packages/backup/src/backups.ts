@@ -97,7 +97,7 @@ export class Backups {
       throw new EngramError(
         'precondition_failed',
         `This node is making a backup already${this.#running ? `: ${this.#running.started.id}` : ''}.`,
-        { hint: '`engram backup status` shows how far it is.' },
+        { hint: '`engram backup status` shows its progress.' },
       );
     this.#starting = true;
     try {

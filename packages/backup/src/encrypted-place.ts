@@ -54,7 +54,7 @@ export function encrypted(place: BackupPlace, id: string, key: Buffer): BackupPl
 function notDecrypted(where: string, file: string): EngramError {
   return new EngramError(
     'store_damaged',
-    `${file} of the backup in ${where} cannot be decrypted: it is damaged, or the key is another one.`,
+    `${file} of the backup in ${where} cannot be decrypted: it is damaged, or the key is wrong.`,
     {
       hint: 'Name the key file with which it was exported, or use another copy of this backup.',
       details: { file },

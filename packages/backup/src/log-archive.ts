@@ -86,7 +86,7 @@ export class LogArchive {
         if (signal.aborted) break;
         // Positions that only a discarded increment has must be read again: from the last complete one on.
         this.#going = undefined;
-        if (!this.#hasFailed) log.warn({ err: error }, 'the log cannot be archived at the moment; this is tried again');
+        if (!this.#hasFailed) log.warn({ err: error }, 'the log cannot be archived at the moment; retrying');
         this.#hasFailed = true;
       }
       await sleep(clock, Math.max(0, everyMs - (nowMs(clock) - beganMs)), signal);

@@ -25,7 +25,7 @@ test('a flipped bit at any place is found, and so is a missing end', () => {
     const damaged = Buffer.from(bytes);
     damaged[at] = damaged[at]! ^ 1;
     expect(() => readManifest(damaged.toString('latin1'), '/backups'), `byte ${at}`).toThrow(/damaged/);
-    expect(() => readManifest(bytes.toString('utf8', 0, at), '/backups'), `up to ${at}`).toThrow(/cut short/);
+    expect(() => readManifest(bytes.toString('utf8', 0, at), '/backups'), `up to ${at}`).toThrow(/truncated/);
   }
 });
 

@@ -62,7 +62,7 @@ export function readManifest(text: string, where: string): BackupManifest {
     // Said below.
   }
   if (typeof manifest !== 'object' || manifest === null || manifestText(manifest) !== text)
-    throw new EngramError('store_damaged', `The manifest of the backup in ${where} is damaged or cut short.`, {
+    throw new EngramError('store_damaged', `The manifest of the backup in ${where} is damaged or truncated.`, {
       hint: 'Use another copy of this backup, or another backup.',
     });
   if (!backupFormats.includes(manifest.format))

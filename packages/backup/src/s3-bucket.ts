@@ -97,7 +97,7 @@ function failureAt(where: string, cause: unknown): EngramError {
     new EngramError('unavailable', `${where}: ${reason}`, { hint, cause });
   if (name === 'TimeoutError' || name === 'AbortError' || code === 'ECONNRESET')
     return failure(
-      'the store did not respond in time, or broke off its response',
+      'the store did not respond in time, or aborted its response',
       'Check the network and AWS_ENDPOINT_URL_S3, then run the command again: it continues where it stopped.',
     );
   const status = statusOf(cause);

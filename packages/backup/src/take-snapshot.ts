@@ -100,8 +100,8 @@ export class Snapshot {
       if (await this.#readLogs(taken.positions)) return taken;
       // The log of some partition has a gap. Its state is read again.
     }
-    throw new EngramError('unavailable', 'The nodes remove the ends of their logs before the backup has read them.', {
-      hint: 'Look whether a disk is full, and whether partitions keep moving: `engram cluster rebalance`. Then make another backup.',
+    throw new EngramError('unavailable', 'The nodes truncate their logs before the backup has read them.', {
+      hint: 'Check whether a disk is full, and whether partitions keep moving: `engram cluster rebalance`. Then make another backup.',
     });
   }
 
@@ -141,7 +141,7 @@ export class Snapshot {
         if (nowMs(clock) - this.#progressAtMs > patienceMs)
           throw new EngramError(
             'unavailable',
-            `The backup has got no further for ${patienceMs / 1_000} s: ${error.message}`,
+            `The backup has made no progress for ${patienceMs / 1_000} s: ${error.message}`,
             {
               hint: 'Look at `engram status` on every node. A backup needs a primary for each partition.',
               cause: error,

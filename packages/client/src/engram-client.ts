@@ -151,7 +151,11 @@ export class EngramClient {
     // A filter that is ignored would return what the caller wanted to keep out.
     const [misplaced] = Object.keys(rest);
     if (misplaced !== undefined)
-      throw optionError(misplaced, 'is none of recall', 'Filters belong in the cue: recall({ text, tags, metadata }).');
+      throw optionError(
+        misplaced,
+        'is not an option of recall',
+        'Filters belong in the cue: recall({ text, tags, metadata }).',
+      );
     const request = {
       cue: cueFields(typeof cue === 'string' ? { text: cue } : cue),
       limit,

@@ -32,7 +32,7 @@ export async function* readEvents(
         const blocks = hasEnd ? (text + part).split('\n\n') : [text + part];
         text = blocks.pop()!;
         if (text.length > eventMax)
-          throw new EngramError('payload_too_large', 'an event of the cluster has no end', {
+          throw new EngramError('payload_too_large', 'a cluster event exceeds the size limit', {
             hint: 'Check that the URL is that of an Engram node.',
           });
         for (const block of blocks) {

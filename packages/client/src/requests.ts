@@ -263,7 +263,7 @@ async function textOf({ body }: Response): Promise<string> {
     bytes += part.value.length;
     if (bytes > answerBytesMax) {
       await chunks!.cancel();
-      throw new EngramError('payload_too_large', `the answer has more than ${answerBytesMax} bytes`, {
+      throw new EngramError('payload_too_large', `the response has more than ${answerBytesMax} bytes`, {
         hint: 'Ask for fewer memories at once.',
       });
     }
@@ -291,7 +291,7 @@ function noAnswer(url: string, cause: unknown): EngramError {
   // `fetch` hides what happened in the cause of its error.
   const { message, cause: below } = cause as Error;
   const { code, message: detail } = (below ?? {}) as { readonly code?: string; readonly message?: string };
-  return new EngramError('unavailable', `no node answers at ${url}: ${detail || code || message}`, {
+  return new EngramError('unavailable', `no node responds at ${url}: ${detail || code || message}`, {
     hint: 'Start one with `engram start`, or correct the URL of the client.',
     retryable: true,
     cause,
@@ -301,7 +301,7 @@ function noAnswer(url: string, cause: unknown): EngramError {
 export function tooLate(timeoutMs: number, last: EngramError | undefined): EngramError {
   return new EngramError(
     'deadline_exceeded',
-    `no node answered within ${timeoutMs} ms${last === undefined ? '' : `. The last attempt: ${last.message}`}`,
+    `no node responded within ${timeoutMs} ms${last === undefined ? '' : `. The last attempt: ${last.message}`}`,
     {
       hint: last?.hint ?? 'Give the client more time with `timeoutMs`, or store many memories with `rememberMany`.',
       retryable: true,

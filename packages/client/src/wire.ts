@@ -133,7 +133,7 @@ function timestamp(field: string, ms: number | undefined): string | undefined {
   if (ms === undefined) return undefined;
   const date = new Date(ms);
   if (!Number.isNaN(date.getTime())) return date.toISOString();
-  throw new EngramError('invalid_argument', `${field} is ${String(ms)}, which is no time`, {
+  throw new EngramError('invalid_argument', `${field} is ${String(ms)}, which is not a valid time`, {
     hint: 'Give milliseconds since 1970, such as Date.now().',
     details: { field },
   });
@@ -146,9 +146,9 @@ export function errorOf(status: number, text: string, url: string): EngramError 
   const isOverloaded = status === 429 || (status >= 502 && status <= 504);
   return new EngramError(
     isOverloaded ? 'unavailable' : 'internal',
-    `${url} answered ${status} in a way no Engram node does`,
+    `${url} returned ${status}, which is not a response of an Engram node`,
     {
-      hint: 'Check that the URL is that of a node and that no proxy in between answers for it.',
+      hint: 'Check that the URL is that of a node and that no proxy responds in its place.',
       retryable: isOverloaded,
     },
   );

@@ -50,7 +50,7 @@ export function testHttpSourceFailures({ sourceAt, secret, refusal }: HttpSource
     const failure = await failureOf((_, response) =>
       sendHalf(response, JSON.stringify(Array(100).fill({ Service: 'engram' }))),
     );
-    expect(failure.message).toContain('in the middle of the answer');
+    expect(failure.message).toContain('in the middle of the response');
   });
 
   test('reports wrong credentials with a hint', async () => {
@@ -74,7 +74,7 @@ export function testHttpSourceFailures({ sourceAt, secret, refusal }: HttpSource
   test('reports JSON with an unexpected structure', async () => {
     for (const shape of ['null', '{"items": 7}', '"engram"', '42']) {
       const failure = await failureOf((_, response) => void response.end(shape));
-      expect(failure.message).toContain('answered with JSON that is no');
+      expect(failure.message).toContain('returned JSON that is not');
     }
   });
 
@@ -98,6 +98,6 @@ export function testHttpSourceFailures({ sourceAt, secret, refusal }: HttpSource
     await using server = await ScriptedServer.start(() => aborter.abort());
     const aborter = new AbortController();
     const source = await sourceAt(server.port, 60_000);
-    await expect(source.lookUp({ signal: aborter.signal })).rejects.toThrow('was aborted before the answer arrived');
+    await expect(source.lookUp({ signal: aborter.signal })).rejects.toThrow('was aborted before the response arrived');
   });
 }

@@ -12,7 +12,7 @@ export function checkedTexts(texts: readonly string[], textsMax: number): readon
     });
   if (texts.length > textsMax)
     throw new EngramError('invalid_argument', `one call takes at most ${textsMax} texts; got ${texts.length}`, {
-      hint: `Send at most ${textsMax} at a time, and wait for each answer.`,
+      hint: `Send at most ${textsMax} at a time, and wait for each result.`,
     });
   return Array.from(texts, (text: unknown, at) => checkedText(`texts[${at}]`, text));
 }

@@ -27,8 +27,8 @@ export async function download(url: string, silenceMs = 30_000): Promise<Buffer>
       if (Buffer.isBuffer(outcome)) return outcome;
       const { status, headers } = outcome;
       const waitMs = retryAfterMs(headers.get('retry-after')) ?? attempt * 1_000;
-      if (!busyStatuses.includes(status) || attempt === attemptsMax) throw new Error(`the answer is ${status}`);
-      if (waitMs > waitMsMax) throw new Error(`the answer is ${status}: try again in ${Math.ceil(waitMs / 1_000)} s`);
+      if (!busyStatuses.includes(status) || attempt === attemptsMax) throw new Error(`the response is ${status}`);
+      if (waitMs > waitMsMax) throw new Error(`the response is ${status}: try again in ${Math.ceil(waitMs / 1_000)} s`);
       await pause(waitMs);
     }
   } finally {

@@ -143,7 +143,7 @@ test('a model that was changed on its way is not used', async () => {
 
 test('a mistyped name is refused with the names that are known', async () => {
   await expect(openEmbedder({ model: 'e5-small', cacheDirectory: scratch })).rejects.toThrow(
-    '"e5-small" is neither a known model (minilm, e5) nor a folder that exists',
+    '"e5-small" is neither a known model (minilm, e5) nor an existing directory',
   );
 });
 

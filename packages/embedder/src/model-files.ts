@@ -129,8 +129,8 @@ export async function checkFolder(
   if (isThere) return;
   throw new EngramError(
     'unavailable',
-    `${JSON.stringify(folder)} is neither a known model (${known.join(', ')}) nor a folder that exists`,
-    { hint: `Name ${known.join(' or ')}, or a folder with ${Object.values(files).join(', ')}.` },
+    `${JSON.stringify(folder)} is neither a known model (${known.join(', ')}) nor an existing directory`,
+    { hint: `Name ${known.join(' or ')}, or a directory with ${Object.values(files).join(', ')}.` },
   );
 }
 

@@ -374,7 +374,7 @@ class ClusteredMemories extends NodeHandle implements ErasesMemories, PurgesClus
   ): Promise<Result> {
     this.checkOpen();
     checkTimeout(timeoutMs);
-    const late = `The cluster did not answer within ${timeoutMs} ms.`;
+    const late = `The cluster did not respond within ${timeoutMs} ms.`;
     return this.node.calls.settle(this.#attempt(timeoutMs, call), { timeoutMs, late, isWrite });
   }
 

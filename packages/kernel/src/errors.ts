@@ -49,22 +49,21 @@ export const errorCodes = {
   route_not_found: {
     retryable: false,
     meaning: 'The server has nothing at this path.',
-    hint: 'See /docs on the server for every path it answers.',
+    hint: 'See /docs on the server for every path it serves.',
   },
   method_not_allowed: {
     retryable: false,
-    meaning: 'The path exists but does not answer this HTTP method.',
+    meaning: 'The path exists but does not support this HTTP method.',
     hint: 'Use one of the methods named in the Allow header.',
   },
   host_not_allowed: {
     retryable: false,
-    meaning:
-      'The request calls the node by a host name that is not known to be its own, as a web page of somebody else would.',
+    meaning: 'The request uses a host name that is not known to belong to this node, as in a DNS rebinding attack.',
     hint: 'Call the node by its address or as localhost, or add the name to server.allowed_hosts in its configuration.',
   },
   unauthenticated: {
     retryable: false,
-    meaning: 'The node answers only who proves with a key who they are, and the request has none that is valid.',
+    meaning: 'The node requires a key, and the request has no valid one.',
     hint: 'Send a valid key as `Authorization: Bearer engram_…`.',
   },
   forbidden: {
@@ -84,7 +83,7 @@ export const errorCodes = {
   },
   precondition_failed: {
     retryable: false,
-    meaning: 'What was asked for would leave the cluster without something it needs; nothing was changed.',
+    meaning: 'The request would leave the cluster without something it needs; nothing was changed.',
     hint: 'The message says what is missing.',
   },
   runs_alone: {
@@ -114,23 +113,23 @@ export const errorCodes = {
   },
   overloaded: {
     retryable: true,
-    meaning: 'More work is queued than the node accepts; nothing of this request was done.',
-    hint: 'Retry after a short, growing and jittered delay.',
+    meaning: 'More work is queued than the node accepts; the request was not processed.',
+    hint: 'Retry with exponential backoff and jitter.',
   },
   capacity_exhausted: {
     retryable: false,
-    meaning: 'A configured ceiling, such as the number of memories, is reached.',
-    hint: 'Raise the ceiling in the configuration, or forget what is no longer needed.',
+    meaning: 'A configured limit, such as the number of memories, is reached.',
+    hint: 'Raise the limit in the configuration, or forget what is no longer needed.',
   },
   disk_full: {
     retryable: true,
-    meaning: 'The disk has no room left for the log or the store; reads go on.',
-    hint: 'Free space on the data disk; writes resume by themselves.',
+    meaning: 'The disk has no room left for the log or the store; reads continue.',
+    hint: 'Free space on the data disk; writes resume automatically.',
   },
   log_failed: {
     retryable: false,
     meaning: 'Writing or syncing the write-ahead log failed, so the node stopped acknowledging writes.',
-    hint: 'Look at the disk and the system log, then restart the node; it recovers what is durable.',
+    hint: 'Check the disk and the system log, then restart the node; it recovers what is durable.',
   },
   log_damaged: {
     retryable: false,
@@ -150,7 +149,7 @@ export const errorCodes = {
   not_ready: {
     retryable: true,
     meaning: 'The node is still starting and cannot serve yet.',
-    hint: 'Wait until it has started or joined; a server answers 200 at /readyz then.',
+    hint: 'Wait until it has started or joined; /readyz then returns 200.',
   },
   shutting_down: {
     retryable: true,
@@ -164,23 +163,23 @@ export const errorCodes = {
   },
   unavailable: {
     retryable: true,
-    meaning: 'What is needed to answer cannot be reached at the moment.',
-    hint: 'Retry after a short, growing and jittered delay.',
+    meaning: 'A node that the request needs cannot be reached at the moment.',
+    hint: 'Retry with exponential backoff and jitter.',
   },
   not_primary: {
     retryable: true,
-    meaning: 'Another node takes the writes of this space; nothing of this request was done.',
+    meaning: 'Another node takes the writes of this space; the request was not processed.',
     hint: 'Send the request to the node that the details name, or let any node forward it.',
   },
   copy_behind: {
     retryable: true,
-    meaning: 'The copy that was asked lacks what the session token of the request stands for.',
-    hint: 'Retry after a short, growing and jittered delay; copies catch up by themselves.',
+    meaning: 'The replica does not have the writes of the session token yet.',
+    hint: 'Retry with exponential backoff and jitter; replicas catch up automatically.',
   },
   discovery_failed: {
     retryable: true,
-    meaning: 'A source of discovery could not be asked, or gave an answer that cannot be understood.',
-    hint: 'Check the address, the name and the credentials of the source; it is asked again by itself.',
+    meaning: 'A discovery source could not be reached, or returned an invalid response.',
+    hint: 'Check the address, the name and the credentials of the source; it is retried automatically.',
   },
   address_in_use: {
     retryable: false,
@@ -189,12 +188,12 @@ export const errorCodes = {
   },
   assertion_failed: {
     retryable: false,
-    meaning: 'Something that must always hold did not; this is a defect in Engram or in its caller.',
+    meaning: 'An invariant was violated; this is a bug in Engram or in its caller.',
     hint: 'Report it with the message, the details and the version.',
   },
   internal: {
     retryable: false,
-    meaning: 'An error that Engram did not foresee.',
+    meaning: 'An unexpected error occurred.',
     hint: 'Report it with the message and the log around it.',
   },
 } as const satisfies Record<string, { retryable: boolean; meaning: string; hint: string }>;

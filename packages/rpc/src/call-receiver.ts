@@ -49,7 +49,7 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
       say([
         refusal(
           first.id,
-          new EngramError('payload_too_large', 'The answer is larger than a message between nodes may be.', {
+          new EngramError('payload_too_large', 'The response is larger than a message between nodes may be.', {
             hint: 'Raise network.max_message_size on every node.',
           }),
         ),
@@ -114,7 +114,7 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
               call.id,
               new EngramError(
                 'overloaded',
-                `${atWork.size} calls of ${peer} are at work, and no more may be; nothing of this one was done.`,
+                `${atWork.size} calls of ${peer} are in flight, which is the limit; this one was not processed.`,
               ),
             ),
           );
@@ -146,7 +146,7 @@ function fieldsOf(reader: BinaryReader, callsMax: number): number {
 function tooManyAnswers(peer: NodeId): EngramError {
   return new EngramError(
     'overloaded',
-    `Too many answers wait for ${peer}, which reads them slowly. A read did nothing, and a write may have happened.`,
+    `Too many responses are queued for ${peer}, which reads them slowly. A read did nothing, and a write may have happened.`,
     { details: { indeterminate: true } },
   );
 }

@@ -99,7 +99,7 @@ export class CallSender {
     if (this.#waiting.size >= callsMax || this.#waitingBytes >= bytesMax) {
       const error = new EngramError(
         'overloaded',
-        `${this.#waiting.size} requests wait for ${peer}, and no more may; nothing of this one was done.`,
+        `${this.#waiting.size} requests wait for ${peer}, which is the limit; this one was not processed.`,
         { details: { node: peer } },
       );
       return Promise.resolve({ kind: 'refused', error });

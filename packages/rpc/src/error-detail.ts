@@ -100,8 +100,8 @@ export function statusToError(failure: unknown): EngramError {
 }
 
 function internalError(): EngramError {
-  return new EngramError('internal', 'The server failed while it worked on this request.', {
-    hint: 'The request id leads to the cause in the log of the server.',
+  return new EngramError('internal', 'The server failed while processing this request.', {
+    hint: 'Search the server log for the request id.',
   });
 }
 

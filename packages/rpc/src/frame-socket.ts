@@ -194,7 +194,7 @@ function encrypted(): EngramError {
 
 function tooLarge(bytes: number, bytesMax: number): EngramError {
   return bytesMax === 0
-    ? new EngramError('invalid_argument', 'A node that calls another one says first who it is.')
+    ? new EngramError('invalid_argument', 'A node must identify itself before it calls another node.')
     : new EngramError(
         'payload_too_large',
         `A frame of ${bytes} bytes is larger than the ${bytesMax} that this node accepts.`,

@@ -218,7 +218,7 @@ test.each(['the caller', 'the called'])('a stream on which %s says nothing is cl
 
   expect(await (silent === 'the caller' ? accepted.events : events).closed_.promise).toMatchObject({
     by: 'failure',
-    error: { code: 'unavailable', message: expect.stringContaining('Nothing was heard') },
+    error: { code: 'unavailable', message: expect.stringContaining('Nothing was received') },
   });
 });
 

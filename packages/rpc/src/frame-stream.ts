@@ -167,7 +167,7 @@ export class FrameStream {
     if (greeted) {
       this.#cancelDeadline = after(clock, handshakeMs, () =>
         this.fail(
-          new EngramError('deadline_exceeded', `The other node did not introduce itself within ${handshakeMs} ms.`),
+          new EngramError('deadline_exceeded', `The other node did not identify itself within ${handshakeMs} ms.`),
         ),
       );
     }
@@ -390,7 +390,10 @@ export class FrameStream {
     this.#silentTicks += 1;
     if (this.#silentTicks >= ticksOfSilence)
       this.fail(
-        new EngramError('unavailable', `Nothing was heard of the other node for ${this.#options.idleTimeoutMs} ms.`),
+        new EngramError(
+          'unavailable',
+          `Nothing was received from the other node for ${this.#options.idleTimeoutMs} ms.`,
+        ),
       );
   }
 
@@ -430,7 +433,7 @@ function connectionLost(
 function overflow(bytes: number, bytesMax: number): EngramError {
   return new EngramError(
     'overloaded',
-    `The other node reads too slowly: ${bytes} bytes wait for it, and no more than ${bytesMax} may.`,
+    `The other node reads too slowly: ${bytes} bytes are queued for it, and the limit is ${bytesMax}.`,
     { details: { bytes, bytesMax } },
   );
 }

@@ -271,7 +271,7 @@ function isLarge(
 }
 
 function clientGone(): EngramError {
-  return new EngramError('unavailable', 'The client ended the call before it was answered, or its deadline passed.');
+  return new EngramError('unavailable', 'The client ended the call before the response, or its deadline passed.');
 }
 
 function encodeAnswer<Response>(
@@ -283,7 +283,7 @@ function encodeAnswer<Response>(
   if (bytes.byteLength > messageBytesMax) {
     throw new EngramError(
       'payload_too_large',
-      `The answer of ${method.name} takes ${bytes.byteLength} bytes, more than the ${messageBytesMax} a message may have.`,
+      `The response of ${method.name} takes ${bytes.byteLength} bytes, more than the ${messageBytesMax} a message may have.`,
       {
         hint: 'Ask for fewer memories at once with `limit`.',
         details: { bytes: bytes.byteLength, bytesMax: messageBytesMax },

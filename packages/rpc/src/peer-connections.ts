@@ -72,7 +72,7 @@ export function callPeer(
       const answered = peerOf(greeting, self);
       if (answered !== peer) {
         throw new EngramError('unavailable', `The node at this address is ${answered}, not ${peer}.`, {
-          hint: 'The address has changed hands; wait until this node hears of the new one.',
+          hint: 'Another node now uses this address; wait until this node learns the new one.',
         });
       }
       if (self.keys && !isProven) {
@@ -106,14 +106,14 @@ class Doorway implements FrameReceiver {
     this.#socket = new FrameSocket(connection, clock, closeGraceMs);
     this.#socket.receiver = this;
     this.#cancelDeadline = after(clock, handshakeMs, () =>
-      this.broken(new EngramError('deadline_exceeded', `The caller did not prove within ${handshakeMs} ms who it is.`)),
+      this.broken(new EngramError('deadline_exceeded', `The caller did not authenticate within ${handshakeMs} ms.`)),
     );
   }
 
   heard(): void {}
 
   frame(): void {
-    this.broken(new EngramError('invalid_argument', 'A node that calls another one says first who it is.'));
+    this.broken(new EngramError('invalid_argument', 'A node must identify itself before it calls another node.'));
   }
 
   signal(signal: Signal): void {
@@ -121,7 +121,7 @@ class Doorway implements FrameReceiver {
     try {
       if (this.#prove === undefined) this.#greeted(greetingIn(signal));
       else if (signal.$case === 'proof') this.#prove(signal.value);
-      else throw new EngramError('invalid_argument', 'The caller greets again instead of proving who it is.');
+      else throw new EngramError('invalid_argument', 'The caller repeated its handshake instead of authenticating.');
     } catch (error) {
       this.broken(toEngramError(error));
     }
@@ -193,7 +193,7 @@ function statement(
 
 function greetingIn(signal: Signal): Greeting {
   if (signal.$case === 'greeting') return signal.value;
-  throw new EngramError('invalid_argument', 'The other node did not say first who it is.');
+  throw new EngramError('invalid_argument', 'The other node did not identify itself first.');
 }
 
 function unproven(peer: NodeId): EngramError {
@@ -206,7 +206,7 @@ function unproven(peer: NodeId): EngramError {
 function toEngramError(error: unknown): EngramError {
   return error instanceof EngramError
     ? error
-    : new EngramError('internal', 'The node failed while it took the call.', { cause: error });
+    : new EngramError('internal', 'The node failed while accepting the call.', { cause: error });
 }
 
 /** Whether a node refused the call for a reason that a retry will not change. */

@@ -82,9 +82,13 @@ export function peerOf(greeting: Greeting, self: PeerIdentity): NodeId {
     );
   }
   if (!isNodeId(nodeId)) {
-    throw refusal(`The other node does not say who it is: its id is ${shown(nodeId)}.`, 'Greet with a valid node id.', {
-      theirs: nodeId,
-    });
+    throw refusal(
+      `The other node sent an invalid identity: its id is ${shown(nodeId)}.`,
+      'Send a valid node id in the handshake.',
+      {
+        theirs: nodeId,
+      },
+    );
   }
   if (nodeId === self.nodeId) {
     throw refusal(

@@ -150,9 +150,9 @@ function readSession(body: Uint8Array): Session {
 function malformed(text: string, why: string, cause?: unknown): EngramError {
   return new EngramError(
     'invalid_argument',
-    `${sessionHeader} is ${describeValue(text)}, which is no session token: ${why}.`,
+    `${sessionHeader} is ${describeValue(text)}, which is not a session token: ${why}.`,
     {
-      hint: 'Send a token as an answer to a write gave it, unchanged, or leave the header out.',
+      hint: 'Send the token from the response to a write, unchanged, or leave the header out.',
       details: { field: sessionHeader },
       cause,
     },

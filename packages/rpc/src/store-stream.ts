@@ -88,7 +88,7 @@ export async function* storeStream(
 }
 
 function endedEarly(unanswered: number): EngramError {
-  return new EngramError('unavailable', `The server ended the stream with ${unanswered} batches unanswered.`, {
+  return new EngramError('unavailable', `The server ended the stream with ${unanswered} batches unacknowledged.`, {
     hint: 'Send them again on a new stream, with the same ids or idempotency keys as before.',
     details: { indeterminate: true },
   });

@@ -144,7 +144,7 @@ export class DrillCluster {
         break;
       } catch (error) {
         // Another process may use one of its ports for a moment. Any other error is a finding.
-        if (tries === 5 || !String(error).includes('another process does already')) throw error;
+        if (tries === 5 || !String(error).includes('the address is already in use')) throw error;
         await pause(500);
       }
     }

@@ -142,7 +142,7 @@ describe('one of three nodes', () => {
       expect({ status, said }).toMatchObject({
         status: 1,
         said: expect.stringContaining(
-          `The node id engram-3 is taken: another process runs as engram-3, and answers at 127.0.0.1:${third.swimPort}; it was started at 20`,
+          `The node id engram-3 is taken: another process runs as engram-3, at 127.0.0.1:${third.swimPort}; it was started at 20`,
         ) as string,
       });
       expect(said).toContain('--node-id');
@@ -175,7 +175,7 @@ describe('one of three nodes', () => {
     rmSync(join(forgetful.dataDirectory, 'cluster'), { recursive: true });
     const { status, said } = startRefused(copies, forgetful);
     expect(status).toBe(1);
-    expect(said).toContain('what it promised to that cluster is gone');
+    expect(said).toContain('its replication state is missing');
     expect(said).toContain('an empty one, under the same node id');
     renameSync(forgetful.dataDirectory, `${forgetful.dataDirectory}.away`);
     await copies.store(copies.others(forgetful), 'while it forgot');

@@ -125,7 +125,7 @@ export class AuditLog {
   /** Records an action. Resolves once that is durable. @throws EngramError `disk_full`, `overloaded` */
   async record(action: AuditAction): Promise<void> {
     if (this.#waiting.length >= waitingMax)
-      throw new EngramError('overloaded', `${waitingMax} entries of the audit log wait for the disk already.`);
+      throw new EngramError('overloaded', `${waitingMax} audit log entries are already waiting for the disk.`);
     const seq = this.#head.seq + 1;
     const { path } = action;
     const shortened = path !== undefined && path.length > textMax && { path: `${textStart(path, textMax)}…` };
@@ -137,10 +137,14 @@ export class AuditLog {
     try {
       await (this.#writing ??= this.#write());
     } catch (cause) {
-      throw new EngramError('disk_full', 'The audit log cannot be written, so nothing is administered here.', {
-        hint: `Free space on the disk of ${this.#directory}, or look at what is wrong with it. Reads and writes of memories go on.`,
-        cause,
-      });
+      throw new EngramError(
+        'disk_full',
+        'The audit log cannot be written, so this node refuses administrative requests.',
+        {
+          hint: `Free space on the disk of ${this.#directory}, or check that disk for errors. Reads and writes of memories continue.`,
+          cause,
+        },
+      );
     }
   }
 

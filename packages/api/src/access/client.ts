@@ -25,10 +25,14 @@ export class Client {
       // A role that only the other node knows allows nothing here.
       return new Client({ id, name, roles: roleNames.filter((role) => given.includes(role)), spaces: [...spaces] });
     } catch (cause) {
-      throw new EngramError('invalid_argument', 'Another node has named a client in a way that this one cannot read.', {
-        hint: 'Bring both nodes to versions of Engram that work together.',
-        cause,
-      });
+      throw new EngramError(
+        'invalid_argument',
+        'Another node forwarded a client identity that this node cannot parse.',
+        {
+          hint: 'Run compatible versions of Engram on both nodes.',
+          cause,
+        },
+      );
     }
   }
 

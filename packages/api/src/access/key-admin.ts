@@ -50,7 +50,7 @@ export class KeyAdmin {
         details: { field: 'spaces' },
       });
     if (ofSpaces.length === 0 && patterns.length > 0)
-      throw new EngramError('invalid_argument', `The role ${roles.join(', ')} concerns no spaces.`, {
+      throw new EngramError('invalid_argument', `The role ${roles.join(', ')} does not apply to spaces.`, {
         hint: 'Leave the spaces out, or add the role reader, writer or admin.',
         details: { field: 'spaces' },
       });

@@ -103,7 +103,7 @@ export class ClusterKeys implements KeyStore {
       const key = next(present && apiKeyOf(id, present));
       if (key !== undefined && present === undefined && (this.keys()?.size ?? 0) >= keysMax)
         throw new EngramError('capacity_exhausted', `A cluster has at most ${keysMax} keys.`, {
-          hint: 'Revoke keys that nobody uses; `engram keys list` shows them.',
+          hint: 'Revoke unused keys; `engram keys list` shows them.',
         });
       return key && storedKey(key);
     });

@@ -6,7 +6,7 @@ import { EngramError } from '@engram/kernel';
 import { hasKeysIn, KeyFile } from './key-store.js';
 
 const hint =
-  'Start the node with server.auth_mode = "keys" (ENGRAM_SERVER_AUTH_MODE), as before. To answer everybody without a key, set it to "none".';
+  'Start the node with server.auth_mode = "keys" (ENGRAM_SERVER_AUTH_MODE), as before. To accept requests without a key, set it to "none".';
 
 /**
  * For a node whose configuration does not name `server.auth_mode`.
@@ -35,6 +35,6 @@ export async function guardKeysLeftOff(
     const map = replicated.map();
     if (map === undefined ? !hasAsked : !hasKeysIn(map.values ?? {})) return;
     const why = map === undefined ? 'This node has asked clients for keys before' : 'The cluster of this node has keys';
-    throw new EngramError('not_ready', `${why}, but server.auth_mode is not set, so it answers no client.`, { hint });
+    throw new EngramError('not_ready', `${why}, but server.auth_mode is not set, so it refuses all clients.`, { hint });
   };
 }

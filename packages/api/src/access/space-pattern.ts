@@ -10,7 +10,7 @@ export type SpacePattern = string;
 export function parseSpacePattern(text: string): SpacePattern {
   if (/^[a-z0-9_-]{0,64}\*$/.test(text) || isSpaceId(text)) return text;
   throw new EngramError('invalid_argument', `${describeValue(text)} names no space and no group of spaces`, {
-    hint: 'Write a space id such as team-a, a beginning with a star such as team-*, or * for every space.',
+    hint: 'Write a space id such as team-a, a prefix with a star such as team-*, or * for every space.',
   });
 }
 

@@ -312,7 +312,7 @@ async function listen(server: Server, bind: string): Promise<number> {
     server.forceShutdown();
     const message = cause instanceof Error ? cause.message : String(cause);
     if (message.includes('EADDRINUSE')) {
-      throw new EngramError('address_in_use', `gRPC cannot listen on ${bind}: another process does already.`, {
+      throw new EngramError('address_in_use', `gRPC cannot listen on ${bind}: the address is already in use.`, {
         hint: 'Stop that process, or choose another address with server.grpc_bind.',
         cause,
       });

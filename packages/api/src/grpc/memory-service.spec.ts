@@ -175,7 +175,7 @@ describe('invalid input is reported as an error of the caller and changes nothin
     ['a space of 10000 characters', { draft: { content: 'x', memorySpace: 'a'.repeat(10_000) } }, 'space id'],
     ['an id with a slash', { draft: { content: 'x', id: 'a/b' } }, 'memory id'],
     ['an empty id', { draft: { content: 'x', id: '' } }, 'memory id'],
-    ['a confidence that is no number', { draft: { content: 'x', confidence: NaN } }, 'confidence'],
+    ['a confidence that is not a number', { draft: { content: 'x', confidence: NaN } }, 'confidence'],
     ['a confidence over 1', { draft: { content: 'x', confidence: 1.5 } }, 'confidence'],
     ['a vector with NaN', { draft: { content: 'x', embedding: [1, NaN] } }, 'embedding'],
     [

@@ -124,7 +124,7 @@ async function storeBatch(
 function tooManyStreams(open: number): EngramError {
   return new EngramError(
     'overloaded',
-    `${open} streams are storing, as many as this node takes at once; nothing of this one was done.`,
+    `${open} streams are storing, which is the limit of this node; this one was not processed.`,
     {
       hint: 'Wait for another stream to end, or share one stream between several producers.',
       details: { retryAfterMs },

@@ -23,7 +23,7 @@ export function refusePlain(): (connection: Socket) => void {
         [constants.HTTP2_HEADER_STATUS]: 200,
         [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',
         'grpc-status': failedPrecondition,
-        'grpc-message': 'This port needs TLS: give the client the credentials of the authority.',
+        'grpc-message': 'This port needs TLS: give the client the CA certificate.',
       },
       { endStream: true },
     );

@@ -78,7 +78,7 @@ test('incomplete requests count toward the memory limit, and are released when t
   await vi.waitFor(async () =>
     expect(await halfRequest(session, 90_000)).toMatchObject({
       status: '8',
-      message: expect.stringContaining('as many as this node takes at once') as string,
+      message: expect.stringContaining('which is the limit of this node') as string,
     }),
   );
   for (const answer of late)

@@ -195,7 +195,7 @@ class Arrival {
     const error = (): EngramError =>
       new EngramError(
         'deadline_exceeded',
-        `the request did not arrive within ${messageTimeoutMs} ms; nothing of it was done`,
+        `the request did not arrive within ${messageTimeoutMs} ms; it was not processed`,
         { hint: 'Send the request without long pauses.' },
       );
     this.#late = setTimeout(() => this.#refuse(error()), messageTimeoutMs).unref();

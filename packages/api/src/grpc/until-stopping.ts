@@ -20,7 +20,7 @@ export async function* untilStopping<Item>(source: AsyncIterable<Item>, signal: 
       if (first.done === true) return;
       yield first.value;
     }
-    throw new EngramError('shutting_down', 'The server is stopping; every batch that was answered is safe.', {
+    throw new EngramError('shutting_down', 'The server is stopping; every acknowledged batch is durable.', {
       hint: 'Continue with a new stream on another node, or on this one once it is back.',
     });
   } finally {

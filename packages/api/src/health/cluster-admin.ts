@@ -69,7 +69,7 @@ export function mapBlockers(placement: PlacementView): string[] {
   if (problem === undefined && placement.hasQuorum()) return [];
   if (name === 'builtin') return ['this node does not reach a majority of the voters, and without one nothing moves'];
   const why = problem ?? `${name} grants this node no lease`;
-  return [`${why}; repair ${name} or the connection to it, and moves go on by themselves`];
+  return [`${why}; repair ${name} or the connection to it, and moves resume automatically`];
 }
 
 /** Reasons why moves make no progress, as sentences. Empty if nothing blocks them. */
@@ -80,7 +80,7 @@ export function moveBlockers(
   isAlive: (node: NodeId) => boolean,
 ): string[] {
   const blocked: string[] = [];
-  if (map.movesPaused) blocked.push('moves are paused; POST /api/v1/cluster/rebalance/resume lets them go on');
+  if (map.movesPaused) blocked.push('moves are paused; POST /api/v1/cluster/rebalance/resume resumes them');
   blocked.push(...mapBlockers(placement));
   const away = [...new Set(preview.replicas.flatMap(({ partition, to }) => [to, map.table[partition]!.primary]))]
     .filter((id) => !isAlive(id))

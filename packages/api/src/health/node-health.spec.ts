@@ -47,7 +47,7 @@ test('a node stays degraded while one that it cannot call is suspect', () => {
   placement.problems.set(parseNodeId('node-2'), { reason: 'connect ECONNREFUSED', isRefusal: false });
   expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement)).toEqual({
     status: 'degraded',
-    reasons: ['node-2 does not answer: connect ECONNREFUSED'],
+    reasons: ['node-2 does not respond: connect ECONNREFUSED'],
   });
 });
 
@@ -63,8 +63,8 @@ test('a node without a lease names the engine that coordinates its cluster, and 
   expect(reasonsWith({ name: 'builtin', problem: undefined })).toEqual([
     expect.stringContaining('a majority of the voters'),
   ]);
-  expect(reasonsWith({ name: 'etcd', problem: 'etcd does not answer: refused' })).toEqual([
-    `etcd does not answer: refused; ${rest}`,
+  expect(reasonsWith({ name: 'etcd', problem: 'etcd does not respond: refused' })).toEqual([
+    `etcd does not respond: refused; ${rest}`,
   ]);
   expect(reasonsWith({ name: 'etcd', problem: undefined })).toEqual([
     `etcd, which coordinates the cluster, grants this node no lease yet; ${rest}`,
@@ -73,10 +73,10 @@ test('a node without a lease names the engine that coordinates its cluster, and 
 
 test('a node whose coordinator makes no changes still takes writes, and is degraded', () => {
   const [membership, placement] = [new FakeMembership(), new FakePlacement()];
-  placement.coordinator = { name: 'etcd', problem: 'etcd answers, but makes no changes' };
+  placement.coordinator = { name: 'etcd', problem: 'etcd responds, but accepts no changes' };
   expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement)).toEqual({
     status: 'degraded',
-    reasons: ['etcd answers, but makes no changes; until then no node takes over the spaces of one that fails'],
+    reasons: ['etcd responds, but accepts no changes; until then no node takes over the spaces of one that fails'],
   });
   expect(clusterSummaryOf(membership, placement).status).toBe('degraded');
 });

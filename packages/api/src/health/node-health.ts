@@ -55,7 +55,7 @@ export function nodeHealthOf(engine: EngineHealth, membership: Membership, place
       ...(short === undefined ? [] : [short]),
       ...(placement.hasLostVote
         ? [
-            'the node cannot vote on the map of the cluster, because its disk failed while it wrote a vote; restart it once the disk is sound',
+            'the node cannot vote on the map of the cluster, because its disk failed while it wrote a vote; restart it once the disk is healthy',
           ]
         : []),
     ]),
@@ -164,7 +164,7 @@ function reasonsUncalled(membership: Membership, placement: PlacementView): read
     .flatMap(({ id, state, self, isIncompatible }) => {
       const problem = self || state === 'left' || isIncompatible ? undefined : placement.problemWith(id);
       // Otherwise this node would be healthy again for the seconds between the first doubt and the verdict.
-      if (state === 'suspect' && problem?.isRefusal === false) return [`${id} does not answer: ${problem.reason}`];
+      if (state === 'suspect' && problem?.isRefusal === false) return [`${id} does not respond: ${problem.reason}`];
       // A node with other keys runs, although membership takes it for dead.
       return problem === undefined || (state !== 'alive' && !problem.isRefusal)
         ? []
@@ -183,7 +183,7 @@ function reasonsUnready(membership: Membership, placement: PlacementView): reado
       ? [
           membership.failure() ??
             placement.coordinator?.problem ??
-            'the node does not know yet who holds what: it has not heard the map of its cluster from a majority of the voters, or from a node that has it',
+            'the node does not know the placement yet: it has not received the cluster map from a majority of the voters, or from a node that has it',
         ]
       : []),
     ...(!isUnheard && lacksQuorum(membership, placement) ? [noQuorumReasonOf(placement)] : []),

@@ -35,8 +35,8 @@ export function roomBlockers(
   const stalled = [...(placement.stalledTargets?.() ?? [])].flatMap(([id, { retryInMs }]) => {
     if (!targets.has(id) || withoutRoom.has(id)) return [];
     const why = placement.problemWith(id)?.reason ?? 'its disk is too slow, or replication does not reach it';
-    const next = retryInMs > 0 ? `the next try is in ${Math.ceil(retryInMs / 1_000)} s` : 'they are being tried again';
-    return [`moves to node ${id} made no progress and were given up: ${why}; ${next}`];
+    const next = retryInMs > 0 ? `the next attempt is in ${Math.ceil(retryInMs / 1_000)} s` : 'they are being retried';
+    return [`moves to node ${id} made no progress and were abandoned: ${why}; ${next}`];
   });
   return [...full, ...stalled];
 }

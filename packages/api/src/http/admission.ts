@@ -33,8 +33,8 @@ export class Admission {
    */
   enter(bytes: number, kind: 'store' | 'other'): () => void {
     const stores = kind === 'store' ? 1 : 0;
-    if (this.#stores + stores > this.#storesMax) throw overloaded(`${this.#stores} stores are at work`);
-    if (this.#bytes + bytes > this.#bytesMax) throw overloaded(`requests of ${this.#bytes} bytes are at work`);
+    if (this.#stores + stores > this.#storesMax) throw overloaded(`${this.#stores} stores are in flight`);
+    if (this.#bytes + bytes > this.#bytesMax) throw overloaded(`requests of ${this.#bytes} bytes are in flight`);
     this.#stores += stores;
     this.#bytes += bytes;
     return () => {
@@ -45,11 +45,7 @@ export class Admission {
 }
 
 function overloaded(what: string): EngramError {
-  return new EngramError(
-    'overloaded',
-    `${what}, as many as this node takes at once; nothing of this request was done`,
-    {
-      details: { retryAfterMs: RETRY_AFTER_MS },
-    },
-  );
+  return new EngramError('overloaded', `${what}, which is the limit of this node; the request was not processed`, {
+    details: { retryAfterMs: RETRY_AFTER_MS },
+  });
 }

@@ -181,7 +181,7 @@ test('where nothing listens, the error says so after the time that the call has'
   await nodes!.kill('n1');
   await expect(memory.remember('lost')).rejects.toMatchObject({
     code: 'deadline_exceeded',
-    message: expect.stringMatching(/no node answered within 300 ms.*ECONNREFUSED/s),
+    message: expect.stringMatching(/no node responded within 300 ms.*ECONNREFUSED/s),
     hint: expect.stringContaining('engram start'),
   });
 });

@@ -8,8 +8,8 @@ import type { FastifyRequest } from 'fastify';
  */
 export function faultOfEmbedding({ headers }: Pick<FastifyRequest, 'headers'>): EngramError | undefined {
   if (headers['sec-fetch-site'] !== 'cross-site' || headers['sec-fetch-mode'] === 'navigate') return undefined;
-  return new EngramError('invalid_argument', 'a page of another site asked for this', {
-    hint: 'Open it by itself, or ask from a program.',
+  return new EngramError('invalid_argument', 'cross-site requests are not allowed', {
+    hint: 'Open the URL directly, or use a client other than a browser.',
   });
 }
 
@@ -19,7 +19,7 @@ export function faultOfEmbedding({ headers }: Pick<FastifyRequest, 'headers'>): 
  */
 export function rejectCrossOrigin({ headers }: Pick<FastifyRequest, 'headers'>): void {
   if (!isCrossOrigin(headers)) return;
-  throw new EngramError('invalid_argument', 'a page of another site asked this node to change', {
+  throw new EngramError('invalid_argument', 'cross-origin requests may not change this node', {
     hint: 'Use the command line, or a client that sends no Origin header.',
   });
 }

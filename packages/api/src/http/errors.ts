@@ -55,12 +55,12 @@ export function toEngramError(error: unknown, consumes?: readonly string[]): Eng
   switch (code) {
     case 'FST_ERR_CTP_BODY_TOO_LARGE':
       return new EngramError('payload_too_large', 'the body is larger than this route accepts', {
-        hint: 'Send less at once. Batches may be streamed as application/x-ndjson without a bound.',
+        hint: 'Send less at once. Batches may be streamed as application/x-ndjson without a size limit.',
         cause: error,
       });
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
     case 'FST_ERR_CTP_INVALID_CONTENT_TYPE':
-      return new EngramError('unsupported_media_type', 'the body is of a content type that this route does not read', {
+      return new EngramError('unsupported_media_type', 'this route does not support the content type of the body', {
         ...(consumes && { hint: `Send ${consumes.join(' or ')}.` }),
         cause: error,
       });
@@ -78,7 +78,7 @@ export function toEngramError(error: unknown, consumes?: readonly string[]): Eng
     case 'ECONNRESET':
     case 'ERR_STREAM_PREMATURE_CLOSE':
       return new EngramError('invalid_argument', 'the connection ended before the body did', {
-        hint: 'Send the request again, whole.',
+        hint: 'Send the complete request again.',
         cause: error,
       });
   }

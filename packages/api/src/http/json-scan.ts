@@ -96,6 +96,6 @@ export class JsonScan {
 
 function tooMuch(complaint: string): EngramError {
   return new EngramError('invalid_argument', `the body ${complaint}`, {
-    hint: 'Send fewer dimensions, tags or metadata; a long text belongs into content.',
+    hint: 'Send fewer dimensions, tags or metadata; a long text belongs in content.',
   });
 }

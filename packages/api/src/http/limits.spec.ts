@@ -19,7 +19,7 @@ test('stores are admitted up to the limit, and one more for each that finishes',
   const admission = new Admission(2, 1_000);
   const leave = admission.enter(0, 'store');
   admission.enter(0, 'store');
-  expect(() => admission.enter(0, 'store')).toThrow(/2 stores are at work/);
+  expect(() => admission.enter(0, 'store')).toThrow(/2 stores are in flight/);
   admission.enter(0, 'other');
   leave();
   expect(admission.stores).toBe(1);

@@ -64,7 +64,7 @@ export function resolveHttpLimits(limits: HttpLimits = {}): Required<HttpLimits>
   if (resolved.requestBytesInFlightMax < Math.max(bodyBytesMax, batchBodyBytesMax, lineBytesMax)) {
     throw new OptionsError(
       'requestBytesInFlightMax',
-      'must hold at least one body of the largest size, or that body could never be taken in',
+      'must hold at least one body of the largest size, or that body could never be accepted',
     );
   }
   if (resolved.requestTimeoutMs < resolved.headersTimeoutMs) {

@@ -269,7 +269,7 @@ test('an invalid token and one of another cluster are refused with the reason', 
   const foreign = encodeSession({ cluster: sessionClusterOf(parseClusterId('green')), positions: [], more: false });
 
   for (const [token, why] of [
-    ['nonsense', 'no session token'],
+    ['nonsense', 'not a session token'],
     [foreign, 'belongs to another cluster than this node, which belongs to blue'],
   ] as const) {
     expect(await get(nodes.get('n1'), 'm', token)).toMatchObject({

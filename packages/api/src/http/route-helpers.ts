@@ -36,7 +36,9 @@ export function refuseBody(body: unknown, what: string, hint: string): void {
     body === undefined ||
     (typeof body === 'object' && body !== null && !Array.isArray(body) && Object.keys(body).length === 0);
   if (!isEmpty)
-    throw new EngramError('invalid_argument', `${what} takes no body, so what it asks for would not happen`, { hint });
+    throw new EngramError('invalid_argument', `${what} takes no body; the one that was sent would be ignored`, {
+      hint,
+    });
 }
 
 /**

@@ -42,8 +42,8 @@ interface Settings {
 }
 
 const without: Readonly<Record<ModelRole, string>> = {
-  embedder: 'new memories get no vectors, and recalls go by words',
-  reranker: 'recalls have their first ranking',
+  embedder: 'new memories get no vectors, and recalls use text search only',
+  reranker: 'recalls are not reranked',
 };
 
 /**

@@ -75,7 +75,7 @@ test('a model that is slow is stopped, and the answer has the first ranking and 
   expect(await client.recall('ferry', { limit: 1 })).toMatchObject({
     memories: [{ memory: { content: first } }],
     partial: false,
-    rerankSkipped: 'the reranker did not answer within 200 ms (memory.reranker_timeout_ms)',
+    rerankSkipped: 'the reranker did not respond within 200 ms (memory.reranker_timeout_ms)',
   });
   expect(given!.aborted).toBe(true);
 });
@@ -94,8 +94,8 @@ test('a model that fails is logged once, and clients do not learn its paths', as
   await client.recall('ferry');
   const { memories, rerankSkipped } = await client.recall('ferry');
   expect(memories.map(({ memory }) => memory.content)).toEqual([first, second]);
-  expect(rerankSkipped).toBe('the reranker is not ready, or has too much to do');
-  expect(warnings).toEqual(['recalls are answered without the reranker']);
+  expect(rerankSkipped).toBe('the reranker is not ready, or is overloaded');
+  expect(warnings).toEqual(['recalls are served without the reranker']);
 });
 
 test('a cue without text, and one without hits, need no model', async () => {
@@ -124,5 +124,5 @@ test('over gRPC, an answer has what the model added, or why it was not used', as
   relevance = () => Promise.reject(new Error('gone'));
   const skipped = await recall();
   expect(skipped.memories[0]!.parts!.reranker).toBeUndefined();
-  expect(skipped.rerankSkipped).toBe('the reranker is not ready, or has too much to do');
+  expect(skipped.rerankSkipped).toBe('the reranker is not ready, or is overloaded');
 });

@@ -51,12 +51,11 @@ export function withReranker(
         toldAtMs = askedMs;
         log.warn(
           error instanceof TooSlow ? { reason: error.message } : { err: error },
-          'recalls are answered without the reranker',
+          'recalls are served without the reranker',
         );
       }
       // Other messages may name paths and addresses of this node.
-      const rerankSkipped =
-        error instanceof TooSlow ? error.message : 'the reranker is not ready, or has too much to do';
+      const rerankSkipped = error instanceof TooSlow ? error.message : 'the reranker is not ready, or is overloaded';
       return cut({ ...first, rerankSkipped, tookMs: tookMs() }, limit);
     }
   }
@@ -74,7 +73,7 @@ export function withReranker(
     if (await within(budgetMs, answer)) return answer;
     late.abort();
     const limit = budgetMs < timeoutMs ? 'what the time limit of the recall left' : 'memory.reranker_timeout_ms';
-    throw new TooSlow(`the reranker did not answer within ${budgetMs} ms (${limit})`);
+    throw new TooSlow(`the reranker did not respond within ${budgetMs} ms (${limit})`);
   }
 
   return (caller) =>

@@ -22,7 +22,7 @@ export async function openTracing(
     env['OTEL_TRACES_EXPORTER'] === 'none' && 'OTEL_TRACES_EXPORTER',
   ].find(Boolean);
   if (off !== undefined) {
-    log.info({ url }, `nothing is traced, because ${off} says so`);
+    log.info({ url }, `tracing is off, because ${off} says so`);
     return undefined;
   }
   const { Tracing } = await import('./tracing.js');
@@ -38,7 +38,7 @@ function urlOfEnvironment(env: Environment, log: Pick<Log, 'info' | 'warn'>): st
     if (/^https?:\/\//.test(written) && URL.canParse(written))
       return variable.includes('TRACES') ? written : tracesBelow(written);
     // The variable may be meant for other programs on this machine, so it does not stop the node.
-    log.warn({ [variable]: written }, `nothing is traced, because ${variable} is no URL such as http://127.0.0.1:4318`);
+    log.warn({ [variable]: written }, `tracing is off, because ${variable} is not a URL such as http://127.0.0.1:4318`);
     return undefined;
   }
   return undefined;

@@ -90,7 +90,7 @@ export class Tracing {
         if (!writableFinished || statusCode >= 500)
           span.setStatus({
             code: SpanStatusCode.ERROR,
-            ...(!writableFinished && { message: 'the client did not wait for the answer' }),
+            ...(!writableFinished && { message: 'the client did not wait for the response' }),
           });
         span.end(this.now());
       });

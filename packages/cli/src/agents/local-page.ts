@@ -103,7 +103,7 @@ function refusal(status: number, error: unknown): Response {
   const { code, message, hint, retryable } =
     error instanceof EngramError
       ? error
-      : new EngramError('unavailable', 'the node of the memories did not answer', {
+      : new EngramError('unavailable', 'the memory node did not respond', {
           hint: 'Try again.',
           retryable: true,
         });

@@ -142,7 +142,7 @@ function failureIn(output: string, path: string): EngramError | undefined {
     /^(\w*Error\b.*)/m.exec(output) ??
     [];
   if (message?.includes('in use by another engram process') === true) return undefined;
-  return new EngramError('unavailable', `the node of the memories has ended: ${message ?? 'it was killed'}`, {
+  return new EngramError('unavailable', `the memory node has exited: ${message ?? 'it was killed'}`, {
     hint: hint ?? `${path} may say why.`,
     // One that was killed can be started again.
     retryable: message === undefined,

@@ -158,7 +158,7 @@ export class SharedNode {
     const other = this.#otherModels(found).join(', ');
     if (other !== '' && other !== this.#warned)
       this.#options.warn?.(
-        `this agent goes on with the models of the shared node: ${other}. Give all agents the same models, or each its own --data-dir.`,
+        `this agent continues with the models of the shared node: ${other}. Give all agents the same models, or each its own --data-dir.`,
       );
     this.#warned = other;
     return found;
@@ -176,7 +176,7 @@ export class SharedNode {
       });
     if (!(await isOwn(dataDirectory)))
       throw new EngramError('forbidden', `${dataDirectory} belongs to another user, or others may change it`, {
-        hint: 'Name a directory of your own with --data-dir, or take the permissions of others away.',
+        hint: 'Name a directory of your own with --data-dir, or remove the write permission of other users.',
       });
   }
 }

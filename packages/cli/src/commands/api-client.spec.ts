@@ -122,7 +122,7 @@ describe('an error of the server', () => {
   ])('with status %i from another program is distinguished from one of a node', async (status, code) => {
     const error = await errorOf((await clientOf(always(status, '<html>nginx</html>'))).status());
     expect(error.code).toBe(code);
-    expect(error.message).toMatch(new RegExp(`answered ${status} in a way no Engram node does$`));
+    expect(error.message).toMatch(new RegExp(`returned ${status}, which is not a response of an Engram node$`));
   });
 });
 
@@ -135,7 +135,7 @@ test('an unreachable node is reported as unavailable, with a hint', async () => 
   open.push(client);
   expect(await errorOf(client.status())).toMatchObject({
     code: 'unavailable',
-    message: `no node answers at http://127.0.0.1:${port}: nothing listens there`,
+    message: `no node responds at http://127.0.0.1:${port}: nothing listens there`,
   });
 });
 
@@ -143,7 +143,7 @@ test('a node that never answers causes a deadline error', async () => {
   const client = await clientOf(() => {}, { timeoutMs: 50 });
   expect(await errorOf(client.status())).toMatchObject({
     code: 'deadline_exceeded',
-    message: `${client.url} did not answer within 50 ms`,
+    message: `${client.url} did not respond within 50 ms`,
   });
 });
 

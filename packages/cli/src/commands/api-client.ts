@@ -336,8 +336,8 @@ export class ApiClient {
 
   #transportError(error: unknown, timedOut: boolean): EngramError {
     if (timedOut || /TIMEOUT/.test((error as NodeJS.ErrnoException).code ?? '')) {
-      return new EngramError('deadline_exceeded', `${this.url} did not answer within ${this.#timeoutMs} ms`, {
-        hint: 'The node hangs or is overloaded: look at its log and its machine, or allow it more with --timeout. A write may have happened all the same: repeat it with the same id or idempotency key.',
+      return new EngramError('deadline_exceeded', `${this.url} did not respond within ${this.#timeoutMs} ms`, {
+        hint: 'The node hangs or is overloaded: check its log and its host, or raise --timeout. A write may still have happened: repeat it with the same id or idempotency key.',
         cause: error,
       });
     }
@@ -347,7 +347,7 @@ export class ApiClient {
         hint: fault.hint,
         cause: error,
       });
-    return new EngramError('unavailable', `no node answers at ${this.url}: ${describeTransportError(error)}`, {
+    return new EngramError('unavailable', `no node responds at ${this.url}: ${describeTransportError(error)}`, {
       hint: `${this.#options.otherNode ?? 'Start one with `engram start`'}, or name another with --url or ENGRAM_URL.`,
       cause: error,
     });
@@ -370,7 +370,7 @@ async function readBytes(body: AsyncIterable<Buffer>): Promise<Buffer> {
   for await (const chunk of body) {
     bytes += chunk.length;
     if (bytes > answerBytesMax)
-      throw new EngramError('payload_too_large', `the answer is larger than ${answerBytesMax} bytes`, {
+      throw new EngramError('payload_too_large', `the response is larger than ${answerBytesMax} bytes`, {
         hint: 'Ask for fewer memories at once.',
       });
     chunks.push(chunk);
@@ -384,8 +384,8 @@ function errorOf(statusCode: number, text: string, retryAfter: string | undefine
   if (wire === undefined) {
     const code: ErrorCode =
       statusCode === 429 ? 'overloaded' : statusCode >= 502 && statusCode <= 504 ? 'unavailable' : 'internal';
-    return new EngramError(code, `${url} answered ${statusCode} in a way no Engram node does`, {
-      hint: 'Check that the URL is that of a node and that no proxy in between answers for it.',
+    return new EngramError(code, `${url} returned ${statusCode}, which is not a response of an Engram node`, {
+      hint: 'Check that the URL is that of a node and that no proxy responds in its place.',
       details: { statusCode },
     });
   }
@@ -424,7 +424,7 @@ function parseJson(text: string, url: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw new EngramError('internal', `${url} answered something that is not JSON`, {
+    throw new EngramError('internal', `${url} returned something that is not JSON`, {
       hint: 'Check that the URL is that of an Engram node.',
       cause: error,
     });

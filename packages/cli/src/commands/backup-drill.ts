@@ -118,6 +118,6 @@ async function compare(
   throw new EngramError(
     'store_damaged',
     `The restored cluster is not what the backup has. Missing: ${missing.join(', ') || 'none'}. Different: ${different.slice(0, 3).join(', ') || 'none'}. Forgotten ids: ${forgottenThere} of ${forgotten}.`,
-    { hint: 'This is a defect in engram, please report it. Keep this backup and the one before.' },
+    { hint: 'This is a bug in engram, please report it. Keep this backup and the one before.' },
   );
 }

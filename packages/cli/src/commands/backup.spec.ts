@@ -169,7 +169,7 @@ test('a damaged backup is refused before anything is written, and the file is na
       await refused(name === 'manifest.json' ? 'The manifest' : name);
     }
     truncateSync(path, bytes.length - 1);
-    await refused(name === 'manifest.json' ? 'cut short' : name);
+    await refused(name === 'manifest.json' ? 'truncated' : name);
     renameSync(path, `${path}.away`);
     await refused(name === 'manifest.json' ? 'There is no complete backup' : `${name} of the backup`);
     writeFileSync(path, bytes);
@@ -214,7 +214,7 @@ describe('an export', () => {
     expect((await verified()).err).toContain('is encrypted');
     const other = join(root, 'other.key');
     writeFileSync(other, Buffer.alloc(32, 8).toString('base64'));
-    expect((await verified('--key-file', other)).err).toContain('the key is another one');
+    expect((await verified('--key-file', other)).err).toContain('the key is wrong');
     writeFileSync(other, 'too short');
     expect((await verified('--key-file', other)).err).toContain('32 bytes in Base64');
     const target = await start();

@@ -46,7 +46,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
   withRemoteOptions(backup.command('create'))
     .description('back up the cluster to backup.directory of the contacted node')
     .option('-d, --description <text>', 'what the backup is for')
-    .option('--no-wait', 'return at once; `engram backup status` shows how far it is')
+    .option('--no-wait', 'return at once; `engram backup status` shows its progress')
     .action((options: CreateOptions) => withClient(cli, options, (client) => create(cli, client, options)));
   withRemoteOptions(backup.command('list'))
     .description('list the backups on the contacted node, newest first')
@@ -143,7 +143,7 @@ async function create(cli: Cli, client: ApiClient, { description, wait, json }: 
     json === true
       ? jsonText(backup)
       : backup.status === 'running'
-        ? `${backup.snapshot_id} has begun; \`engram backup status ${backup.snapshot_id}\` shows how far it is`
+        ? `${backup.snapshot_id} has begun; \`engram backup status ${backup.snapshot_id}\` shows its progress`
         : `${backup.snapshot_id}: everything acknowledged before ${backup.taken_at}, ${readableBytes(backup.bytes)}`,
   );
 }

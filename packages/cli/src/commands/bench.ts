@@ -217,9 +217,9 @@ function render({
       [row('stores', stores), row('recalls', recalls)],
     ),
     'Times count from the moment when a request was due.',
-    ...(processor ? [`A request took ${processor.ms_per_request} ms of processor time on all nodes together.`] : []),
+    ...(processor ? [`A request took ${processor.ms_per_request} ms of CPU time on all nodes together.`] : []),
     ...(late > 0
-      ? [`${late} requests left late: this program had too little processor time, so the times are too long.`]
+      ? [`${late} requests left late: this program had too little CPU time, so the times are too long.`]
       : []),
   ].join('\n');
 }

@@ -145,7 +145,7 @@ test.each<[what: string, options: readonly string[], message: string]>([
 
 test.each([
   [{ stores: {}, recalls: { answered: 1 }, processor: { ms_per_request: 1, copies: 3 } }, 'mixes stores and recalls'],
-  [{ stores: {}, recalls: { answered: 0 } }, 'does not say how much processor time'],
+  [{ stores: {}, recalls: { answered: 0 } }, 'does not say how much CPU time'],
   [
     {
       stores: { answered: 50, refused: { overloaded: 2 } },
@@ -154,7 +154,7 @@ test.each([
     },
     'refused 2 stores',
   ],
-  [null, 'does not say how much processor time'],
+  [null, 'does not say how much CPU time'],
 ])('refuses a measurement that does not give the cost of a store', async (found, message) => {
   const file = join(directory, 'other.json');
   writeFileSync(file, JSON.stringify(found));

@@ -134,7 +134,7 @@ async function slownessFrom(file: string): Promise<number> {
   }
   const { ms_per_request: ms, copies } = found?.processor ?? {};
   if (typeof ms !== 'number' || !(ms > 0) || typeof copies !== 'number' || !(copies >= 1))
-    throw new UsageError(`${file} does not say how much processor time a request took`, hint);
+    throw new UsageError(`${file} does not say how much CPU time a request took`, hint);
   if (found?.recalls?.answered !== 0)
     throw new UsageError(`${file} mixes stores and recalls, so the cost of a store is unknown`, hint);
   const { answered, refused = {} } = found.stores ?? {};

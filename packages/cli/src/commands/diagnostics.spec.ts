@@ -19,7 +19,7 @@ test('a node that does not answer is asked once, named, and makes the result par
       at: (address: string) => node(address, false),
       metrics: async () => {
         asked.push(name);
-        if (!answers) throw new EngramError('unavailable', 'no node answers at two:7432');
+        if (!answers) throw new EngramError('unavailable', 'no node responds at two:7432');
         return '# TYPE engram_up gauge\nengram_up 1\n';
       },
       document: async (path: string) => {
@@ -32,7 +32,7 @@ test('a node that does not answer is asked once, named, and makes the result par
   expect(await diagnostics(cli, node('one', true), { timeout: 1, json: true })).toBe(3);
   expect(asked).toEqual(['one', 'two:7432']);
   expect(cli.printed.err).toBe(
-    'not asked: two: no node answers at two:7432\nnot asked: three: no address of three is known\n',
+    'not asked: two: no node responds at two:7432\nnot asked: three: no address of three is known\n',
   );
   expect(JSON.parse(cli.printed.out)).toMatchObject({
     nodes: {

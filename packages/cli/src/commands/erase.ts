@@ -102,7 +102,7 @@ async function isConfirmed(cli: Cli, { yes }: EraseOptions, question: string): P
   // Input from a pipe is data, and no answer.
   if (cli.stderr.isTTY !== true || (cli.stdin as { readonly isTTY?: boolean }).isTTY !== true)
     throw new UsageError(
-      `nothing was changed, because nobody can be asked here: ${question}`,
+      `nothing was changed, because there is no terminal to confirm on: ${question}`,
       'Add --yes, or --dry-run to only count.',
     );
   return /^y(es)?$/i.test(await ask(cli, `${question} [y/N] `));

@@ -43,7 +43,7 @@ export function reportFailure(cli: Cli, error: unknown, asJson: boolean): number
   }
   print(
     cli.stderr,
-    `error: a defect in engram, please report it:\n${error instanceof Error ? error.stack : describeValue(error)}`,
+    `error: a bug in engram, please report it:\n${error instanceof Error ? error.stack : describeValue(error)}`,
   );
   return exitCodes.failed;
 }
@@ -57,7 +57,7 @@ function reportParsing(cli: Cli, error: CommanderError): number {
   // The parser has already printed the help or the version.
   if (error.exitCode === 0) return exitCodes.ok;
   if (error.code === 'commander.help') return exitCodes.usage;
-  const dashed = error.code === 'commander.unknownOption' ? ' Text that begins with a dash stands behind `--`.' : '';
+  const dashed = error.code === 'commander.unknownOption' ? ' Text that begins with a dash must come after `--`.' : '';
   print(
     cli.stderr,
     `${error.message.trimEnd()}\nhint: \`engram --help\` lists the commands, \`engram COMMAND --help\` their options.${dashed}`,
@@ -93,7 +93,7 @@ function describeSystemError({ code, path, message }: NodeJS.ErrnoException): st
     EACCES: 'may not be accessed by this user',
     EPERM: 'may not be accessed by this user',
     EISDIR: 'is a directory, not a file',
-    ENOTDIR: 'lies below something that is no directory',
+    ENOTDIR: 'has a parent that is not a directory',
     ENOSPC: 'cannot be written: the disk is full',
     EROFS: 'cannot be written: the disk is read-only',
   };

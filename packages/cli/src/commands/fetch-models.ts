@@ -22,7 +22,7 @@ export function withModelOptions(command: Command): Command {
 }
 
 export function choicesFor(role: ModelRole): string {
-  return `${knownModels[role].join(', ')}, or a folder with a model`;
+  return `${knownModels[role].join(', ')}, or a directory with a model`;
 }
 
 async function fetchModels(cli: Cli, { dataDir, ...names }: FetchModelsOptions): Promise<void> {

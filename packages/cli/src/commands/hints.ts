@@ -18,9 +18,9 @@ const hintOfCode: Partial<Record<ErrorCode, string>> = {
   node_not_found: 'List the nodes with `engram members`.',
   overloaded: 'Try again in a moment.',
   unavailable: 'Try again in a moment; `engram members` shows which nodes are gone.',
-  copy_behind: 'Try again in a moment; copies catch up by themselves.',
+  copy_behind: 'Try again in a moment; replicas catch up automatically.',
   deadline_exceeded:
-    'Allow it more time with --timeout. A write may have happened all the same: repeat it with the same --id or --idempotency-key.',
+    'Allow it more time with --timeout. A write may still have happened: repeat it with the same --id or --idempotency-key.',
   not_ready: 'Wait until `engram status` says that the node is healthy.',
   not_primary: 'Ask another node with --url.',
 };

@@ -98,7 +98,7 @@ test('a permanent error stops the import and reports the progress', async () => 
   );
   expect([code, out]).toEqual([1, '']);
   expect(err).toBe(
-    'stopped after 1 line: 0 stored, 0 stored before, 0 failed; run the command again to go on\nerror: capacity_exhausted!\nhint: wait\n',
+    'stopped after 1 line: 0 stored, 0 stored before, 0 failed; run the command again to continue\nerror: capacity_exhausted!\nhint: wait\n',
   );
   expect(batches).toEqual([['a']]);
 });
@@ -155,6 +155,6 @@ test('an interruption stops the import and sets the exit code', async () => {
   expect(code).toBe(130);
   expect(batches).toHaveLength(2);
   expect(err).toBe(
-    'stopped after 1024 lines: 512 stored, 0 stored before, 0 failed; run the command again to go on\ninterrupted\n',
+    'stopped after 1024 lines: 512 stored, 0 stored before, 0 failed; run the command again to continue\ninterrupted\n',
   );
 });

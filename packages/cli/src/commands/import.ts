@@ -22,7 +22,7 @@ export interface GivenLines {
 export function importCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('import'))
     .description('store the memories of a file: an export, Markdown notes, CSV, or the JSON of mem0 or server-memory')
-    .argument('<file>', 'the file, or a folder of Markdown notes; - reads standard input')
+    .argument('<file>', 'the file, or a directory of Markdown notes; - reads standard input')
     .option('-s, --space <space>', 'store every memory in this space, whatever the file says')
     .addOption(
       new Option('--from <format>', 'the form of the file (default: judged from its content)').choices(importForms),

@@ -46,7 +46,9 @@ export function checkKeyOnNodes(change: 'use' | 'remove', id: string, members: r
     change === 'use'
       ? `${names} would not understand the others: key ${id} is not accepted there yet`
       : `${names} would not be understood any more: key ${id} is still used there`,
-    { hint: 'Copy the file to these nodes and wait a few seconds. `engram keyring list` shows how far each node is.' },
+    {
+      hint: 'Copy the file to these nodes and wait a few seconds. `engram keyring list` shows the state of each node.',
+    },
   );
 }
 

@@ -82,14 +82,14 @@ test('watching prints changes, continues during an outage, and ends on an interr
     },
   });
   const two = { ...three, members: three.members.slice(0, 2) };
-  await members(cli, answering(two, two, new EngramError('unavailable', 'no node answers'), three), {
+  await members(cli, answering(two, two, new EngramError('unavailable', 'no node responds'), three), {
     timeout: 1,
     watch: true,
   });
   expect(cli.pauses).toEqual([1_000, 1_000, 1_000, 1_000, 1_000]);
-  expect(cli.printed.out.match(/cluster orders|unreachable: no node answers|left/g)).toEqual([
+  expect(cli.printed.out.match(/cluster orders|unreachable: no node responds|left/g)).toEqual([
     'cluster orders',
-    'unreachable: no node answers',
+    'unreachable: no node responds',
     'cluster orders',
     'left',
   ]);
@@ -97,8 +97,8 @@ test('watching prints changes, continues during an outage, and ends on an interr
 
 test('without --watch, an unreachable node is an error', async () => {
   await expect(
-    members(fakeCli(), answering(new EngramError('unavailable', 'no node answers')), { timeout: 1 }),
-  ).rejects.toThrow('no node answers');
+    members(fakeCli(), answering(new EngramError('unavailable', 'no node responds')), { timeout: 1 }),
+  ).rejects.toThrow('no node responds');
 });
 
 test('colours are used on terminals only', async () => {

@@ -168,7 +168,7 @@ async function read<File extends { readonly format: string }>(
     // Said below.
   }
   throw new EngramError('invalid_argument', `${file} was not written by \`engram cluster recover ${command}\`.`, {
-    hint: 'Name the right file, or write it again; it may have been cut short.',
+    hint: 'Name the right file, or write it again; it may be truncated.',
   });
 }
 

@@ -83,7 +83,7 @@ async function askForName(cli: Cli, name: string): Promise<string> {
     cli.stderr,
     'The nodes that are not in the plan can never take part in this cluster again. Writes that only they have are missing, unless you bring them back by export and import.',
   );
-  return ask(cli, `Type the name of the cluster (${name}) to go on: `);
+  return ask(cli, `Type the name of the cluster (${name}) to continue: `);
 }
 
 /** How many spaces a table lists. */

@@ -77,7 +77,7 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
   ]);
   const { remove = false, install = options.npx ?? commands.runsUnderNpx(programFile) } = options;
   if (!remove && !existsSync(resolve(programFile, '../../dist/main.js')))
-    throw new UsageError('this clone is not built', 'Run `npm run build` in its root folder first.');
+    throw new UsageError('this clone is not built', 'Run `npm run build` in its root directory first.');
   const target = remove ? [] : targetOf(cli, options);
   const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
   const hasOwnNode = !remove && !target.includes('--url');
@@ -128,7 +128,7 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
   if (options.yes !== true) {
     if (cli.stdout.isTTY !== true)
       throw new UsageError(
-        'nothing was written, because nobody can be asked here',
+        'nothing was written, because there is no terminal to confirm on',
         'Add --yes, or --print to only look.',
       );
     if (!(await questions.confirm('Make these changes?'))) return print(cli.stdout, 'nothing changed');
@@ -209,7 +209,7 @@ function modelsOf(names: ModelNames): (readonly [option: string, model: string])
     const model = names[role];
     if (model === undefined) return [];
     if (isKnownName(role, model) || existsSync(model)) return [[`--${role}`, model] as const];
-    throw new UsageError(`--${role} ${model} is neither a known model nor a folder`, `Name ${choicesFor(role)}.`);
+    throw new UsageError(`--${role} ${model} is neither a known model nor a directory`, `Name ${choicesFor(role)}.`);
   });
 }
 
@@ -234,7 +234,7 @@ async function prepare(
       'unavailable',
       `nothing was written, because ${what} failed (${command} ended with ${ended})`,
       {
-        hint: 'Mend what is reported above, and run this command again.',
+        hint: 'Fix the error above, and run this command again.',
       },
     );
 }

@@ -28,7 +28,7 @@ describe('engram cluster partition', () => {
     [{ partitioned: true, unheard_nodes: ['n2'] }, 3],
     [{ minority_mode: true, mode: 'read_only' }, 3],
     [{ coordinator: { name: 'etcd' } }, 0],
-    [{ coordinator: { name: 'etcd', problem: 'etcd answers, but makes no changes' } }, 3],
+    [{ coordinator: { name: 'etcd', problem: 'etcd responds, but accepts no changes' } }, 3],
     [{ partitioned: true, is_majority: false, mode: 'read_only' }, 4],
   ] as const)('%j exits with %i', async (more, code) => {
     expect(await showPartition(fakeCli(), answering(more), { timeout: 1 })).toBe(code);
@@ -36,12 +36,12 @@ describe('engram cluster partition', () => {
 
   test('names an etcd that is away, and what to do', async () => {
     const cli = fakeCli();
-    const coordinator = { name: 'etcd', problem: 'etcd does not answer: refused' };
+    const coordinator = { name: 'etcd', problem: 'etcd does not respond: refused' };
     const client = answering({ is_majority: false, mode: 'read_only', coordinator });
     expect(await showPartition(cli, client, { timeout: 1 })).toBe(4);
     expect(cli.printed.out).toMatchInlineSnapshot(`
       "n1 has no lease from etcd, which coordinates the cluster; it takes no writes
-      coordinator: etcd does not answer: refused
+      coordinator: etcd does not respond: refused
       repair etcd or the connection to it; the nodes go on by themselves then
       "
     `);

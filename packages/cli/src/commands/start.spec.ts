@@ -152,14 +152,14 @@ test('the process exits when the node does not stop in time', async () => {
   const { host, logged, code } = await started({ ENGRAM_SERVER_SHUTDOWN_TIMEOUT_MS: '2s' }, cli);
   host.emit('SIGTERM');
   expect(await code).toBe(1);
-  expect(logged.at(-1)!.msg).toBe('did not stop in time: leaving; the next start recovers from the log');
+  expect(logged.at(-1)!.msg).toBe('did not stop in time: exiting; the next start recovers from the log');
 });
 
 test('a stop that fails exits 1 and is logged', async () => {
   const { server, logged, code } = await started();
   server.settle(new Error('disk on fire'));
   expect(await code).toBe(1);
-  expect(logged.at(-1)).toMatchObject({ level: 50, msg: 'the stop was not orderly' });
+  expect(logged.at(-1)).toMatchObject({ level: 50, msg: 'the shutdown was not clean' });
 });
 
 test('a stop that was requested over HTTP exits 0', async () => {

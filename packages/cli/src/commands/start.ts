@@ -67,20 +67,20 @@ export async function runServer(
   const stopping = new Promise<number>((resolve) => (stopAsked = () => resolve(cli.now())));
 
   const crash = (error: unknown): void => {
-    log.fatal({ err: error }, 'a defect in engram stopped the node; what was acknowledged is in the log on disk');
+    log.fatal({ err: error }, 'a bug in engram stopped the node; what was acknowledged is in the log on disk');
     host.exit(exitCodes.failed);
   };
   const stop = (signal: StopSignal): void => {
     if (stoppingSince !== undefined) {
       if (cli.now() - stoppingSince < sameRequestMs) return;
-      log.error({ signal }, 'asked to stop again: leaving at once; the next start recovers from the log');
+      log.error({ signal }, 'second stop signal: exiting immediately; the next start recovers from the log');
       host.exit(exitCodes.failed);
       return;
     }
     stoppingSince = cli.now();
     stopAsked();
     if (server === undefined) host.exit(exitCodes.failed);
-    else server.close(signal).catch((error: unknown) => log.error({ err: error }, 'the stop was not orderly'));
+    else server.close(signal).catch((error: unknown) => log.error({ err: error }, 'the shutdown was not clean'));
   };
   const listeners = new Map(stopSignals().map((signal) => [signal, () => stop(signal)] as const));
   for (const [signal, listener] of listeners) host.on(signal, listener);
@@ -126,7 +126,7 @@ async function closedInTime(
     .then(
       () => exitCodes.ok,
       (error: unknown) => {
-        log.error({ err: error }, 'the stop was not orderly');
+        log.error({ err: error }, 'the shutdown was not clean');
         return exitCodes.failed;
       },
     )
@@ -135,7 +135,7 @@ async function closedInTime(
     const since = await stopping;
     while (!down.signal.aborted) {
       if (cli.now() - since > graceMs + 1_000) {
-        log.error({ graceMs }, 'did not stop in time: leaving; the next start recovers from the log');
+        log.error({ graceMs }, 'did not stop in time: exiting; the next start recovers from the log');
         return exitCodes.failed;
       }
       await cli.pause(250, down.signal);

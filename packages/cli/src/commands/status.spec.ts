@@ -45,7 +45,7 @@ describe('the exit code', () => {
   test('of an unreachable node is 1', async () => {
     const { code, out, err } = await run(['status', '--url', 'http://127.0.0.1:1']);
     expect([code, out]).toEqual([1, '']);
-    expect(err).toMatch(/^error: no node answers at http:\/\/127\.0\.0\.1:1: nothing listens there\nhint: Start one/);
+    expect(err).toMatch(/^error: no node responds at http:\/\/127\.0\.0\.1:1: nothing listens there\nhint: Start one/);
   });
 
   test('of an unreachable node is also 1 for scripts, which get JSON', async () => {
@@ -128,7 +128,7 @@ test('watching continues during an outage until it is interrupted, and exits wit
       if (before === 2) world.interrupt();
     },
   });
-  const gone = new EngramError('unavailable', 'no node answers');
+  const gone = new EngramError('unavailable', 'no node responds');
   const code = await status(cli, answering(healthy, gone, { ...healthy, status: 'degraded' }), {
     timeout: 1,
     watch: true,

@@ -29,7 +29,7 @@ export async function salvage(cli: Cli, { dataDir, dryRun, force, json }: Salvag
   if (!existsSync(join(root, 'wal')))
     throw new UsageError(
       `${root} holds no write-ahead log`,
-      'Name the data directory of a node with --data-dir: the folder that has a folder `wal` in it.',
+      'Name the data directory of a node with --data-dir: the directory that contains `wal`.',
     );
   const { clusterOfDirectory, salvageDataDirectory } = await import('./salvage-data-directory.js');
   const cluster = dryRun === true || force === true ? undefined : await clusterOfDirectory(root);
@@ -55,7 +55,7 @@ function describe({ needed, dryRun, resumed, entriesKept, losses, damagedDirecto
     ),
     ...(moved.length === 0
       ? []
-      : [`${moved.join(', ')} ${would} moved to ${damagedDirectory ?? 'a folder beside the log'}.`]),
+      : [`${moved.join(', ')} ${would} moved to ${damagedDirectory ?? 'a directory beside the log'}.`]),
     dryRun
       ? 'Nothing was changed. Run it without --dry-run to do it.'
       : 'Start the node again. Entries named above are lost unless the store had applied them before; the start says which.',

@@ -22,7 +22,7 @@ export const checks: readonly Check[] = [
         ? {
             as: 'warn',
             reason:
-              'lets every name in: a web page that is open on a machine that reaches this node can read and write here',
+              'allows every host name: a web page that is open on a machine that reaches this node can read and write here',
           }
         : undefined,
   },
@@ -54,7 +54,7 @@ export const checks: readonly Check[] = [
       return limits.request_bytes_in_flight >= largest
         ? undefined
         : {
-            reason: `must hold at least one body of the largest size (${formatSize(largest)}), or that body could never be taken in`,
+            reason: `must hold at least one body of the largest size (${formatSize(largest)}), or that body could never be accepted`,
           };
     },
   },
@@ -107,7 +107,9 @@ export const checks: readonly Check[] = [
       const way = relative(resolve(node.data_dir), resolve(backup.directory));
       return way === '..' || way.startsWith(`..${sep}`)
         ? undefined
-        : { reason: `lies in node.data_dir (${node.data_dir}): whatever destroys the data would destroy its backups` };
+        : {
+            reason: `is inside node.data_dir (${node.data_dir}): whatever destroys the data would destroy its backups`,
+          };
     },
   },
   {
@@ -136,16 +138,16 @@ function exposure(key: 'server.http_bind' | 'server.grpc_bind', bindOf: (config:
     needs: ['server.auth_mode', 'server.allow_unauthenticated'],
     complaint: (config) => {
       if (config.server.auth_mode === 'keys' || isLoopback(bindOf(config).host)) return undefined;
-      const reach = isUnspecified(bindOf(config).host) ? 'every network this machine is on' : 'other machines';
+      const reach = isUnspecified(bindOf(config).host) ? 'all network interfaces' : 'other machines';
       if (config.server.allow_unauthenticated)
         return {
           as: 'warn',
-          reason: `listens for ${reach} without authentication: everybody who reaches it may read, write and forget`,
+          reason: `listens for ${reach} without authentication: anyone who can reach it may read, write and forget`,
         };
       return {
-        reason: `would listen for ${reach}, and server.auth_mode is "${config.server.auth_mode}": everybody who reaches it could read, write and forget`,
+        reason: `would listen for ${reach}, and server.auth_mode is "${config.server.auth_mode}": anyone who can reach it could read, write and forget`,
         suggestion:
-          'Set server.auth_mode = "keys", or bind to 127.0.0.1, or set server.allow_unauthenticated = true when something in front of it keeps strangers out.',
+          'Set server.auth_mode = "keys", or bind to 127.0.0.1, or set server.allow_unauthenticated = true when something in front of it restricts access.',
       };
     },
   };

@@ -57,7 +57,7 @@ export const clusterChecks: readonly Check[] = [
     complaint: ({ cluster: { enabled, advertise, swim } }) =>
       enabled && advertise === undefined && isUnspecified(swim.bind.host)
         ? {
-            reason: `is needed, because cluster.swim.bind (${formatAddress(swim.bind)}) stands for every network and other nodes must be told one address`,
+            reason: `is needed, because cluster.swim.bind (${formatAddress(swim.bind)}) is a wildcard address, and other nodes need a specific one`,
             suggestion: 'Set it to an address of this node that the others can call.',
           }
         : undefined,
@@ -189,16 +189,16 @@ function exposure(
   { host }: Address,
 ): Complaint | undefined {
   if (!enabled || swim.keys.length > 0 || isLoopback(host)) return undefined;
-  const reach = isUnspecified(host) ? 'every network this machine is on' : 'other machines';
+  const reach = isUnspecified(host) ? 'all network interfaces' : 'other machines';
   if (isMeant)
     return {
       as: 'warn',
-      reason: `listens for ${reach} without keys: everybody who reaches it may say who is in the cluster, and be sent every memory`,
+      reason: `listens for ${reach} without keys: anyone who can reach it may change the membership and receive every memory`,
     };
   return {
-    reason: `would listen for ${reach} without keys: everybody who reaches it could say who is in the cluster, and be sent every memory`,
+    reason: `would listen for ${reach} without keys: anyone who can reach it could change the membership and receive every memory`,
     suggestion:
-      'Give all nodes the same cluster.swim.keys (`openssl rand -base64 32` makes one), or set cluster.allow_keyless = true when something else keeps strangers out.',
+      'Give all nodes the same cluster.swim.keys (`openssl rand -base64 32` makes one), or set cluster.allow_keyless = true when something else restricts access.',
   };
 }
 

@@ -21,7 +21,7 @@ export const discoveryChecks: readonly Check[] = [
     return nobody === undefined
       ? undefined
       : {
-          reason: `names ${formatAddress(nobody)}, which is no address of a node: it has to be one that can be called`,
+          reason: `names ${formatAddress(nobody)}, which is not an address at which a node can be reached`,
         };
   }),
   {
@@ -59,7 +59,7 @@ export const discoveryChecks: readonly Check[] = [
     etcd.lease_ttl_ms > etcd.timeout_ms
       ? undefined
       : {
-          reason: `must be longer than cluster.discovery.etcd.timeout_ms (${formatDuration(etcd.timeout_ms)}), or the lease runs out while one request to keep it is waited for`,
+          reason: `must be longer than cluster.discovery.etcd.timeout_ms (${formatDuration(etcd.timeout_ms)}), or the lease can expire during one keep-alive request`,
         },
   ),
   check('consul.token', ['consul.token_file', 'consul.scheme', 'consul.address'], ({ consul }) =>
@@ -103,7 +103,7 @@ export const discoveryChecks: readonly Check[] = [
         timeoutMs < refreshMs
           ? undefined
           : {
-              reason: `must be less than cluster.discovery.${source}.refresh_ms (${formatDuration(refreshMs)}), or one slow answer delays the next`,
+              reason: `must be less than cluster.discovery.${source}.refresh_ms (${formatDuration(refreshMs)}), or one slow response delays the next`,
             },
     ),
   ),

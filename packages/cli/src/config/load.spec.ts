@@ -190,7 +190,7 @@ describe('warnings', () => {
         key: 'server.http_bind',
         source: 'engram.toml:2',
         message:
-          'server.http_bind listens for every network this machine is on without authentication: everybody who reaches it may read, write and forget.',
+          'server.http_bind listens for all network interfaces without authentication: anyone who can reach it may read, write and forget.',
       },
     ]);
   });
@@ -215,7 +215,7 @@ describe('warnings', () => {
   test('report that a cluster without keys trusts every node', () => {
     const { warnings } = resolve('[cluster]\nenabled = true\nallow_keyless = true\nswim.bind = "10.0.0.5:7946"\n');
     expect(warnings.map(({ message }) => message)).toContainEqual(
-      'cluster.swim.bind listens for other machines without keys: everybody who reaches it may say who is in the cluster, and be sent every memory.',
+      'cluster.swim.bind listens for other machines without keys: anyone who can reach it may change the membership and receive every memory.',
     );
   });
 

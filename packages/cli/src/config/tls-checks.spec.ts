@@ -39,7 +39,7 @@ test('a certificate needs its key, and nodes need an authority to check each oth
     'cluster.tls.ca_file is needed, because the certificates of other nodes are checked with it',
   ]);
   expect(problemsWith({ ...cluster, ENGRAM_CLUSTER_TLS_CA_FILE: file })).toEqual([
-    'cluster.tls.cert_file is needed, because nodes prove with it who they are, and server.tls names none',
+    'cluster.tls.cert_file is needed, because nodes authenticate with it, and server.tls names none',
   ]);
   const server = { ENGRAM_SERVER_TLS_CERT_FILE: file, ENGRAM_SERVER_TLS_KEY_FILE: file };
   expect(problemsWith({ ...cluster, ...server, ENGRAM_CLUSTER_TLS_CA_FILE: file })).toEqual([]);

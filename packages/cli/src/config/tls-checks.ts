@@ -43,7 +43,7 @@ export const tlsChecks: readonly Check[] = [
     ({ cluster, server }) =>
       cluster.tls.key_file !== undefined || (cluster.tls.ca_file !== undefined && server.tls.cert_file === undefined),
     ({ cluster }) => cluster.tls.cert_file,
-    'nodes prove with it who they are, and server.tls names none',
+    'nodes authenticate with it, and server.tls names none',
     [...clusterFiles, ...serverFiles],
     'leave out cluster.tls',
   ),
@@ -62,7 +62,7 @@ export const tlsChecks: readonly Check[] = [
       cluster.enabled && cluster.tls.optional && cluster.tls.ca_file !== undefined
         ? {
             as: 'warn',
-            reason: 'lets nodes without a certificate in',
+            reason: 'admits nodes without a certificate',
             suggestion: 'Remove it once all nodes have one.',
           }
         : undefined,
@@ -83,7 +83,7 @@ export const tlsChecks: readonly Check[] = [
       const isCovered = server.auth_mode === 'none' || server.allow_unauthenticated || cluster.allow_keyless;
       if (!cluster.enabled || cluster.tls.ca_file !== undefined || isLoopback(server.grpc_bind.host) || isCovered)
         return undefined;
-      const risk = 'what they send each other can be read on the way, and each holder of a key can pass for any node';
+      const risk = 'traffic between nodes can be read in transit, and anyone with a key can impersonate any node';
       return cluster.allow_plain_nodes
         ? { as: 'warn', reason: `takes other nodes without TLS: ${risk}` }
         : {
@@ -138,8 +138,8 @@ function plainText(key: 'server.http_bind' | 'server.grpc_bind', bindOf: (config
       const { server } = config;
       const { host } = bindOf(config);
       if (server.auth_mode === 'none' || server.tls.cert_file !== undefined || isLoopback(host)) return undefined;
-      const reach = isUnspecified(host) ? 'every network this machine is on' : 'other machines';
-      const risk = 'keys and memories can be read on the way';
+      const reach = isUnspecified(host) ? 'all network interfaces' : 'other machines';
+      const risk = 'keys and memories can be read in transit';
       return server.allow_plain_http || server.allow_unauthenticated
         ? { as: 'warn', reason: `listens for ${reach} without TLS: ${risk}` }
         : {

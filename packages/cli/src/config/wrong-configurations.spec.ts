@@ -12,7 +12,7 @@ interface Wrong {
 }
 
 const exposed =
-  'everybody who reaches it could read, write and forget. Set server.auth_mode = "keys", or bind to 127.0.0.1, or set server.allow_unauthenticated = true when something in front of it keeps strangers out.';
+  'anyone who can reach it could read, write and forget. Set server.auth_mode = "keys", or bind to 127.0.0.1, or set server.allow_unauthenticated = true when something in front of it restricts access.';
 const nodeIdRule = 'must be 1 to 64 of A-Z a-z 0-9 . _ - and not start with a dot.';
 
 const wrong: readonly Wrong[] = [
@@ -254,12 +254,12 @@ const wrong: readonly Wrong[] = [
   {
     what: 'HTTP on every interface',
     toml: '[server]\nhttp_bind = "0.0.0.0:7432"',
-    says: `server.http_bind = "0.0.0.0:7432"  (engram.toml:2)\n    would listen for every network this machine is on, and server.auth_mode is "none": ${exposed}`,
+    says: `server.http_bind = "0.0.0.0:7432"  (engram.toml:2)\n    would listen for all network interfaces, and server.auth_mode is "none": ${exposed}`,
   },
   {
     what: 'gRPC on every interface',
     env: { ENGRAM_SERVER_GRPC_BIND: '[::]:50051' },
-    says: `server.grpc_bind = "[::]:50051"  (ENGRAM_SERVER_GRPC_BIND)\n    would listen for every network this machine is on, and server.auth_mode is "none": ${exposed}`,
+    says: `server.grpc_bind = "[::]:50051"  (ENGRAM_SERVER_GRPC_BIND)\n    would listen for all network interfaces, and server.auth_mode is "none": ${exposed}`,
   },
   {
     what: 'HTTP on an address of the network',
@@ -274,7 +274,7 @@ const wrong: readonly Wrong[] = [
   {
     what: 'less room in flight than for one body',
     toml: '[limits]\nrequest_bytes_in_flight = "16MiB"',
-    says: 'limits.request_bytes_in_flight = "16MiB"  (engram.toml:2)\n    must hold at least one body of the largest size (32MiB), or that body could never be taken in.',
+    says: 'limits.request_bytes_in_flight = "16MiB"  (engram.toml:2)\n    must hold at least one body of the largest size (32MiB), or that body could never be accepted.',
   },
   {
     what: 'a queue smaller than a group',
@@ -299,7 +299,7 @@ const wrong: readonly Wrong[] = [
   {
     what: 'a cluster on every interface without an address to tell others',
     toml: `[cluster]\nenabled = true\nswim.bind = "0.0.0.0:7946"\nswim.keys = ["${'A'.repeat(43)}="]`,
-    says: 'cluster.advertise = (not set)  (default; cluster.swim.bind: engram.toml:3)\n    is needed, because cluster.swim.bind (0.0.0.0:7946) stands for every network and other nodes must be told one address. Set it to an address of this node that the others can call.',
+    says: 'cluster.advertise = (not set)  (default; cluster.swim.bind: engram.toml:3)\n    is needed, because cluster.swim.bind (0.0.0.0:7946) is a wildcard address, and other nodes need a specific one. Set it to an address of this node that the others can call.',
   },
   {
     what: 'messages between nodes that hold no long memory',
@@ -309,7 +309,7 @@ const wrong: readonly Wrong[] = [
   {
     what: 'a cluster without keys on an address of the network',
     toml: '[cluster]\nenabled = true\nswim.bind = "10.0.0.5:7946"',
-    says: 'cluster.swim.bind = "10.0.0.5:7946"  (engram.toml:3)\n    would listen for other machines without keys: everybody who reaches it could say who is in the cluster, and be sent every memory. Give all nodes the same cluster.swim.keys (`openssl rand -base64 32` makes one), or set cluster.allow_keyless = true when something else keeps strangers out.',
+    says: 'cluster.swim.bind = "10.0.0.5:7946"  (engram.toml:3)\n    would listen for other machines without keys: anyone who can reach it could change the membership and receive every memory. Give all nodes the same cluster.swim.keys (`openssl rand -base64 32` makes one), or set cluster.allow_keyless = true when something else restricts access.',
   },
   {
     what: 'a cluster whose SWIM meets gRPC',
@@ -454,12 +454,12 @@ const wrong: readonly Wrong[] = [
   {
     what: 'a look-up that outlasts its interval',
     toml: '[cluster.discovery]\ndns.refresh_ms = "2s"',
-    says: 'cluster.discovery.dns.timeout_ms = "2s"  (default; cluster.discovery.dns.refresh_ms: engram.toml:2)\n    must be less than cluster.discovery.dns.refresh_ms (2s), or one slow answer delays the next.',
+    says: 'cluster.discovery.dns.timeout_ms = "2s"  (default; cluster.discovery.dns.refresh_ms: engram.toml:2)\n    must be less than cluster.discovery.dns.refresh_ms (2s), or one slow response delays the next.',
   },
   {
     what: 'a Kubernetes request that outlasts its interval',
     toml: '[cluster.discovery]\nkubernetes.timeout_ms = "1m"\nkubernetes.refresh_ms = "1m"',
-    says: 'cluster.discovery.kubernetes.timeout_ms = "1m"  (engram.toml:2)\n    must be less than cluster.discovery.kubernetes.refresh_ms (1m), or one slow answer delays the next.',
+    says: 'cluster.discovery.kubernetes.timeout_ms = "1m"  (engram.toml:2)\n    must be less than cluster.discovery.kubernetes.refresh_ms (1m), or one slow response delays the next.',
   },
   {
     what: 'a Consul address with a scheme',
@@ -489,7 +489,7 @@ const wrong: readonly Wrong[] = [
   {
     what: 'a lease shorter than a request',
     toml: '[cluster.discovery]\netcd.lease_ttl_ms = "5s"',
-    says: 'cluster.discovery.etcd.lease_ttl_ms = "5s"  (engram.toml:2)\n    must be longer than cluster.discovery.etcd.timeout_ms (5s), or the lease runs out while one request to keep it is waited for.',
+    says: 'cluster.discovery.etcd.lease_ttl_ms = "5s"  (engram.toml:2)\n    must be longer than cluster.discovery.etcd.timeout_ms (5s), or the lease can expire during one keep-alive request.',
   },
   {
     what: 'a lease of no time',
@@ -539,7 +539,7 @@ const wrong: readonly Wrong[] = [
   {
     what: 'a seed that is every address',
     toml: '[cluster.discovery]\nstatic.seeds = ["10.0.0.5:7946", "0.0.0.0:7946"]',
-    says: 'cluster.discovery.static.seeds = ["10.0.0.5:7946","0.0.0.0:7946"]  (engram.toml:2)\n    names 0.0.0.0:7946, which is no address of a node: it has to be one that can be called.',
+    says: 'cluster.discovery.static.seeds = ["10.0.0.5:7946","0.0.0.0:7946"]  (engram.toml:2)\n    names 0.0.0.0:7946, which is not an address at which a node can be reached.',
   },
   {
     what: 'a seed with a scheme',

@@ -49,7 +49,7 @@ export class AdminCommandQueue {
     this.#answer(request, {
       kind: 'refused',
       code: 'overloaded',
-      message: `${waitingMax} changes of the cluster wait at this node already`,
+      message: `${waitingMax} cluster changes are already pending on this node`,
       hint: 'Try again in a moment.',
     });
   }
@@ -62,7 +62,7 @@ export class AdminCommandQueue {
         kind: 'refused',
         code: 'unavailable',
         message: `${votersDidNotAgree} within ${patienceMs / 1_000} s${changed || isProposed ? '; it may still be carried out' : ', so nothing was changed'}`,
-        hint: 'GET /api/v1/cluster/replication/status names the voters. Asking again is safe.',
+        hint: 'GET /api/v1/cluster/replication/status names the voters. It is safe to retry.',
       });
     }
   }
@@ -74,7 +74,7 @@ export class AdminCommandQueue {
         kind: 'refused',
         code: 'unavailable',
         message: `this node stops before a majority of the voters has agreed${changed ? '; it may still be carried out' : ''}`,
-        hint: 'Ask another node. Asking again is safe.',
+        hint: 'Ask another node. It is safe to retry.',
       });
     }
   }
@@ -122,7 +122,7 @@ export class AdminCommandQueue {
         : {
             kind: 'refused',
             code: 'unavailable',
-            message: 'no majority of the voters has answered; the value may be changed all the same',
+            message: 'no majority of the voters responded; the value may still change',
             hint: 'Read it, and decide again.',
           },
     );

@@ -180,7 +180,7 @@ describe('promoting a replica by hand', () => {
     expect(promotionRefusal(three, 0, node('b'), (id) => id !== 'a')).toMatchObject({
       code: 'precondition_failed',
       message: expect.stringContaining('not there to hand over') as string,
-      hint: expect.stringContaining('by itself') as string,
+      hint: expect.stringContaining('automatically') as string,
     });
     expect(promotionRefusal(three, 0, undefined, (id) => id === 'a')).toMatchObject({
       code: 'precondition_failed',

@@ -121,7 +121,7 @@ export function promotionRefusal(
     if (state !== 'active' && to !== primary)
       return refused(
         'precondition_failed',
-        `node ${describeValue(to)} is ${state}, so it is to lead nothing`,
+        `node ${describeValue(to)} is ${state}, so it cannot be a primary`,
         'Undrain it first, or name another replica.',
       );
     if (!replicas.includes(to))
@@ -135,7 +135,7 @@ export function promotionRefusal(
     return refused(
       'precondition_failed',
       `the primary of partition ${partition}, ${describeValue(primary)}, is not there to hand over`,
-      'A copy takes its place by itself once its lease has run out and a majority of the copies can be reached. When that majority is gone for good, partition_policy available lets the best copy lead: POST /api/v1/cluster/replication/config.',
+      'A replica takes over automatically once its lease has expired and a majority of the replicas can be reached. When that majority is gone for good, partition_policy available lets the best copy lead: POST /api/v1/cluster/replication/config.',
     );
   return refused(
     'precondition_failed',
@@ -276,7 +276,7 @@ function wasRemoved({ removed = [] }: ClusterMap, node: NodeId): boolean {
 export function declinesPrimaries(node: NodeId): AdminRefusal {
   return refused(
     'precondition_failed',
-    `node ${describeValue(node)} takes no writes: it is in minority mode, or its disk does not answer or is full`,
+    `node ${describeValue(node)} takes no writes: it is in minority mode, or its disk does not respond or is full`,
     '`engram members` shows the mode. Turn it off on that node first, or name another replica.',
   );
 }

@@ -90,11 +90,12 @@ export class AdminDispatcher {
     const ports = this.#ports;
     const refuse = (code: 'overloaded' | 'unavailable', message: string): void =>
       ports.answer(request, { kind: 'refused', code, message, hint: 'Try again in a moment.' });
-    if (ports.coordinator.pending >= readsMax) return refuse('overloaded', `${readsMax} reads of the map wait already`);
+    if (ports.coordinator.pending >= readsMax)
+      return refuse('overloaded', `${readsMax} reads of the map are already pending`);
     ports.coordinator.read(
       (outcome, at) => {
         if (outcome.kind !== 'completed')
-          return refuse('unavailable', 'a majority of the voters did not answer in time');
+          return refuse('unavailable', 'a majority of the voters did not respond in time');
         ports.learn(outcome.state, at);
         ports.answer(request, { kind: 'done', changed: false });
       },

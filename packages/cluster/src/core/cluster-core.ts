@@ -674,7 +674,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const changes = before ? mapChanges(before, map) : [];
     this.#outbox.push({ kind: 'map-changed', map, changes });
     for (const node of this.#targets.learned(map, changes, now))
-      this.#outbox.report('warn', 'moves to a node made no progress and were given up', { node });
+      this.#outbox.report('warn', 'moves to a node made no progress and were abandoned', { node });
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#assignments.mapChanged(this.#map, before, now);

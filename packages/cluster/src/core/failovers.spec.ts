@@ -60,7 +60,7 @@ class Steward {
 const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c']), placed('a', ['b', 'c']), placed('b', ['a', 'c'])]);
 const begins = 'info taking over from a node that is gone: a promoted=- waiting=-';
 const waits =
-  'warn partitions of a node that is gone take no writes: too few of their replicas answer to choose a primary: a promoted=0 waiting=2';
+  'warn partitions of a node that is gone take no writes: too few of their replicas respond to choose a primary: a promoted=0 waiting=2';
 
 test('partitions that wait for replicas are reported once, however often the failover is repeated', () => {
   const steward = new Steward(map);

@@ -99,7 +99,7 @@ export class Failovers {
   relieve(node: NodeId, partitions: ReadonlySet<number>, map: ClusterMap, now: Instant): void {
     // The node may renew its lease for any length of time, so a failover that waits for the lease is replaced.
     if (this.#underWay.get(node)?.promotion.phase === 'lease') this.#underWay.delete(node);
-    this.#begin(node, map, now, partitions, 'taking over from a node that its copies hear nothing from');
+    this.#begin(node, map, now, partitions, 'taking over from a node that its replicas cannot reach');
   }
 
   /**
@@ -275,7 +275,7 @@ export class Failovers {
     this.#lastReported.set(node, waiting.length);
     const what =
       waiting.length > 0
-        ? 'partitions of a node that is gone take no writes: too few of their replicas answer to choose a primary'
+        ? 'partitions of a node that is gone take no writes: too few of their replicas respond to choose a primary'
         : 'took over from a node';
     this.#ports.notice(waiting.length > 0 ? 'warn' : 'info', what, {
       node,

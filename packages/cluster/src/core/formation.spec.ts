@@ -333,7 +333,7 @@ describe('an operator', () => {
     ]);
     expect(node.core.status()).toEqual({
       state: 'forming',
-      reason: 'what it decides cannot be written to the data directory: no space left',
+      reason: 'its formation state cannot be written to the data directory: no space left',
     });
   });
 });

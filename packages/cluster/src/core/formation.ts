@@ -397,7 +397,7 @@ export class FormationCore implements Core<FormationEvent, FormationEffect> {
       return this.#refuse(
         request,
         `there is one already, ${this.#learned}, and this node holds memories of its own`,
-        `${leaveBehind} It joins by itself then.`,
+        `${leaveBehind} It then joins automatically.`,
       );
     if (this.#writing || this.#learned !== undefined)
       return this.#refuse(
@@ -481,7 +481,7 @@ export class FormationCore implements Core<FormationEvent, FormationEffect> {
 
   #waitingFor(): string {
     if (this.#diskTrouble !== undefined)
-      return `what it decides cannot be written to the data directory: ${this.#diskTrouble}`;
+      return `its formation state cannot be written to the data directory: ${this.#diskTrouble}`;
     if (this.#learned !== undefined && this.#hasData)
       return `it met cluster ${this.#learned}, and does not join it because it holds memories that it stored while it ran alone. ${leaveBehind}`;
     if (this.#learned !== undefined) return `about to belong to cluster ${this.#learned}`;

@@ -119,7 +119,7 @@ export class MapSource {
     if (known && !saysMore(state, known)) return;
     const clusterId = this.#ports.clusterId();
     if (state.value.clusterId !== clusterId)
-      return this.#ports.notice('a map of another cluster was turned away', {
+      return this.#ports.notice('rejected a map of another cluster', {
         theirs: state.value.clusterId,
         ours: clusterId ?? '',
       });

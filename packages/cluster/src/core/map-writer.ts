@@ -91,7 +91,7 @@ export class MapWriter {
     }
     if (outcome.kind === 'invalid') {
       this.#retryAt = plusMs(now, invalidRetryMs);
-      return ports.outbox.report('warn', 'a change of the map was not asked for, because it contradicts itself', {
+      return ports.outbox.report('warn', 'a map change was not proposed, because it is inconsistent', {
         problem: outcome.problem,
       });
     }

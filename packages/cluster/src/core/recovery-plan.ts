@@ -151,7 +151,7 @@ function checkSurvivors(survivors: readonly Survivor[], { value, voters }: Regis
     if (!value.roster.some((member) => member.id === node && member.storageId === storageId))
       throw new EngramError(
         'invalid_argument',
-        `${node} is no member of the cluster, or has another disk than its member.`,
+        `${node} is not a member of the cluster, or has another disk than its member.`,
         {
           hint: 'Leave it out. It can join the recovered cluster as a new node, with an empty data directory.',
         },

@@ -175,7 +175,7 @@ export class RegisterParticipant {
       const { voters } = message.request.state;
       const known = new Set(voters.filter((voter) => this.#ports.knows(voter)).map(voterKey));
       if (!isMajority(voters, known))
-        return this.#ports.distrusted(from, `voters that nobody knows: ${voters.map(({ id }) => id).join()}`, now);
+        return this.#ports.distrusted(from, `unknown voters: ${voters.map(({ id }) => id).join()}`, now);
     }
     this.#deliver(from, message, now);
     this.#deliverLocal(now);

@@ -127,13 +127,13 @@ export class SteppingDown {
       this.#logStalledAt = now;
       if (!isNews) return;
       this.#declineOrAccept(now);
-      this.#ports.outbox.report('warn', 'the disk does not answer; other nodes take over the partitions of this one', {
+      this.#ports.outbox.report('warn', 'the disk does not respond; other nodes take over the partitions of this one', {
         seconds: logStalledMs / 1_000,
       });
     } else if (this.#logStalledAt !== undefined && msBetween(this.#logStalledAt, now) >= logTrustedMs) {
       this.#logStalledAt = undefined;
       this.#declineOrAccept(now);
-      this.#ports.outbox.report('info', 'the disk answers again', {});
+      this.#ports.outbox.report('info', 'the disk responds again', {});
     }
   }
 

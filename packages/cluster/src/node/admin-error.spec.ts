@@ -15,9 +15,9 @@ function timedOutWith(coordinator: CoordinatorStatus): EngramError | undefined {
 }
 
 test('a command that times out names the engine that keeps the map, and what is wrong with it', () => {
-  expect(timedOutWith({ name: 'etcd', problem: 'etcd does not answer: refused' })).toMatchObject({
+  expect(timedOutWith({ name: 'etcd', problem: 'etcd does not respond: refused' })).toMatchObject({
     code: 'unavailable',
-    message: 'etcd did not confirm the change within 10 s, so nothing was changed (etcd does not answer: refused)',
+    message: 'etcd did not confirm the change within 10 s, so nothing was changed (etcd does not respond: refused)',
     hint: expect.stringMatching(/^Repair etcd/),
   });
   expect(timedOutWith({ name: 'builtin', problem: undefined })?.message).toMatch(/^a majority of the voters/);

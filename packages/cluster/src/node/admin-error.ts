@@ -11,6 +11,6 @@ export function adminError(
   if (name === 'builtin' || !message.startsWith(votersDidNotAgree)) return new EngramError(code, message, { hint });
   const late = `${name} did not confirm the change${message.slice(votersDidNotAgree.length)}`;
   return new EngramError(code, problem === undefined ? late : `${late} (${problem})`, {
-    hint: `Repair ${name}, or the connection of this node to it. Asking again is safe.`,
+    hint: `Repair ${name}, or the connection of this node to it. It is safe to retry.`,
   });
 }

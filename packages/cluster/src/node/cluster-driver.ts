@@ -704,7 +704,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     await this.#running?.replicatedLog.close();
     this.#running?.driver.stop();
     await this.#external?.close();
-    this.#waiters.refuseCommands('shutting_down', 'This node has stopped. What was asked for may still be done.');
+    this.#waiters.refuseCommands('shutting_down', 'This node has stopped. The request may still take effect.');
     await this.links.close();
     await this.#state.close();
   }
@@ -801,7 +801,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#failure =
       error instanceof EngramError && error.code === 'invalid_config'
         ? `this node takes no writes: ${message}`
-        : `replication stopped because of a defect, so this node takes no writes; restart it (${message})`;
+        : `replication stopped because of a bug, so this node takes no writes; restart it (${message})`;
     this.#running?.driver.stop();
     this.#waiters.refuseCommands('not_ready', this.#failure);
     this.#options.log.error({ err: error }, this.#failure);

@@ -101,7 +101,7 @@ export class ClusterMembership {
       options.log.error({ epoch: generation, address }, this.#failure);
     });
     swim.on('failed', ({ error }) => {
-      this.#failure = 'membership stopped because of a defect, so other nodes take this one for dead; restart the node';
+      this.#failure = 'membership stopped because of a bug, so other nodes consider this one dead; restart the node';
       options.log.error({ err: error }, this.#failure);
     });
   }

@@ -34,11 +34,11 @@ test('an engine is reported once it has not answered for two seconds, and when i
   expect([requests.status(undefined).problem, logged]).toEqual([undefined, []]);
   pass(2_100);
   for (const _ of [1, 2]) await requests.ask(read);
-  expect(requests.status(undefined).problem).toBe('etcd does not answer: the connection was refused');
+  expect(requests.status(undefined).problem).toBe('etcd does not respond: the connection was refused');
   isAway = false;
   await requests.ask(read);
   expect(requests.status(undefined).problem).toBeUndefined();
-  expect(logged).toEqual(['etcd does not answer; without it this node takes no writes', 'etcd answers again']);
+  expect(logged).toEqual(['etcd does not respond; without it this node takes no writes', 'etcd responds again']);
 });
 
 test('an engine that answers reads and refuses changes is named, until a change succeeds or the node stops asking', async () => {
@@ -55,7 +55,7 @@ test('an engine that answers reads and refuses changes is named, until a change 
     return requests.status(undefined).problem;
   };
   expect(await tryFor(1)).toBeUndefined();
-  expect(await tryFor(4)).toBe('etcd answers, but makes no changes: permission denied');
+  expect(await tryFor(4)).toBe('etcd responds, but accepts no changes: permission denied');
   pass(5_000);
   expect(requests.status(undefined).problem).toBeUndefined();
   await tryFor(4);
@@ -80,7 +80,7 @@ test('an engine that is full is named although nothing needs a change, and no lo
   };
   expect([await readFor(60), tries]).toEqual([undefined, 6]);
   isFull = true;
-  expect(await readFor(15)).toBe('etcd answers, but makes no changes: database space exceeded');
+  expect(await readFor(15)).toBe('etcd responds, but accepts no changes: database space exceeded');
   await requests.ask({ kind: 'end-lease', node: take.node, term: 't' });
   expect(requests.status(undefined).problem).toBeDefined();
   isFull = false;

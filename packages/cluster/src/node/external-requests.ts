@@ -46,7 +46,7 @@ export class ExternalRequests {
       if (isChange) this.#refused(error);
       if (!this.#isReported && this.#isSilent) {
         this.#isReported = true;
-        this.#log.warn({ err: error }, `${this.#engine.name} does not answer; without it this node takes no writes`);
+        this.#log.warn({ err: error }, `${this.#engine.name} does not respond; without it this node takes no writes`);
       }
       return undefined;
     }
@@ -54,11 +54,11 @@ export class ExternalRequests {
 
   status(problem: ExternalProblem | undefined): CoordinatorStatus {
     const { name, place } = this.#engine;
-    if (this.#isSilent) return { name, problem: `${name} does not answer: ${this.#failure}` };
+    if (this.#isSilent) return { name, problem: `${name} does not respond: ${this.#failure}` };
     if (problem) return { name, problem: `${name} ${described(problem, place)}` };
     const refusal = this.#isRefusing(this.#clock.now()) ? this.#refusal : undefined;
     const isLasting = refusal !== undefined && msBetween(refusal.since, refusal.at) > silentMs;
-    return { name, problem: isLasting ? `${name} answers, but makes no changes: ${refusal.reason}` : undefined };
+    return { name, problem: isLasting ? `${name} responds, but accepts no changes: ${refusal.reason}` : undefined };
   }
 
   /** @throws EngramError `precondition_failed`, `unavailable` */
@@ -66,8 +66,8 @@ export class ExternalRequests {
     const { name, place } = this.#engine;
     const view = await this.ask({ kind: 'read', knownTag: undefined });
     if (view?.kind !== 'view')
-      throw new EngramError('unavailable', `No cluster was formed: ${name} does not answer (${this.#failure}).`, {
-        hint: `Check that ${name} runs and that this node reaches it. Asking again is safe.`,
+      throw new EngramError('unavailable', `No cluster was formed: ${name} does not respond (${this.#failure}).`, {
+        hint: `Check that ${name} runs and that this node reaches it. It is safe to retry.`,
       });
     if (view.mapTag === undefined) return;
     const clusterId = view.map && stateIn(view.map)?.value.clusterId;
@@ -114,7 +114,7 @@ export class ExternalRequests {
     this.#failure = undefined;
     if (!this.#isReported) return;
     this.#isReported = false;
-    this.#log.info({}, `${this.#engine.name} answers again`);
+    this.#log.info({}, `${this.#engine.name} responds again`);
   }
 }
 

@@ -32,7 +32,7 @@ export async function checkPromises(dataDirectory: string, fileSystem: LogFileSy
   if (cluster === undefined || files.length > 0) return;
   throw new EngramError(
     'store_damaged',
-    `This node belongs to cluster ${cluster} and its log has entries, but what it promised to that cluster is gone: there is nothing in ${directory}.`,
+    `This node belongs to cluster ${cluster} and its log has entries, but its replication state is missing: there is nothing in ${directory}.`,
     { hint: rebuildHint, details: { directory } },
   );
 }
@@ -46,7 +46,7 @@ export function readAcceptor(state: StateStore, dataDirectory: string): Acceptor
   // Treating it as an empty disk would let this node vote again without its earlier promises.
   throw new EngramError(
     'store_damaged',
-    `What this node voted on the cluster map cannot be read (${decoded.reason}) in ${join(dataDirectory, promisesIn)}.`,
+    `The vote of this node on the cluster map cannot be read (${decoded.reason}) in ${join(dataDirectory, promisesIn)}.`,
     {
       hint: `Start the release that wrote it. Otherwise: ${rebuildHint}`,
     },

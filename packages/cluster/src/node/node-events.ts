@@ -31,7 +31,7 @@ export class NodeEvents {
 
   on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void {
     if (!clusterNodeEventNames.includes(name))
-      throw new OptionsError(name, `is no event; there are ${clusterNodeEventNames.join(', ')}`);
+      throw new OptionsError(name, `is not an event; the events are ${clusterNodeEventNames.join(', ')}`);
     const listeners = this.#listeners.get(name) ?? new Set();
     this.#listeners.set(name, listeners.add(listener));
     return () => void listeners.delete(listener);

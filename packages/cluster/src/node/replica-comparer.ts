@@ -249,10 +249,7 @@ export class ReplicaComparer implements Primaries {
         if (this.#closed) return;
         // Also a node of another release, which may not know these requests.
         if (!this.#failing.has(peer))
-          this.#parts.log.info(
-            { peer, err: error },
-            'replicas could not be compared with those of a node; this is tried again',
-          );
+          this.#parts.log.info({ peer, err: error }, 'replicas could not be compared with those of a node; retrying');
         this.#failing.add(peer);
       }
     }
@@ -339,7 +336,7 @@ export class ReplicaComparer implements Primaries {
     if (sent + taken === 0) return this.#leaveAlone(peer, partition, this.#parts.position(partition)?.seq ?? 0);
     this.#parts.log.warn(
       { peer, partition, sent, taken },
-      'a replica had other records than its primary, and was repaired; look at the disks of both nodes',
+      'a replica diverged from its primary, and was repaired; check the disks of both nodes',
     );
   }
 
@@ -368,7 +365,7 @@ export class ReplicaComparer implements Primaries {
     }
     throw outcome.kind === 'refused'
       ? outcome.error
-      : new EngramError('unavailable', `Node ${peer} did not answer: ${outcome.kind}.`);
+      : new EngramError('unavailable', `Node ${peer} did not respond: ${outcome.kind}.`);
   }
 
   // ── Follower ─────────────────────────────────────────────────────────────────────────────────────────────────────

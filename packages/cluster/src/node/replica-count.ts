@@ -53,7 +53,7 @@ export function checkCopies(map: ClusterMap | undefined, level: AckLevel, partit
   const [copies, needed] = [replicasOf(placement).length, copiesFor(level, copiesWantedOf(map))];
   if (copies >= needed) return;
   throw new EngramError('unavailable', `ack=${level} needs ${needed} copies, and this space has ${copies} so far.`, {
-    hint: 'Omit ack: the answer then reports how many copies have the write. Or wait for more copies: `engram status` shows what is missing.',
+    hint: 'Omit ack: the response then reports how many copies have the write. Or wait for more copies: `engram status` shows what is missing.',
     details: { copies, needed },
   });
 }
@@ -97,6 +97,6 @@ function remediesFor(map: ClusterMap, wanted: number, isAlive: (node: NodeId) =>
   else if (gone.length > 0)
     remedies.push('after five minutes their data is copied to other nodes, if enough nodes are left');
   else if (takers >= wanted)
-    remedies.push('the missing ones are being made; `engram cluster rebalance --status` shows how far they are');
+    remedies.push('the missing ones are being made; `engram cluster rebalance --status` shows their progress');
   return remedies;
 }

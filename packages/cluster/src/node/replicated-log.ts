@@ -189,7 +189,7 @@ export class ReplicatedLog {
           'unavailable',
           `This node takes no writes of this space for now: ${this.#whyNot(refusal.reason)}.`,
           {
-            hint: 'Try again in a moment, on any node. When it stays so, the health of this node says what it does not reach. Reads are still served.',
+            hint: 'Try again in a moment, on any node. If it persists, the health of this node shows what it cannot reach. Reads are still served.',
             details: { reason: refusal.reason, partition, epoch: refusal.epoch },
           },
         );
@@ -220,7 +220,7 @@ export class ReplicatedLog {
 function indeterminate({ reason, durability }: Extract<RequestOutcome, { kind: 'indeterminate' }>): EngramError {
   const details = { indeterminate: true, reason, ...durability };
   const hint =
-    'Repeat the request with the same Idempotency-Key, or the same id: it is stored once, and the answer says how safe it is.';
+    'Repeat the request with the same Idempotency-Key, or the same id: it is stored once, and the response reports its durability.';
   const had = `${durability.copies} ${durability.copies === 1 ? 'copy has' : 'copies have'} it`;
   switch (reason) {
     case 'timeout':

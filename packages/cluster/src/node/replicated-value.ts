@@ -144,7 +144,7 @@ export class ReplicatedValues {
   /** Runs one change after another. */
   async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#waiting >= waitingMax)
-      throw new EngramError('overloaded', `${waitingMax} changes of values wait on this node already.`);
+      throw new EngramError('overloaded', `${waitingMax} value changes are already pending on this node.`);
     this.#waiting += 1;
     const before = this.#turn;
     const running = before.then(work);
@@ -180,7 +180,7 @@ function checkValue(name: string, value: unknown): void {
   if (length > lengthMax)
     throw new EngramError(
       'payload_too_large',
-      `The value ${name} has ${length} characters as JSON; ${lengthMax} are the most.`,
+      `The value ${name} has ${length} characters as JSON; the limit is ${lengthMax}.`,
       { hint: 'Store what is large elsewhere, and keep its name or its address here.' },
     );
 }

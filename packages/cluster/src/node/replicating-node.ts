@@ -230,7 +230,7 @@ export class ReplicatingNode {
       .contactSeeds()
       .catch((error: unknown) => {
         if (!this.isClosing)
-          log.warn({ seeds: membership.seeds, err: error }, 'no seed answered; retrying until one does');
+          log.warn({ seeds: membership.seeds, err: error }, 'no seed responded; retrying until one does');
       })
       .finally(() => {
         if (!this.isClosing) this.membership.meet();

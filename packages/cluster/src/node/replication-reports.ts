@@ -14,12 +14,12 @@ export function reportReplication(
     case 'corrupt-entry':
       return log.warn(
         { peer: effect.peer, partition: effect.partition, epoch: effect.epoch, seq: effect.seq },
-        'an entry arrived damaged; it was refused and is asked for again',
+        'received a corrupt entry; it was rejected and is requested again',
       );
     case 'log-unreadable':
       return log.warn(
         { peer: effect.peer, partitions: effect.partitions, reason: effect.reason },
-        'the log of this node cannot be read where a copy lacks entries; the copy is given all of its memories instead',
+        'the log of this node cannot be read where a replica lacks entries; sending it a snapshot instead',
       );
     case 'peer-refused':
       return log.warn(

@@ -215,7 +215,7 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
       case 'refused':
         throw outcome.error;
       default:
-        throw new EngramError('unavailable', `Node ${primary}, the primary, did not answer: ${outcome.kind}.`, {
+        throw new EngramError('unavailable', `Node ${primary}, the primary, did not respond: ${outcome.kind}.`, {
           details: { node: primary, indeterminate: outcome.written },
         });
     }

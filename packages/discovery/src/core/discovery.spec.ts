@@ -97,7 +97,7 @@ describe('asking', () => {
     expect(late[0]).toMatchObject({
       source: 'dns',
       consecutiveFailures: 1,
-      reason: 'dns did not answer within 2000 ms',
+      reason: 'dns did not respond within 2000 ms',
     });
     expect(
       core.handle({ kind: 'answered', source: 'dns', attempt: 1, answer: answer('10.0.0.1:1') }, at(2_500)),
@@ -340,7 +340,7 @@ describe('registering', () => {
     expect(runTo(core, 4_000)[0]).toMatchObject({
       kind: 'registration-settled',
       attempt: 1,
-      reason: 'etcd did not take the registration within 4000 ms',
+      reason: 'etcd did not accept the registration within 4000 ms',
     });
   });
 

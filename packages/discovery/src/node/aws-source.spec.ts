@@ -154,7 +154,7 @@ describe('with failures', () => {
   });
 
   test('gives up a server that hangs', async () => {
-    expect((await failureOf(() => undefined, { timeoutMs: 200 })).message).toContain('was not answered within 200 ms');
+    expect((await failureOf(() => undefined, { timeoutMs: 200 })).message).toContain('got no response within 200 ms');
   });
 
   test('rejects an incomplete answer', async () => {
@@ -188,7 +188,7 @@ describe('with failures', () => {
     const aborter = new AbortController();
     await using server = await ScriptedServer.start(() => aborter.abort());
     await expect(sourceAt(server.url, { timeoutMs: 60_000 }).lookUp({ signal: aborter.signal })).rejects.toThrow(
-      'was aborted before the answer arrived',
+      'was aborted before the response arrived',
     );
   });
 

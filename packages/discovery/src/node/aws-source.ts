@@ -109,8 +109,8 @@ class AwsSource implements DiscoverySource {
     const late = (): EngramError =>
       this.#failure(
         limit.aborted && !signal.aborted
-          ? `was not answered within ${this.timeoutMs} ms`
-          : 'was aborted before the answer arrived',
+          ? `got no response within ${this.timeoutMs} ms`
+          : 'was aborted before the response arrived',
         'Check that the EC2 API and the source of the credentials can be reached from here.',
       );
     // The SDK ignores the signal while it looks for credentials, so the wait is ended here.
@@ -208,7 +208,7 @@ function hintFor(name: string): string | undefined {
     case 'SignatureDoesNotMatch':
       return 'Check that the credentials are right and not expired, and that the clock of this machine is right.';
     case 'RequestLimitExceeded':
-      return 'EC2 is asked too often from this account; raise refreshMs.';
+      return 'EC2 is throttling this account; raise refreshMs.';
     default:
       return undefined;
   }
@@ -234,7 +234,7 @@ function cutOff(): Transform {
   return new Transform({
     transform(part: Buffer, _, done) {
       bytes += part.length;
-      if (bytes > answerBytesMax) done(new Error(`more than ${answerBytesMax} bytes in one answer`));
+      if (bytes > answerBytesMax) done(new Error(`more than ${answerBytesMax} bytes in one response`));
       else done(null, part);
     },
   });

@@ -85,7 +85,7 @@ describe('a stream of lines', () => {
     const { lines } = await openLines(callTo(server));
     expect(await lines.next()).toEqual({ done: false, value: 'first' });
     await expect(lines.next()).rejects.toThrow(
-      'in the middle of the answer: the connection was closed by the other side',
+      'in the middle of the response: the connection was closed by the other side',
     );
   });
 
@@ -117,7 +117,7 @@ test('an error message contains neither the query string nor control characters 
   await using server = await ScriptedServer.start(() => undefined);
   const call = callTo(server, { url: new URL(`${server.url}/path?secret=1`) });
   expect(refused(call, 500, 'bad\u001b[31m\nnews').message).toBe(
-    `registry: GET ${server.url}/path was answered with status 500: "bad\\u{1b}[31m\\u{a}news"`,
+    `registry: GET ${server.url}/path returned status 500: "bad\\u{1b}[31m\\u{a}news"`,
   );
   expect(() => parseJson(call, 'x'.repeat(1_000))).toThrow(
     /1000 characters that are not JSON: "x{120}"… \(1000 characters\)$/,

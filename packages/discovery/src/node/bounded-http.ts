@@ -105,9 +105,9 @@ export function refused(
   hints: Readonly<Record<number, string>> = {},
 ): EngramError {
   const hint =
-    hints[status] ?? (status >= 500 ? `Look at the log of the server; it is asked again automatically.` : undefined);
+    hints[status] ?? (status >= 500 ? `Check the server log; the request is retried automatically.` : undefined);
   const said = text.trim() === '' ? '' : `: ${excerpt(call, text.trim())}`;
-  return failed(call, `was answered with status ${status}${said}`, hint, { status });
+  return failed(call, `returned status ${status}${said}`, hint, { status });
 }
 
 /**
@@ -184,7 +184,7 @@ async function* bodyOf(call: HttpCall, message: IncomingMessage): AsyncGenerator
   try {
     for await (const part of message) yield part as string;
   } catch (error) {
-    throw explain(call, error as Error, ' in the middle of the answer');
+    throw explain(call, error as Error, ' in the middle of the response');
   }
 }
 
@@ -222,8 +222,8 @@ function explain(call: HttpCall, error: (Error & { code?: string }) | undefined,
   if (call.signal.aborted)
     return failed(
       call,
-      `was aborted before the answer arrived`,
-      'Check that the server answers, or increase the timeout of the source.',
+      `was aborted before the response arrived`,
+      'Check that the server responds, or increase the timeout of the source.',
     );
   const code = error?.code ?? '';
   return failed(call, `failed${where}: ${causeOf(code, error)}`, hintOf(code), code === '' ? {} : { code });

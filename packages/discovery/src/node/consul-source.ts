@@ -187,7 +187,7 @@ class ConsulSource implements DiscoverySource {
     if (endpoints === undefined)
       throw failed(
         call,
-        'answered with JSON that is no list of services',
+        'returned JSON that is not a list of services',
         'Check that the address is that of a Consul agent.',
       );
     return { ...endpoints, notes: [...(endpoints.notes ?? []), ...aclNotes(answer, parsed)] };

@@ -98,7 +98,7 @@ describe('asking once', () => {
     clock.advance(1_000);
     expect(await found).toMatchObject({
       endpoints: ['a:1'],
-      failures: [{ source: 'slow', reason: 'slow did not answer within 1000 ms' }],
+      failures: [{ source: 'slow', reason: 'slow did not respond within 1000 ms' }],
     });
     expect(slow.signals[0]?.aborted).toBe(true);
     await discovery.stop();
@@ -115,7 +115,7 @@ describe('asking once', () => {
       version: 0,
       endpoints: [],
       complete: false,
-      failures: [{ source: 'slow', reason: 'slow has not answered within 50 ms' }],
+      failures: [{ source: 'slow', reason: 'slow has not responded within 50 ms' }],
     });
     expect(slow.signals[0]?.aborted).toBe(false);
     await discovery.stop();
@@ -139,7 +139,7 @@ describe('asking once', () => {
       source.answer = () => answer;
       const { discovery } = discoveryOf(source);
       expect((await discovery.discover()).failures[0]?.reason).toBe(
-        'own returned an invalid answer: it must be an object with a list of endpoints',
+        'own returned an invalid result: it must be an object with a list of endpoints',
       );
       await discovery.stop();
     },

@@ -114,8 +114,8 @@ export class DiscoveryDriver implements Discovery {
     if (silent.length === 0) return this.current;
     const failures = silent.map((source) => ({
       source,
-      reason: `${source} has not answered within ${timeoutMs} ms`,
-      hint: 'Increase the timeout, or use `changes` to receive later answers.',
+      reason: `${source} has not responded within ${timeoutMs} ms`,
+      hint: 'Increase the timeout, or use `changes` to receive later results.',
     }));
     return {
       ...this.current,
@@ -488,7 +488,7 @@ function checkedAnswer(source: string, answer: unknown): SourceAnswer {
   if (Array.isArray(endpoints) && (notes === undefined || Array.isArray(notes))) return answer as SourceAnswer;
   throw new EngramError(
     'discovery_failed',
-    `${source} returned an invalid answer: it must be an object with a list of endpoints`,
+    `${source} returned an invalid result: it must be an object with a list of endpoints`,
     { hint: 'Correct the source.' },
   );
 }

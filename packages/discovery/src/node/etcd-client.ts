@@ -183,7 +183,7 @@ export class EtcdClient {
   }
 
   #readAs<Result>(call: HttpCall, noun: string, read: Result | undefined): Result {
-    if (read === undefined) throw failed(call, `answered with JSON that is no ${noun}`, gatewayHint);
+    if (read === undefined) throw failed(call, `returned JSON that is not a valid ${noun}`, gatewayHint);
     return read;
   }
 
@@ -225,7 +225,7 @@ const commonNameHint =
 
 function hintFor(reason: string, hasCredentials: boolean): string | undefined {
   if (tokenMissing.test(reason) && !hasCredentials)
-    return 'This etcd wants a user name and a password: give the source credentials.';
+    return 'This etcd requires a user name and a password: give the source credentials.';
   if (/invalid user ID or password/.test(reason)) return 'Check the user name and the password of the source.';
   if (/permission denied/.test(reason)) return 'Grant the user a role with readwrite permission on the prefix.';
   return undefined;
@@ -240,7 +240,7 @@ function isFinal(error: EngramError): boolean {
 function together(source: string, failures: readonly EngramError[]): EngramError {
   const [first] = failures;
   if (first !== undefined && failures.length === 1) return first;
-  const message = `${source}: none of ${failures.length} members answered; ${failures.map((failure) => failure.message.replace(`${source}: `, '')).join('; ')}`;
+  const message = `${source}: none of ${failures.length} members responded; ${failures.map((failure) => failure.message.replace(`${source}: `, '')).join('; ')}`;
   return new EngramError('discovery_failed', message, {
     ...(first === undefined ? {} : { hint: first.hint }),
     details: { source },

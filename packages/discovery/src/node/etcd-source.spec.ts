@@ -377,7 +377,7 @@ describe('with failures', () => {
   test('if no member answers, each is reported with its reason', async () => {
     const [one, two] = [await closedPort(), await closedPort()];
     await expect(etcdSource({ endpoints: [`127.0.0.1:${one}`, `127.0.0.1:${two}`] }).lookUp(forever)).rejects.toThrow(
-      new RegExp(`none of 2 members answered; .*127.0.0.1:${one}.*refused; .*127.0.0.1:${two}.*refused`),
+      new RegExp(`none of 2 members responded; .*127.0.0.1:${one}.*refused; .*127.0.0.1:${two}.*refused`),
     );
   });
 

@@ -171,7 +171,7 @@ class EtcdSource implements DiscoverySource {
     if (!signal.aborted)
       throw this.#failure(
         'the watch was closed by the server',
-        'It is opened again automatically; look at the log of etcd when this repeats.',
+        'It is opened again automatically; check the etcd log if this repeats.',
       );
     return 'closed';
   }
@@ -179,7 +179,7 @@ class EtcdSource implements DiscoverySource {
   #ended({ reason }: WatchMessage & { kind: 'ended' }): 'closed' {
     // The expired token has been dropped, so the next listing gets a new one.
     if (this.#client.tokenExpired(reason)) return 'closed';
-    throw this.#failure(`the watch was ended by the server: ${textStart(reason, 200)}`, 'Look at the log of etcd.');
+    throw this.#failure(`the watch was ended by the server: ${textStart(reason, 200)}`, 'Check the etcd log.');
   }
 
   #withTrouble(answer: SourceAnswer): SourceAnswer {

@@ -233,10 +233,10 @@ describe('a watch', () => {
 
   test('rejects if the stream breaks, is refused or contains invalid data', async () => {
     expect((await watched(list([a]), (response) => sendHalf(response, event('ADDED', b)))).ended).toContain(
-      'in the middle of the answer',
+      'in the middle of the response',
     );
     expect((await watched(list([a]), (response) => sendJson(response, forbidden, 403))).ended).toContain('status 403');
-    expect((await watched(list([a]), stream('{"type":"ADDED"}\n'))).ended).toContain('no event of a watch');
+    expect((await watched(list([a]), stream('{"type":"ADDED"}\n'))).ended).toContain('not a watch event');
     expect((await watched(list([a]), stream('not json\n'))).ended).toContain('not JSON');
     const error = { type: 'ERROR', object: { kind: 'Status', code: 500, message: 'etcdserver: request timed out' } };
     expect((await watched(list([a]), stream(JSON.stringify(error)))).ended).toContain(

@@ -129,7 +129,7 @@ class KubernetesSource implements DiscoverySource {
       if (expiries >= expiriesMax && !signal.aborted) {
         throw this.#failure(
           `the history of ${this.#resource} expired ${expiriesMax} times as soon as it was listed`,
-          'Look at the log of the API server; it is asked again automatically.',
+          'Check the API server log; the request is retried automatically.',
         );
       }
     }
@@ -175,7 +175,7 @@ class KubernetesSource implements DiscoverySource {
     }
     for await (const line of lines) {
       const event = watchEvent(parseJson(call, line));
-      if (event === undefined) throw failed(call, 'answered with JSON that is no event of a watch', addressHint);
+      if (event === undefined) throw failed(call, 'returned JSON that is not a watch event', addressHint);
       if (event.kind === 'expired') return 'expired';
       if (event.kind === 'failed') throw this.#refused(call, event.status, JSON.stringify({ message: event.reason }));
       objects.resourceVersion = event.resourceVersion;
@@ -195,8 +195,7 @@ class KubernetesSource implements DiscoverySource {
       if (status === 410 && next !== undefined && mayBeginAnew) return await this.#list(access, signal, false);
       if (status !== 200) throw this.#refused(call, status, text);
       const page = listPage(parseJson(call, text));
-      if (page === undefined)
-        throw failed(call, `answered with JSON that is no list of ${this.#resource}`, addressHint);
+      if (page === undefined) throw failed(call, `returned JSON that is not a list of ${this.#resource}`, addressHint);
       for (const object of page.objects) objects.add(object);
       objects.resourceVersion = page.resourceVersion;
       next = page.next;

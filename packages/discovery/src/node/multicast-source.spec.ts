@@ -221,7 +221,7 @@ test('invalid announcements are refused with a readable reason', async () => {
     'multicast: 0.0.0.0:7946 is not an address that other nodes can reach',
   );
   await expect(source.register?.(self('n 1', '10.0.0.1:7946'), { signal })).rejects.toThrow(
-    'multicast: "n 1" is no node id',
+    'multicast: "n 1" is not a node id',
   );
   const long = 'a'.repeat(64);
   await expect(

@@ -221,7 +221,7 @@ class Multicast implements MulticastSource {
         },
       );
     if (!isNodeId(self.nodeId))
-      throw new EngramError('discovery_failed', `${this.name}: ${describeValue(self.nodeId)} is no node id`, {
+      throw new EngramError('discovery_failed', `${this.name}: ${describeValue(self.nodeId)} is not a node id`, {
         hint: 'Use letters, digits, ".", "_" and "-".',
       });
     this.#self = self;

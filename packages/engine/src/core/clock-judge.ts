@@ -71,8 +71,8 @@ export class ClockJudge {
     const disagreement = this.#disagreement(ownMs);
     if (disagreement !== undefined || agree(ownMs, this.#trustedMs)) return disagreement;
     return ownMs > this.#trustedMs
-      ? `has jumped ${spanOf(ownMs - this.#trustedMs)} ahead, or the machine was asleep or off; expiry resumes by itself if the new time lasts`
-      : `has jumped ${spanOf(this.#trustedMs - ownMs)} back; expiry resumes by itself if the new time lasts`;
+      ? `has jumped ${spanOf(ownMs - this.#trustedMs)} ahead, or the machine was asleep or off; expiry resumes automatically if the clock stays stable`
+      : `has jumped ${spanOf(this.#trustedMs - ownMs)} back; expiry resumes automatically if the clock stays stable`;
   }
 
   /** The time up to which memories may expire. Undefined while none may. Must be called regularly: it follows a slow drift. */
@@ -98,7 +98,7 @@ export class ClockJudge {
     const vote = this.#voteOn(ownMs);
     if (vote === undefined) return undefined;
     const { majorityMs } = vote;
-    if (majorityMs === undefined) return 'has no majority among the nodes that answer; set the clocks';
+    if (majorityMs === undefined) return 'has no majority among the nodes that respond; set the clocks';
     if (agree(majorityMs, ownMs)) return undefined;
     const side = ownMs > majorityMs ? 'ahead of' : 'behind';
     return `is ${spanOf(Math.abs(ownMs - majorityMs))} ${side} the majority of the nodes; set it`;

@@ -120,7 +120,8 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   on<Name extends keyof LiveMapEvents>(name: Name, listener: (about: LiveMapEvents[Name]) => void): () => void {
     const listeners = this.#listeners[name];
-    if (!listeners) throw new OptionsError(name, `is no event; there are ${Object.keys(this.#listeners).join(', ')}`);
+    if (!listeners)
+      throw new OptionsError(name, `is not an event; the events are ${Object.keys(this.#listeners).join(', ')}`);
     listeners.add(listener);
     return () => void listeners.delete(listener);
   }
@@ -149,7 +150,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   #checkWritable(key: string): void {
     if (typeof key !== 'string') throw new OptionsError('key', `must be a text, not ${describeValue(key)}`);
     if (this.#closed || this.#driver.stopped)
-      throw new EngramError('shutting_down', 'The map is closed, so nobody would get the change.');
+      throw new EngramError('shutting_down', 'The map is closed, so no peer would receive the change.');
   }
 
   #written(tree: MapTree, key: string): void {

@@ -119,7 +119,7 @@ export class HttpLink implements Link {
     const claimed = incoming.headers[fromHeader];
     const name = incoming.headers[nameHeader];
     if (incoming.method !== 'POST' || incoming.url !== path || typeof claimed !== 'string')
-      return refuse(404, 'This port keeps a map equal with other processes; only they call it.');
+      return refuse(404, 'This port synchronizes a map with other processes; only they call it.');
     if (name !== this.#name) return refuse(409, `This is the map ${this.#name}, not ${String(name)}.`);
     try {
       const from = this.#senderOf(claimed, incoming.socket.remoteAddress ?? '');

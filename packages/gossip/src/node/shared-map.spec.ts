@@ -83,7 +83,7 @@ describe('only the right processes are heard', () => {
   test('and others get an answer that says what this port is', async () => {
     const a = await start();
     const answer = await fetch(`http://${a.address}/`);
-    expect([answer.status, await answer.text()]).toEqual([404, expect.stringContaining('keeps a map equal')]);
+    expect([answer.status, await answer.text()]).toEqual([404, expect.stringContaining('synchronizes a map')]);
   });
 });
 

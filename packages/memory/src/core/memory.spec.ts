@@ -49,7 +49,7 @@ describe('a memory is refused with the name of the field', () => {
     ['an empty tag', { tags: ['ok', ''] }, /^tags\[1\] /],
     ['a tag that is too long', { tags: ['é'.repeat(129)] }, /^tags\[0\] /],
     ['a confidence above one', { confidence: 1.01 }, /^confidence /],
-    ['a confidence that is no number', { confidence: Number.NaN }, /^confidence /],
+    ['a confidence that is not a number', { confidence: Number.NaN }, /^confidence /],
     ['an endless confidence', { confidence: Number.POSITIVE_INFINITY }, /^confidence /],
     ['a fraction of a millisecond', { whenMs: 0.5 }, /^whenMs /],
     ['a time no date can hold', { storedAtMs: memoryLimits.timeMsMax + 1 }, /^storedAtMs /],

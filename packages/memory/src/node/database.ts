@@ -435,7 +435,7 @@ export class Database {
       });
     }
     return new EngramError('internal', `the store in ${this.directory} cannot be written: ${messageOf(cause)}`, {
-      hint: 'Look at the disk and the system log. Nothing is lost while the log is kept: a restart replays it.',
+      hint: 'Check the disk and the system log. Nothing is lost while the log is kept: a restart replays it.',
       cause,
       details,
     });

@@ -207,13 +207,13 @@ function oneOf<const T extends string>(allowed: readonly T[], value: unknown, wh
 
 function spaceId(value: unknown): SpaceId {
   if (typeof value !== 'string' || !isSpaceId(value))
-    throw damaged(what, `names the space ${describeValue(value)}, which is no space id`);
+    throw damaged(what, `names the space ${describeValue(value)}, which is not a space id`);
   return value;
 }
 
 function memoryId(value: unknown): MemoryId {
   if (typeof value !== 'string' || !isMemoryId(value))
-    throw damaged(what, `names the memory ${describeValue(value)}, which is no memory id`);
+    throw damaged(what, `names the memory ${describeValue(value)}, which is not a memory id`);
   return value;
 }
 

@@ -83,7 +83,7 @@ export class PooledRecalls {
   /** Recalls that have not been answered fail with `shutting_down`. */
   async close(): Promise<void> {
     this.#stopTicks?.();
-    this.#pool.close(new EngramError('shutting_down', 'the store was closed before the recall was answered'));
+    this.#pool.close(new EngramError('shutting_down', 'the store was closed before the recall completed'));
     await Promise.all(this.#ending);
   }
 

@@ -14,7 +14,7 @@ export function idConflict(space: SpaceId, id: MemoryId): EngramError {
 /** The error for a memory that is damaged on the disk of a replica. */
 export function memoryDamaged(space: SpaceId, id: MemoryId): EngramError {
   return new EngramError('unavailable', `The memory ${id} in space ${space} is damaged on the disk of this node.`, {
-    hint: 'In a cluster, it is repaired as soon as a replica that has it answers. If none has, forget the id. A node that runs alone also takes it again under the same id, such as from an export.',
+    hint: 'In a cluster, it is repaired as soon as a replica that has it responds. If none has, forget the id. A node that runs alone also takes it again under the same id, such as from an export.',
     details: { space, id, damaged: true },
   });
 }

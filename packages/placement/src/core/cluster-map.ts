@@ -249,7 +249,7 @@ export function mapProblem({ policies, roster, removed = [], values = {}, table 
       (text) => text.length > labelLengthMax,
     );
     if (label !== undefined)
-      return `node ${describeValue(node.id)} has a label of ${label.length} characters; ${labelLengthMax} are the most`;
+      return `node ${describeValue(node.id)} has a label of ${label.length} characters; the limit is ${labelLengthMax}`;
     if (Object.values(node.addresses).some((address) => address.length > addressLengthMax))
       return `node ${describeValue(node.id)} has an address of more than ${addressLengthMax} characters`;
     if (Object.keys(node.addresses).length > addressesMax)
@@ -274,7 +274,7 @@ function placementProblem(placement: PartitionPlacement, ids: ReadonlySet<NodeId
   const copies = replicasOf(placement);
   const { moving, epoch, previousPrimaries: previousPrimaries } = placement;
   if (!Number.isInteger(epoch) || epoch < 1 || epoch > growingMax)
-    return `has the epoch ${epoch}, which is no whole number from 1 to ${growingMax}`;
+    return `has the epoch ${epoch}, which is not a whole number from 1 to ${growingMax}`;
   if (
     previousPrimaries !== undefined &&
     !(
@@ -283,8 +283,8 @@ function placementProblem(placement: PartitionPlacement, ids: ReadonlySet<NodeId
       previousPrimaries.since <= growingMax
     )
   )
-    return `has previous primaries since map version ${previousPrimaries.since}, which is no whole number from 1 to ${growingMax}`;
-  if (copies.length > replicasMax) return `has ${copies.length} copies; ${replicasMax} are the most`;
+    return `has previous primaries since map version ${previousPrimaries.since}, which is not a whole number from 1 to ${growingMax}`;
+  if (copies.length > replicasMax) return `has ${copies.length} copies; the limit is ${replicasMax}`;
   if (new Set(copies).size !== copies.length) return `has two copies on one node, among ${copies.join(', ')}`;
   // Previous primaries are not checked: they may have been removed from the roster, and only their leases matter.
   const unknown = [...copies, ...(moving === undefined ? [] : [moving.to])].find((id) => !ids.has(id));

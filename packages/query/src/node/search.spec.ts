@@ -82,7 +82,7 @@ test('an answer comes by the deadline and says what is missing, with the weights
   });
   await expect(search('tea', { limit: 10, deadlineMs: 60, partial: 'refuse' })).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'These shards did not answer: late (late), broken (failed).',
+    message: 'These shards did not respond: late (late), broken (failed).',
   });
 });
 

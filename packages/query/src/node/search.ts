@@ -224,7 +224,7 @@ class Running<Query, Hit> {
     if (!isRefused) return this.#settle.resolve(answer);
     const names = answer.missing.map(({ shard, reason }) => `${shard} (${reason})`).join(', ');
     this.#settle.reject(
-      new EngramError('unavailable', `These shards did not answer: ${names}.`, {
+      new EngramError('unavailable', `These shards did not respond: ${names}.`, {
         hint:
           answer.shards.length === 0 ? 'Look at the causes in `details.missing`.' : "Allow it with partial: 'allow'.",
         details: { missing: answer.missing, coverage: answer.coverage },

@@ -55,7 +55,7 @@ export class AppendQueue {
     if (this.#bytes + inFlightBytes + bytes > queueBytesMax) {
       return refusal(
         'overloaded',
-        `${this.#bytes + inFlightBytes} bytes wait for the disk; with ${bytes} more the queue would pass its bound of ${queueBytesMax}`,
+        `${this.#bytes + inFlightBytes} bytes wait for the disk; with ${bytes} more the queue would exceed its limit of ${queueBytesMax}`,
       );
     }
     this.#calls.push({ id: call.id, entries: call.entries, bytes });

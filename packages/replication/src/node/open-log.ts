@@ -41,7 +41,7 @@ export async function prepareDirectory(
   const listed = await listLogDirectory(fileSystem, directory);
   if (listed.salvageUnfinished) {
     throw new EngramError('log_damaged', `a salvage of ${directory} began and did not finish`, {
-      hint: 'Run `engram wal-salvage --data-dir <dir>` again: it goes on where it stopped.',
+      hint: 'Run `engram wal-salvage --data-dir <dir>` again: it resumes where it stopped.',
       details: { directory },
     });
   }

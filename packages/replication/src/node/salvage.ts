@@ -77,7 +77,7 @@ export async function salvageLog(directory: string, options: SalvageOptions = {}
       throw new EngramError(
         'log_damaged',
         `a salvage of ${directory} began and did not finish; a dry run cannot tell what it will leave`,
-        { hint: 'Run the salvage without dry run: it goes on where it stopped.' },
+        { hint: 'Run the salvage without dry run: it resumes where it stopped.' },
       );
     await carryOut(fileSystem, directory, await readPlan(fileSystem, directory));
     listed = await listLogDirectory(fileSystem, directory);

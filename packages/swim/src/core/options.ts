@@ -234,7 +234,7 @@ function checkRelations(o: ResolvedSwimOptions): void {
   if (o.timeoutMs >= o.periodMs)
     throw new OptionsError(
       'timeoutMs',
-      `must be shorter than periodMs (${o.periodMs}), so that relays have time to answer`,
+      `must be shorter than periodMs (${o.periodMs}), so that relays have time to respond`,
     );
   if (o.healthScoreMax > 64) throw new OptionsError('healthScoreMax', 'must be at most 64; 8 suits every cluster');
   if (o.datagramBytesMax > 8_192)

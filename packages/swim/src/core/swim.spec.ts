@@ -94,7 +94,7 @@ describe('joining', () => {
         kind: 'join-finished',
         request: 5,
         contacted: [],
-        failed: [{ address: addressOf('b'), reason: 'no answer within 700 ms' }],
+        failed: [{ address: addressOf('b'), reason: 'no response within 700 ms' }],
       },
     ]);
   });

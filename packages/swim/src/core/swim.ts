@@ -674,7 +674,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         this.#streams.end(stream);
         return message?.kind === 'received'
           ? this.#context.complete(conversation.request)
-          : this.#context.refuse(conversation.request, 'unavailable', 'the peer sent an unexpected answer');
+          : this.#context.refuse(conversation.request, 'unavailable', 'the peer sent an unexpected response');
       default:
         return unreachable(conversation);
     }
@@ -691,7 +691,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
 
   #streamLate(stream: StreamId, now: Instant): void {
     this.#closeStream(stream);
-    this.#streamOver(stream, `no answer within ${this.#context.options.streamTimeoutMs} ms`, now);
+    this.#streamOver(stream, `no response within ${this.#context.options.streamTimeoutMs} ms`, now);
   }
 
   /** Handles a stream of this node that ended before it served its purpose. */

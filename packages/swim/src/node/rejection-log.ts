@@ -31,7 +31,7 @@ const meanings: Partial<Record<RejectionReason, string>> = {
   misdirected: 'The packet was meant for another member that used this address before.',
   'not-joined': 'Received before joining or after leaving.',
   'members-full': 'The sender is a new member, and membersMax is reached.',
-  unproven: 'The answer would have been larger than the request, and the sender has not proved its address.',
+  unproven: 'The response would have been larger than the request, and the sender has not proved its address.',
   'streams-full': 'Too many connections at one time.',
   'stream-idle': 'A connection was opened and nothing was sent.',
   'stream-late': 'A connection was kept open for too long.',

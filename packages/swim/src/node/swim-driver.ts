@@ -99,7 +99,7 @@ interface Request {
 const openingMax = 64;
 /** Errors of a seed that is not running yet. Any other error comes from a running process that refuses this node. */
 const notThere =
-  /^(ECONNREFUSED|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT)$|^no answer within|cannot be resolved|was not resolved within/;
+  /^(ECONNREFUSED|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT)$|^no response within|cannot be resolved|was not resolved within/;
 
 /**
  * Runs a core on real sockets. In addition to `SwimNode`, it has the methods that the transports and the seeds call.
@@ -237,7 +237,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     if (isSeed && failed.every(({ reason }) => notThere.test(reason))) return { contacted, failed };
     throw new EngramError(
       'unavailable',
-      `${this.name} joined ${this.cluster} alone, because no seed answered: ${failed.map(({ seed, reason }) => `${seed} (${reason})`).join(', ')}`,
+      `${this.name} joined ${this.cluster} alone, because no seed responded: ${failed.map(({ seed, reason }) => `${seed} (${reason})`).join(', ')}`,
       {
         hint: 'The node keeps trying. Check the seeds, and that their nodes have the same cluster name and keys. A node that may be the first of its cluster must be in its own list of seeds.',
         details: { failed },

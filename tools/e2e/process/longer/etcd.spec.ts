@@ -218,17 +218,17 @@ describe.skipIf(etcdMissing !== undefined)(
       await etcd.kill(0, 1);
       const lostAt = performance.now();
       const node = await primary();
-      const problem = /etcd does not answer/;
+      const problem = /etcd does not respond/;
       await expect
         .poll(() => cluster.get<{ reasons: string[] }>(node, '/readyz'), { timeout: limitMs })
         .toMatchObject({ ready: false, reasons: [expect.stringMatching(problem)] });
       expect(engram('cluster', 'health', '--url', node.process.url)).toMatchObject({
         code: 4,
-        out: expect.stringMatching(/coordinator: etcd does not answer/),
+        out: expect.stringMatching(/coordinator: etcd does not respond/),
       });
       expect(engram('cluster', 'partition', '--url', node.process.url)).toMatchObject({
         code: 4,
-        out: expect.stringMatching(/coordinator: etcd does not answer/),
+        out: expect.stringMatching(/coordinator: etcd does not respond/),
       });
       // The last lease was granted before the majority was gone, and lasts for two seconds.
       const late = load.acknowledged.filter(({ beganAt }) => beganAt > lostAt + 2_000);

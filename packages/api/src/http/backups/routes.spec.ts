@@ -233,7 +233,7 @@ describe('refused, and nothing is changed:', () => {
     writeFileSync(join(root, 'file'), '');
     const cases = [
       [await httpNode({}, {}, backupServices({})), 'no place for backups'],
-      [await start('inside'), 'lies in the data directory'],
+      [await start('inside'), 'is inside the data directory'],
       [await start(join(root, 'file')), 'a file has that name'],
       [await start(join(root, 'file', 'below')), 'a part of the path is a file'],
     ] as const;

@@ -147,7 +147,7 @@ function noArray(beginning: Buffer): EngramError {
 function tooMany(itemsMax: number): EngramError {
   return new EngramError(
     'payload_too_large',
-    `the batch has more than ${itemsMax} items, which is as many as a JSON array may have`,
+    `the batch has more than ${itemsMax} items, which is the limit for a JSON array`,
     {
       hint: 'Split the batch, or stream it as application/x-ndjson, which may be of any length.',
     },

@@ -167,7 +167,7 @@ describe('a node of a cluster', () => {
   test('that belongs to a cluster reports no majority before it has received the cluster map from one', async () => {
     const known = placement.known;
     placement.known = undefined;
-    const reasons = [expect.stringContaining('does not know yet who holds what')];
+    const reasons = [expect.stringContaining('does not know the placement yet')];
     expect(await get(node, '/readyz')).toEqual({ status: 503, body: { ready: false, reasons } });
     for (const url of ['/health', '/api/v1/system/health'])
       expect(await get(node, url)).toMatchObject({
@@ -250,9 +250,9 @@ describe('a node of a cluster', () => {
   });
 
   test('whose replication has stopped is not ready, with the reason', async () => {
-    placement.failure = 'replication stopped because of a defect';
+    placement.failure = 'replication stopped because of a bug';
     try {
-      const told = { reasons: ['replication stopped because of a defect'] };
+      const told = { reasons: ['replication stopped because of a bug'] };
       expect(await get(node, '/readyz')).toMatchObject({ status: 503, body: told });
       expect(await get(node, '/health')).toMatchObject({ status: 200, body: { ...told, status: 'degraded' } });
     } finally {

@@ -98,7 +98,7 @@ export function routes(
       const { id } = request.params;
       const node = membership.node(parseNodeId(id));
       if (node === undefined)
-        throw new EngramError('node_not_found', `this node knows of no node ${id}`, { details: { node: id } });
+        throw new EngramError('node_not_found', `this node does not know the node ${id}`, { details: { node: id } });
       // Before a node has the cluster map, it cannot ask other nodes. It then answers with its local spaces.
       const { client } = request;
       const maySee = client?.may('describe') ?? true;
@@ -132,7 +132,7 @@ export function routes(
         refuseBody(
           request.body,
           'forming a cluster',
-          'Send none. The cluster is called what `cluster.name` says on its nodes, and its id is made up.',
+          'Send none. The cluster is called what `cluster.name` says on its nodes, and its id is generated.',
         );
         const { clusterId, created } = await membership.initialize();
         return { cluster: membership.cluster ?? '', cluster_id: clusterId, created };
@@ -219,7 +219,7 @@ function eventRoute(
     (request, reply) => {
       const { events } = membership;
       if (events === undefined) {
-        throw new EngramError('runs_alone', 'this node runs alone, so nothing happens to its cluster', {
+        throw new EngramError('runs_alone', 'this node runs alone, so it has no cluster events', {
           hint: 'Ask a node of a cluster, or start this one with --seed or cluster.enabled = true.',
         });
       }

@@ -27,7 +27,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
   const { wallClockMs } = context;
   const admin = (): KeyAdmin => context.keys ?? withoutKeys();
   const withoutKeys = (): never => {
-    throw new EngramError('precondition_failed', 'This node answers everybody, so it has no keys.', {
+    throw new EngramError('precondition_failed', 'Authentication is off on this node, so it has no keys.', {
       hint: 'Set server.auth_mode to "optional" or "keys", and restart the node.',
     });
   };

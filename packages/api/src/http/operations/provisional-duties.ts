@@ -25,7 +25,7 @@ export async function withProvisionalWrites(
   if (waiting === undefined) {
     const isPossible = placement.map()?.table.some((_, partition) => cluster.hasAvailableSpaces(partition)) === true;
     return isPossible
-      ? blocked(`${node} does not answer, and may have provisional writes that no other node has`)
+      ? blocked(`${node} does not respond, and may have provisional writes that no other node has`)
       : duties;
   }
   if (waiting === 0) return { ...duties, provisional_writes: 0 };

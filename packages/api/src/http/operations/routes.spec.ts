@@ -158,9 +158,9 @@ describe('a node is', () => {
   });
 
   test.each([
-    ['draining', false, 'etcd does not answer'],
-    ['decommissioning', false, 'etcd does not answer'],
-    ['draining', true, 'etcd answers, but makes no changes'],
+    ['draining', false, 'etcd does not respond'],
+    ['decommissioning', false, 'etcd does not respond'],
+    ['draining', true, 'etcd responds, but accepts no changes'],
   ] as const)('blocked in %s by an etcd that fails, which is named (quorum: %s)', async (state, quorum, problem) => {
     const coordinator = { name: 'etcd', problem };
     const roster = grown().roster.map((each) => (each.id === one ? { ...each, state } : each));
@@ -282,7 +282,7 @@ describe('rebalancing', () => {
     onTestFinished(() => void Object.assign(placement, { stalledTargets: undefined }));
     expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({
       state: 'stuck',
-      blocked_by: [expect.stringMatching(/^moves to node node-4 made no progress.*next try is in 12 s$/)],
+      blocked_by: [expect.stringMatching(/^moves to node node-4 made no progress.*next attempt is in 12 s$/)],
     });
   });
 

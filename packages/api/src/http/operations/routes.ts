@@ -60,7 +60,7 @@ function mapOf({ placement, membership }: RouteContext): ClusterMap {
   const map = placement.map();
   if (map) return map;
   if (membership.mode === 'single')
-    throw new EngramError('runs_alone', 'this node runs alone, so there is no cluster to look at or change', {
+    throw new EngramError('runs_alone', 'this node runs alone, so there is no cluster to inspect or change', {
       hint: 'Ask a node of a cluster.',
     });
   throw new EngramError('not_ready', 'this node does not know the map of the cluster yet', {
@@ -188,7 +188,7 @@ function nodeOperations(server: HttpServer, context: RouteContext): void {
 function notHere({ membership, engine }: RouteContext, node: NodeId, scheme: string): EngramError {
   const known = membership.node(node);
   if (known === undefined)
-    return new EngramError('node_not_found', `this node knows of no node ${node}`, { details: { node } });
+    return new EngramError('node_not_found', `this node does not know the node ${node}`, { details: { node } });
   const { http } = known.services ?? {};
   return new EngramError(
     'invalid_argument',

@@ -157,7 +157,7 @@ export const RecallAnswer = Type.Object(
               'When it was asked, since the beginning. A later one is asked because another node is slow or has failed.',
           }),
           took_ms: Type.Optional(
-            Type.Number({ description: 'Absent if it did not answer in time, or was not needed any more.' }),
+            Type.Number({ description: 'Absent if it did not respond in time, or was not needed any more.' }),
           ),
         }),
         { description: 'With `explain`: the requests to the nodes.' },

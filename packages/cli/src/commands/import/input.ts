@@ -34,7 +34,7 @@ export async function openInput(
   let bytesRead = 0;
   if (path !== undefined && found?.isDirectory()) {
     if (named !== undefined && named !== 'markdown')
-      throw new UsageError(`${path} is a directory, not a file`, 'Only Markdown notes are read from a folder.');
+      throw new UsageError(`${path} is a directory, not a file`, 'Only Markdown notes are read from a directory.');
     const { openFolder } = await import('./read-folder.js');
     const entries = await openFolder(path, { home, encoding, onRead: (bytes) => (bytesRead += bytes) });
     return { form: 'markdown', entries, bytesTotal: undefined, bytesRead: () => bytesRead };

@@ -94,7 +94,7 @@ function* readRow(place: string, cells: readonly string[], table: Table): Genera
     when: times.when,
   };
   if (optional.confidence === undefined && cells[columns.confidence ?? -1])
-    yield remark('a confidence that is no number from 0 to 1 is only kept in the metadata', place);
+    yield remark('a confidence that is not a number from 0 to 1 is only kept in the metadata', place);
   const given = take('metadata', (cell) => jsonIn(cell, isObject));
   const others = keys.map((key, index) => [key, used.has(index) ? '' : (cells[index] ?? '')] as const);
   const metadata = {

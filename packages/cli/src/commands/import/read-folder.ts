@@ -31,10 +31,10 @@ interface FolderOptions {
 export async function openFolder(name: string, options: FolderOptions): Promise<AsyncIterable<Entry>> {
   const root = await realpath(name);
   if (root === dirname(root) || root === homedir())
-    throw new UsageError(`${name} is the root or the home directory`, 'Name the folder that has the notes.');
+    throw new UsageError(`${name} is the root or the home directory`, 'Name the directory that has the notes.');
   const { files, entries } = await listNotes(name, root);
   if (files.length === 0)
-    throw new UsageError(`${name} is a directory without Markdown files`, 'Name a file, or a folder of notes.');
+    throw new UsageError(`${name} is a directory without Markdown files`, 'Name a file, or a directory of notes.');
   return (async function* () {
     yield* entries;
     for (const file of files) yield* readFile(file, relative(root, file), options);
@@ -58,17 +58,17 @@ async function listNotes(name: string, root: string): Promise<{ files: string[];
       const leaveOut = (what: string): unknown => entries.push(remark(`${what} was left out`, relative(root, path)));
       // macOS writes `._notes.md` beside a file on foreign disks.
       const isNotes = notesExtensions.includes(extname(path).toLowerCase()) && !child.name.startsWith('._');
-      if (skipped.has(child.name)) leaveOut('a folder of tools or packages');
+      if (skipped.has(child.name)) leaveOut('a directory of tools or packages');
       else if (child.isDirectory()) folders.push(path);
       else if (child.isFile() && isNotes) files.push(path);
       // A link in a repository may lead to any file of the user.
       else if (!child.isSymbolicLink()) leaveOut('a file that is not Markdown');
-      else if (!(await leadsInto(path, root))) leaveOut('a link that leads out of the folder');
+      else if (!(await leadsInto(path, root))) leaveOut('a link that leads out of the directory');
     }
     if (files.length > filesMax || names > namesMax)
       throw new UsageError(
         `${name} has more than ${files.length > filesMax ? `${filesMax} Markdown files` : `${namesMax} files`}`,
-        'Name the folder that has the notes.',
+        'Name the directory that has the notes.',
       );
   }
   return { files, entries };

@@ -80,7 +80,7 @@ export async function storeInput(
   } catch (error) {
     progress?.stop();
     if (report.lines > 0 && !dryRun)
-      print(cli.stderr, `stopped after ${report.counts()}; run the command again to go on`);
+      print(cli.stderr, `stopped after ${report.counts()}; run the command again to continue`);
     throw error;
   }
   progress?.stop();

@@ -49,11 +49,11 @@ test('failures are counted separately for each source, and for lookup, watch and
     { kind: 'registered', source: 'etcd' },
   ]);
   expect(lines.map((line) => line.split(' {', 1)[0])).toEqual([
-    'warn a source of discovery failed',
-    'warn a source of discovery failed',
-    'info the watch on a source of discovery ended',
-    'warn this node could not be registered with a source of discovery',
-    'info registered this node with a source of discovery',
+    'warn a discovery source failed',
+    'warn a discovery source failed',
+    'info the watch on a discovery source ended',
+    'warn this node could not be registered with a discovery source',
+    'info registered this node with a discovery source',
   ]);
 });
 

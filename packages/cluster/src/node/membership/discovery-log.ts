@@ -34,28 +34,28 @@ export class DiscoveryLog {
         if (this.#isWorthTelling(event))
           log.warn(
             { source: event.source, reason: event.reason, hint: event.hint, failures: event.consecutiveFailures },
-            'a source of discovery failed; what it said before still counts, and it is asked again',
+            'a discovery source failed; keeping its last result and retrying',
           );
         return;
       case 'source-recovered':
         this.#told.delete(`source-failed ${event.source}`);
         this.#told.delete(`watch-ended ${event.source}`);
-        return log.info({ source: event.source, failures: event.afterFailures }, 'a source of discovery answers again');
+        return log.info({ source: event.source, failures: event.afterFailures }, 'a discovery source has recovered');
       case 'watch-ended':
         if (this.#isWorthTelling(event))
           log.info(
             { source: event.source, reason: event.reason },
-            'the watch on a source of discovery ended; the source is polled until it can be watched again',
+            'the watch on a discovery source ended; the source is polled until it can be watched again',
           );
         return;
       case 'registered':
         this.#told.delete(`registration-failed ${event.source}`);
-        return log.info({ source: event.source }, 'registered this node with a source of discovery');
+        return log.info({ source: event.source }, 'registered this node with a discovery source');
       case 'registration-failed':
         if (this.#isWorthTelling(event))
           log.warn(
             { source: event.source, reason: event.reason, hint: event.hint },
-            'this node could not be registered with a source of discovery; it is tried again',
+            'this node could not be registered with a discovery source; retrying',
           );
         return;
     }

@@ -57,7 +57,7 @@ export class EventLog<E> {
    */
   read(lastId: string | undefined, onEvent: (event: LoggedEvent<E>) => void): Reading<E> {
     if (this.#readers.size >= this.#readersMax) {
-      throw new EngramError('overloaded', `${this.#readersMax} clients follow the events already`, {
+      throw new EngramError('overloaded', `${this.#readersMax} clients are already following the events`, {
         hint: 'Close a stream that is no longer needed, or follow the events of another node.',
         details: { retryAfterMs: 5_000 },
       });

@@ -182,9 +182,9 @@ export class NodeMembership {
     throw reword(
       new EngramError(
         'id_conflict',
-        `Another process runs as ${node}, and answers at ${address}; it was started ${startedAt(generation)}.`,
+        `Another process runs as ${node}, at ${address}; it was started ${startedAt(generation)}.`,
         {
-          hint: 'Give each node an id and a data directory of its own. A node that moves is stopped before it is started elsewhere.',
+          hint: 'Give each node an id and a data directory of its own. To move a node, stop it before you start it elsewhere.',
           details: { node, address, epoch: generation },
         },
       ),
@@ -248,7 +248,7 @@ export class NodeMembership {
     if (failures === undefined || failures.length > 0)
       this.#log.warn(
         { failures },
-        'could not deregister this node from every source of discovery; its registration expires there',
+        'could not deregister this node from every discovery source; its registration expires there',
       );
   }
 

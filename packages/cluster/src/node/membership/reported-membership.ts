@@ -25,7 +25,7 @@ export interface ReportOptions {
  * Logged when there are seeds and none answered. This node is then the first of its cluster, or cannot reach the
  * others.
  */
-const aloneMessage = 'no seed answered; going on alone and trying again for ever';
+const aloneMessage = 'no seed responded; continuing alone and retrying indefinitely';
 
 /**
  * Minimum time between two reports of a foreign cluster. Nodes of two clusters that have each other as seeds retry
@@ -114,7 +114,7 @@ export class ReportedMembership implements MembershipLifecycle {
       return status;
     return {
       ...status,
-      reason: `${status.reason}. Discovery names ${named} ${named === 1 ? 'address' : 'addresses'}, and none answers as a node of cluster ${this.cluster}: before you form one, see that they are SWIM addresses (port ${defaultSwimPort} by default) and that their nodes run`,
+      reason: `${status.reason}. Discovery names ${named} ${named === 1 ? 'address' : 'addresses'}, and none responds as a node of cluster ${this.cluster}: before you form one, check that they are SWIM addresses (port ${defaultSwimPort} by default) and that their nodes run`,
     };
   }
 
@@ -141,7 +141,7 @@ export class ReportedMembership implements MembershipLifecycle {
     return this.#membership.checkIdIsUnique((error) =>
       this.#log.warn(
         { cluster: this.cluster, err: error },
-        `the check whether another process runs as ${this.#swim.name} got no answer in time; starting anyway`,
+        `the check whether another process runs as ${this.#swim.name} timed out; starting anyway`,
       ),
     );
   }
@@ -162,7 +162,7 @@ export class ReportedMembership implements MembershipLifecycle {
           { cluster, swim },
           this.#membership.discovery
             ? 'discovery named no other node yet; retrying'
-            : 'waiting for other nodes: no source of discovery is configured',
+            : 'waiting for other nodes: no discovery source is configured',
         );
     } catch (error) {
       if (error instanceof EngramError && error.code === 'shutting_down') return;
@@ -215,7 +215,7 @@ export class ReportedMembership implements MembershipLifecycle {
       this.#log.warn({ reason, from, count }, `packets were dropped: ${meaning}`);
     });
     swim.on('seed-failed', ({ seed, reason }) =>
-      this.#log.warn({ seed, reason }, 'a seed cannot be resolved; it is tried again'),
+      this.#log.warn({ seed, reason }, 'a seed cannot be resolved; retrying'),
     );
     swim.on('generation-not-kept', ({ generation, error }) =>
       this.#log.error(
@@ -308,7 +308,7 @@ export class ReportedMembership implements MembershipLifecycle {
 const changeWords = {
   joined: 'a node joined',
   restarted: 'a node was restarted',
-  recovered: 'a suspect is alive after all',
+  recovered: 'a suspect node is alive again',
   left: 'a node left',
-  forgotten: 'a node that was gone for long is forgotten',
+  forgotten: 'removed a long-dead node from the member list',
 } as const;

@@ -78,7 +78,7 @@ function cannotLock(root: string, cause: NodeJS.ErrnoException): EngramError {
     {
       hint: isAboutAccess
         ? 'Choose another data directory, or give this user write permission.'
-        : 'The file system does not support locks, or its lock service does not answer. Choose a directory on a disk of this machine with --data-dir.',
+        : 'The file system does not support locks, or its lock service does not respond. Choose a directory on a disk of this machine with --data-dir.',
       cause,
     },
   );

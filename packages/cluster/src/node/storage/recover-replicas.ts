@@ -96,9 +96,7 @@ function adopted(partitions: ReturnType<StateStorage['positions']>, nextLsn: Lsn
 }
 
 function broken(complaint: string): EngramError {
-  return new EngramError(
-    'log_damaged',
-    `the log and the cluster state of this node do not fit together: ${complaint}`,
-    { hint: rebuildHint },
-  );
+  return new EngramError('log_damaged', `the log and the cluster state of this node are inconsistent: ${complaint}`, {
+    hint: rebuildHint,
+  });
 }

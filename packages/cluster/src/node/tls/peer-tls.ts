@@ -163,7 +163,7 @@ export class PeerTls {
       this.#refuse(socket, from, `the certificate of the caller ${reason}`);
     });
     server.on('tlsClientError', (error, socket) => {
-      this.#refusals.refused(socket.remoteAddress ?? '', `no TLS connection came about: ${error.message}`);
+      this.#refusals.refused(socket.remoteAddress ?? '', `the TLS handshake failed: ${error.message}`);
       socket.destroy();
     });
     return (connection, from) =>

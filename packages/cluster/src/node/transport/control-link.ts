@@ -208,7 +208,7 @@ export class ControlLink {
     log.warn(
       { peer, address: this.#address, reason, failures: this.#failures },
       refused
-        ? 'another node refuses this one, or a different node answers at its address'
+        ? 'another node refuses this one, or a different node responds at its address'
         : 'another node cannot be reached',
     );
   }

@@ -335,7 +335,7 @@ function chunkOf(entries: readonly BackedUpEntry[]): Uint8Array | undefined {
 
 function ended(backup: string): EngramError {
   return new EngramError('unavailable', `This node takes no part in backup ${backup} any more.`, {
-    hint: 'The node was restarted, its disk is full, or the backup took a long break.',
+    hint: 'The node was restarted, its disk is full, or the backup was idle for too long.',
     details: { backup },
   });
 }

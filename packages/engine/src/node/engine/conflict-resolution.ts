@@ -60,7 +60,7 @@ export function operationsOf(
       'precondition_failed',
       `The conflict of ${space}/${id} is resolved by ${decision.strategy}.`,
       {
-        hint: 'To decide anew, take that decision back first: `engram conflicts undo`.',
+        hint: 'To decide again, undo that decision first: `engram conflicts undo`.',
         details: { space, id, strategy: decision.strategy },
       },
     );

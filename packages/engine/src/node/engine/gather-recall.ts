@@ -165,7 +165,7 @@ export async function gatherRecall(
       ...tooLarge.map(({ space, id }) => ({
         space,
         partition: partitionOf(space),
-        reason: `the memory ${id} does not fit into this answer; get it by its id`,
+        reason: `the memory ${id} does not fit into this response; get it by its id`,
       })),
     ],
     penalty,

@@ -101,7 +101,7 @@ export class GuardedClock {
     const warning = this.warning();
     if (this.#isInDoubt === (warning !== undefined)) return;
     this.#isInDoubt = warning !== undefined;
-    if (warning === undefined) this.#parts.log?.info({}, 'the clock is believed again, and memories expire');
+    if (warning === undefined) this.#parts.log?.info({}, 'the clock is trusted again, and memories expire');
     else this.#parts.log?.warn({}, warning);
   }
 

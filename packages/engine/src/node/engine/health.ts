@@ -41,5 +41,5 @@ export function healthOf(
 }
 
 function restartAfter(message: string | undefined): string {
-  return `restart the node ${isOutOfMemory({ message }) ? 'with more RAM' : 'once the disk is sound'}`;
+  return `restart the node ${isOutOfMemory({ message }) ? 'with more RAM' : 'once the disk is healthy'}`;
 }

@@ -25,7 +25,7 @@ export class LocalCommitLog implements CommitLog {
   checkLevel(level: AckLevel): void {
     if (level === 'local') return;
     throw new EngramError('runs_alone', `ack=${level} needs replicas on other nodes, and this node runs alone.`, {
-      hint: 'Use ack=local, or omit it: the answer then names the level that was reached.',
+      hint: 'Use ack=local, or omit it: the response then names the level that was reached.',
       details: { field: 'ack' },
     });
   }

@@ -46,6 +46,6 @@ export function encodedOperationsOf(bytes: Uint8Array): Uint8Array[] {
 
 function refused(complaint: string): EngramError {
   return new EngramError('invalid_argument', `the chunk of a snapshot ${complaint}`, {
-    hint: 'It is requested again. If the error stays, run the same release on both nodes.',
+    hint: 'It is requested again. If the error persists, run the same release on both nodes.',
   });
 }

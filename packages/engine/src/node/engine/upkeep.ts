@@ -107,7 +107,7 @@ export class Upkeep {
     } catch (error) {
       // Another node may be the primary by now, which then does it.
       if (!(error instanceof EngramError) || !error.retryable)
-        this.#options.log?.warn({ err: error }, 'expired memories could not be forgotten; this is tried again');
+        this.#options.log?.warn({ err: error }, 'expired memories could not be forgotten; retrying');
     }
   }
 }

@@ -308,4 +308,4 @@ export class WithoutPrimary {
 
 /** After an error of the store, when the write is already in the file of those that wait for their primary. */
 const waitsAnyway =
-  'The write waits for its primary all the same. Make room on the disk of this node, and send it again with the same id to be sure.';
+  'The write still waits for its primary. Make room on the disk of this node, and send it again with the same id to be sure.';

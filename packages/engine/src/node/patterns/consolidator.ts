@@ -299,7 +299,7 @@ export class Consolidator {
       if (this.#isTicking) return;
       this.#isTicking = true;
       void this.#tick()
-        .catch((error: unknown) => this.#parts.log?.warn({ err: error }, 'the upkeep of patterns failed'))
+        .catch((error: unknown) => this.#parts.log?.warn({ err: error }, 'pattern maintenance failed'))
         .finally(() => (this.#isTicking = false));
     });
   }

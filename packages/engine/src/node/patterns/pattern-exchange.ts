@@ -106,7 +106,7 @@ export class PatternExchange implements ConsolidatorCluster {
     const { clock, log } = this.#parts;
     if (nowMs(clock) - this.#warnedAtMs < warnEveryMs) return;
     this.#warnedAtMs = nowMs(clock);
-    log.warn({ peer: effect.peer, reason: effect.reason.slice(0, 300) }, 'patterns of another node were not taken');
+    log.warn({ peer: effect.peer, reason: effect.reason.slice(0, 300) }, 'rejected the patterns of another node');
   }
 
   /** A message may be lost: the core repeats an exchange that gets no answer. */

@@ -108,7 +108,7 @@ export class RecordFiles {
       }
     } catch (error) {
       this.#outdated.add(name);
-      if (!this.#hasWarned) log?.warn({ err: error, file: path }, 'patterns cannot be cached; this is tried again');
+      if (!this.#hasWarned) log?.warn({ err: error, file: path }, 'patterns cannot be cached; retrying');
       this.#hasWarned = true;
     }
     // Also after a failure, because the old file may have forgotten words.

@@ -193,7 +193,7 @@ export class LocalPurge {
         logger?.info({ ms: Math.round(nowMs(clock) - beganMs) }, 'forgotten text is purged from this disk');
       } catch (error) {
         if (signal.aborted) break;
-        if (retryMs === retryFirstMs) logger?.warn({ err: error }, 'the purge is held up; it is tried again');
+        if (retryMs === retryFirstMs) logger?.warn({ err: error }, 'the purge is blocked; retrying');
         this.#hold((error as Error).message);
         await sleep(clock, retryMs, this.#pause.signal);
         retryMs = Math.min(2 * retryMs, retryLongestMs);

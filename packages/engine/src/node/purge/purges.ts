@@ -132,5 +132,5 @@ function readRequest(bytes: Uint8Array): StepRequest {
     Array.isArray(value) && value.length === 3 && value.every(Number.isSafeInteger);
   if (typeof purge === 'string' && purgeSteps.includes(step) && Array.isArray(positions) && positions.every(isPosition))
     return { purge, step, positions };
-  throw new EngramError('invalid_argument', 'This is no step of a purge.');
+  throw new EngramError('invalid_argument', 'This is not a purge step.');
 }

@@ -182,7 +182,7 @@ export class RamGuard implements RamKeeper {
       if (spaces > 0) this.#log?.info({ spaces, missing: indexes.missing }, 'rebuilt recall indexes');
     } catch (error) {
       this.#budget.dropped(0, nowMs(this.#clock));
-      this.#log?.warn({ err: error }, 'a recall index could not be rebuilt; this is tried again');
+      this.#log?.warn({ err: error }, 'a recall index could not be rebuilt; retrying');
     } finally {
       this.#isRebuilding = false;
     }

@@ -35,7 +35,7 @@ export function peerUnreachable(failed: FailedAttempt): EngramError {
   const { to, written, cause } = failed;
   return new EngramError(
     'unavailable',
-    `${to} ${written ? 'went away before it answered' : 'cannot be reached'}: ${textOf(cause)}.`,
+    `${to} ${written ? 'disconnected before it responded' : 'cannot be reached'}: ${textOf(cause)}.`,
     optionsOf(failed),
   );
 }
@@ -43,13 +43,13 @@ export function peerUnreachable(failed: FailedAttempt): EngramError {
 export function deadlineExceeded(failed: FailedAttempt, deadlineMs: number): EngramError {
   return new EngramError(
     'deadline_exceeded',
-    `${failed.to} did not answer within ${Math.max(1, Math.round(deadlineMs))} ms.`,
+    `${failed.to} did not respond within ${Math.max(1, Math.round(deadlineMs))} ms.`,
     optionsOf(failed),
   );
 }
 
 export function clientCancelled(failed: FailedAttempt): EngramError {
-  return new EngramError('unavailable', 'The client disconnected before the answer arrived.', optionsOf(failed));
+  return new EngramError('unavailable', 'The client disconnected before the response arrived.', optionsOf(failed));
 }
 
 /** Refusals that say what is stored under the id now. They hold for the first attempt as well. */

@@ -19,7 +19,7 @@ test('a forwarded request names the node that forwarded it', () => {
 test.each([
   ['another cluster', { 'x-engram-forwarded-by': 'n1', 'x-engram-cluster-id': 'green' }, /blue.*green/],
   ['no cluster', { 'x-engram-forwarded-by': 'n1' }, /blue.*undefined/],
-  ['an invalid node id', { 'x-engram-forwarded-by': 'a b', 'x-engram-cluster-id': 'blue' }, /no node id/],
+  ['an invalid node id', { 'x-engram-forwarded-by': 'a b', 'x-engram-cluster-id': 'blue' }, /not a node id/],
 ])('a request that was forwarded by %s is refused', (_name, headers, message) => {
   expect(() => readForwarded(reader(headers), blue)).toThrow(
     expect.objectContaining({ code: 'invalid_argument', message: expect.stringMatching(message) }),

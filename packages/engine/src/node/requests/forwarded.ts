@@ -34,7 +34,7 @@ export function readForwarded(
     );
   }
   if (!isNodeId(by))
-    throw new EngramError('invalid_argument', `${forwardedByHeader} is ${describeValue(by)}, which is no node id.`, {
+    throw new EngramError('invalid_argument', `${forwardedByHeader} is ${describeValue(by)}, which is not a node id.`, {
       hint: `Do not send ${forwardedByHeader}: only nodes set it.`,
     });
   return by;

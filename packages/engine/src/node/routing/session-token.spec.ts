@@ -89,7 +89,7 @@ test('a token that was read still takes further writes, and keeps the highest po
 
 test.each([
   ['an invalid token', 'nonsense', {}, 'invalid_argument', 'nonsense'],
-  ['an empty header', '', {}, 'invalid_argument', 'no session token'],
+  ['an empty header', '', {}, 'invalid_argument', 'not a session token'],
   [
     'a token of another cluster',
     tokenOf([at(1)], { cluster: sessionClusterOf(parseClusterId('green')) }),

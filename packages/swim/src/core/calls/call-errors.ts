@@ -24,7 +24,7 @@ export function takesNoRequests(to: NodeId): CallError {
 }
 
 export function tooLate(to: NodeId, timeoutMs: number): CallError {
-  return { code: 'deadline_exceeded', message: `${to} did not answer within ${timeoutMs} ms` };
+  return { code: 'deadline_exceeded', message: `${to} did not respond within ${timeoutMs} ms` };
 }
 
 /** The caller's error for a failure that a member reported. */
@@ -46,7 +46,7 @@ export function reported(
     case 'answer-too-large':
       return { code: 'payload_too_large', message: `${to} cannot answer: ${text}` };
     case 'answer-dropped':
-      return unavailable(`${to} dropped its answer, because too many others wait to be sent`);
+      return unavailable(`${to} dropped its response, because too many others wait to be sent`);
     case 'busy':
       return { code: 'overloaded', message: `${to} handles too many requests already` };
     case 'late':
