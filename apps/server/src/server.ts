@@ -176,7 +176,7 @@ function warningsOf({ config, warnings }: LoadedConfig): readonly string[] {
   return [
     ...warnings.filter(({ key }) => exposedKeys.has(key)).map(({ message }) => message),
     ...(config.server.auth_mode === 'optional'
-      ? ['clients are answered without a key too, because server.auth_mode is "optional"']
+      ? ['requests without a key are accepted too, because server.auth_mode is "optional"']
       : []),
   ];
 }

@@ -120,7 +120,7 @@ export class Access {
       throw this.#refused(
         { reason: 'missing' },
         authorization === undefined
-          ? 'This node answers only with a key, and the request has none.'
+          ? 'This node requires a key, and the request has none.'
           : 'The header Authorization is not of the form `Bearer engram_…`.',
         'Send a key as `Authorization: Bearer engram_…`. On the machine of a node, `engram` needs none with --data-dir, and `engram keys create` makes one for others.',
       );
@@ -128,7 +128,7 @@ export class Access {
     if (key === undefined)
       throw this.#refused(
         { reason: 'malformed' },
-        'The key of the request is not whole: it was cut short or mistyped.',
+        'The key of the request is malformed: it is truncated or mistyped.',
         'Copy the whole key. It begins with engram_ and has 65 characters.',
       );
     const known = this.#find(key.id);
@@ -193,7 +193,7 @@ export class Access {
     throw this.#refused(
       { reason: 'outdated', key: id },
       'This node has not reached a majority of its cluster for 10 minutes, so the key may have been revoked meanwhile.',
-      'Use a node that is ready. Keys with the role monitor or operator still see how this one is, and on its machine `engram` works with --data-dir.',
+      "Use a node that is ready. Keys with the role monitor or operator can still read this node's status, and on its machine `engram` works with --data-dir.",
       'unavailable',
     );
   }
@@ -244,7 +244,7 @@ export function forNodes(operationsFor: OperationsFor, access?: Access): Operati
     if (access === undefined || access.isOptional) return operations;
     throw new EngramError(
       'forbidden',
-      `The node ${caller.header(forwardedByHeader) ?? ''} answers clients without a key, and this one does not.`,
+      `The node ${caller.header(forwardedByHeader) ?? ''} accepts requests without a key, and this node does not.`,
       { hint: 'Set server.auth_mode to the same value on all nodes.' },
     );
   };

@@ -164,7 +164,7 @@ test.each<[what: string, body: string | Buffer, code: string, message: string]>(
     'a time that is none',
     '{"content":"x","when":"2025-02-30T00:00:00Z"}',
     'invalid_argument',
-    'when must be a time as RFC 3339 writes it; got "2025-02-30T00:00:00Z"',
+    'when must be an RFC 3339 timestamp; got "2025-02-30T00:00:00Z"',
   ],
   [
     'a space id with ..',

@@ -51,7 +51,7 @@ export class KnownHosts {
     if (host !== undefined && host === this.#usual && raw.url?.startsWith('/') === true) return undefined;
     if (host === undefined && raw.httpVersionMinor !== 0) {
       return new EngramError('invalid_argument', 'the request has no Host header', {
-        hint: 'Send one, as HTTP/1.1 asks for.',
+        hint: 'Send one, as HTTP/1.1 requires.',
       });
     }
     // The request line may contain a whole URL, whose host then takes precedence over the header (RFC 9112, section

@@ -37,7 +37,7 @@ test.each([
   '２０２５-11-01T00:00:00Z',
   '1762000000',
 ])('%j is not a time', (text) => {
-  expect(() => parseTimestamp('after', text)).toThrow(/^after must be a time as RFC 3339 writes it; got /);
+  expect(() => parseTimestamp('after', text)).toThrow(/^after must be an RFC 3339 timestamp; got /);
 });
 
 test('a formatted time parses back to the same millisecond', () => {

@@ -43,12 +43,8 @@ export function formatTimestamp(ms: number): string {
 }
 
 function refused(field: string, text: string): EngramError {
-  return new EngramError(
-    'invalid_argument',
-    `${field} must be a time as RFC 3339 writes it; got ${describeValue(text)}`,
-    {
-      hint: 'Write it like 2025-11-01T09:30:00Z or 2025-11-01T10:30:00.250+01:00.',
-      details: { field },
-    },
-  );
+  return new EngramError('invalid_argument', `${field} must be an RFC 3339 timestamp; got ${describeValue(text)}`, {
+    hint: 'Write it like 2025-11-01T09:30:00Z or 2025-11-01T10:30:00.250+01:00.',
+    details: { field },
+  });
 }

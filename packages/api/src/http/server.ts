@@ -336,8 +336,8 @@ function requestIds(): () => string {
 }
 
 function unforeseen(cause: unknown): EngramError {
-  return new EngramError('internal', 'The server failed while it worked on this request.', {
-    hint: 'The request id leads to the cause in the log of the server.',
+  return new EngramError('internal', 'The server failed while processing this request.', {
+    hint: 'Search the server log for the request id.',
     cause,
   });
 }

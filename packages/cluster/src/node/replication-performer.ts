@@ -359,7 +359,7 @@ export class ReplicationPerformer {
     this.#stopped = true;
     const failure = new EngramError('log_failed', `this node takes no more writes: ${error.message}`, {
       cause: error,
-      hint: 'Look at the disk and the log of this node, then restart it.',
+      hint: 'Check the disk and the log of this node, then restart it.',
     });
     this.requests.close(failure);
     this.#options.onFailed?.(failure);

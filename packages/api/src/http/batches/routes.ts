@@ -299,6 +299,6 @@ function refusal(error: unknown): EngramError {
 function refuseKey(key: string | undefined): void {
   if (key === undefined) return;
   throw new EngramError('invalid_argument', 'an NDJSON stream cannot have an Idempotency-Key', {
-    hint: 'Give every line an id: storing the same id with the same content again is answered as already stored.',
+    hint: 'Give every line an id: storing the same id with the same content again is reported as already stored.',
   });
 }

@@ -148,7 +148,7 @@ test.each([
   [
     'a time that is none',
     { cue: { text: 'x', after: 'yesterday' } },
-    'after must be a time as RFC 3339 writes it; got "yesterday"',
+    'after must be an RFC 3339 timestamp; got "yesterday"',
   ],
 ])('a recall with %s is refused', async (_what, payload, message) => {
   const { status, body } = await recall(payload);

@@ -71,7 +71,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     const gone = new AbortController();
     reply.raw.once('close', () =>
       gone.abort(
-        new EngramError('deadline_exceeded', 'The client closed the connection before the answer was complete.'),
+        new EngramError('deadline_exceeded', 'The client closed the connection before the response was complete.'),
       ),
     );
     const events = recallEvents(

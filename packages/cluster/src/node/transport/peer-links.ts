@@ -419,7 +419,7 @@ export class PeerLinks {
       }
       case 'forwarding': {
         if (this.#forwarded === undefined)
-          throw new EngramError('unavailable', 'This node does not answer requests of other nodes yet.');
+          throw new EngramError('unavailable', 'This node does not serve requests from other nodes yet.');
         const { wallClockMs } = this.#options;
         return serveForwardedCalls(frames, {
           ...this.#forwarded,
@@ -434,8 +434,8 @@ export class PeerLinks {
   #accept(channel: FrameChannel, peer: NodeId, frames: FrameStream, listenerOf: () => FrameListener): FrameListener {
     if (this.#closed) throw new EngramError('shutting_down', 'The node is stopping.');
     if (this.#options.isExpected?.(peer) === false) {
-      throw new EngramError('unavailable', `${peer} is no node of this cluster, and none that membership knows of.`, {
-        hint: 'A node that joins is known a moment later. Check that nobody else uses the address of a node.',
+      throw new EngramError('unavailable', `${peer} is not a node of this cluster, and is unknown to membership.`, {
+        hint: 'A node that joins is known a moment later. Check that no other process uses the address of a node.',
       });
     }
     const ofPeer = this.#accepted[channel].get(peer) ?? new Set();
@@ -482,7 +482,7 @@ export class PeerLinks {
     this.#refusals.set(peer, times);
     if (!Number.isInteger(Math.log2(times))) return;
     const level = times < warnAfterFailures ? 'info' : 'warn';
-    this.#options.log[level]({ peer, reason, times }, 'no stream of replication could be opened');
+    this.#options.log[level]({ peer, reason, times }, 'could not open a replication stream');
   }
 
   #listener(
@@ -507,7 +507,7 @@ export class PeerLinks {
         this.#opening.delete(frames());
         if (end.by === 'failure') {
           if (stream === undefined) this.#notOpened(peer, end.reason);
-          else log.warn({ peer, stream, reason: end.reason }, 'a stream of replication was lost');
+          else log.warn({ peer, stream, reason: end.reason }, 'lost a replication stream');
         }
         if (end.by === 'failure' && stream !== undefined) onStreamLost?.(peer);
         if (stream !== undefined) {

@@ -54,7 +54,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
         });
       options.log?.error(
         { err: error, place },
-        'the store of this node is damaged, so the node starts with an empty disk and gets its data from the others; look at the disk, and keep the old data until the node is complete',
+        'the store of this node is damaged, so the node starts with an empty disk and gets its data from the others; check the disk, and keep the old data until the node is complete',
       );
       return open();
     });

@@ -96,7 +96,7 @@ export class Repairs {
     );
     if (intact.length === 0) return 0;
     store.merge(intact);
-    log?.warn({ memories: intact.length }, 'damaged memories were repaired from another replica; look at the disk');
+    log?.warn({ memories: intact.length }, 'damaged memories were repaired from another replica; check the disk');
     return intact.length;
   }
 

@@ -47,7 +47,7 @@ export class Scrub {
         until = this.#integrity?.verify(until);
       } while (until !== undefined);
     } catch (error) {
-      this.#log?.error({ err: error }, 'the store cannot be read to its end; look at the disk');
+      this.#log?.error({ err: error }, 'the store cannot be read to its end; check the disk');
     }
   }
 }
