@@ -97,11 +97,23 @@ describe('in virtual time', () => {
   });
 
   test('a lone recall stays on the main thread, and one beside it does not', async () => {
-    const { seen, store, until } = await withThread({ keepsLoneRecalls: true });
+    const { seen, store, until } = await withThread({ sharesWork: true });
     await recalled(store, { text: 'tea' });
     expect(seen.jobs).toBe(0);
     await until(recalled(store, { text: 'tea' }));
     expect(seen.jobs).toBe(1);
+  });
+
+  test('the main thread helps busy threads, unless it has writes', async () => {
+    const { seen, store, until } = await withThread({ sharesWork: true });
+    const burst = () => until(Promise.all(Array.from({ length: 10 }, () => recalled(store, { text: 'tea' }))));
+    await burst();
+    expect(seen.jobs).toBe(poolLimits.jobsBeforeHelp);
+    store.apply(
+      many(2, 100).map((operation, at) => ({ lsn: at + 1, hlc: 1n, partition: 0, epoch: 1, seq: at + 1, operation })),
+    );
+    await burst();
+    expect(seen.jobs).toBe(poolLimits.jobsBeforeHelp + 10);
   });
 
   test('a recall sees the writes before it, while an earlier one holds them up', async () => {
@@ -189,7 +201,7 @@ describe('in virtual time', () => {
 });
 
 test('real threads give the results of the main thread, while the space grows and is also recalled at once', async () => {
-  const { seen, recallThreads } = watched({ ...workerThreads(1), memoriesMin: 0, keepsLoneRecalls: false });
+  const { seen, recallThreads } = watched({ ...workerThreads(1), memoriesMin: 0, sharesWork: false });
   const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
   const store = await openMemoryStore({ directory: '/store', database, recallThreads });
   onTestFinished(() => store.close());

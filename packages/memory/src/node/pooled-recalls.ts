@@ -1,4 +1,4 @@
-import { EngramError, every, type Clock } from '@engram/kernel';
+import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import type { Cue, RecallOptions, RecallResult } from '../core/index.js';
 import type { LazyIndex } from '../core/lazy-index.js';
@@ -12,15 +12,17 @@ export interface RecallThreads {
   readonly count: number;
   /** The main thread answers for a space with fewer memories. */
   readonly memoriesMin: number;
-  /** Whether the main thread also answers a recall while it has nothing else to do, which saves the messages. */
-  readonly keepsLoneRecalls: boolean;
+  /** Whether the main thread, while it has no writes, answers a recall that comes alone or finds all threads busy. */
+  readonly sharesWork: boolean;
   /** Starts one. */
   start(events: RecallThreadEvents): RecallThread;
   /** Hears that a thread has died, hung or not started. No recall is lost by that. */
   readonly onFailure?: ((error: unknown) => void) | undefined;
 }
 
-/** A thread takes about a tenth of this. */
+/** For so long after writes, the main thread is kept free for more. */
+const busyMs = 20;
+/** A thread takes about a sixth of this. */
 const ramOfThreadBytes = 256 * 2 ** 20;
 
 /** Runs a `RecallPool`: gives it time and threads, and sends it the recalls that are worth it. */
@@ -33,7 +35,9 @@ export class PooledRecalls {
   #stopTicks: (() => void) | undefined;
   #isWaking = false;
   #hasRecalledInTurn = false;
-  #positionAtRecall = 0;
+  #positionAtRecall: number;
+  #busyUntilMs = -Infinity;
+  #hasTime = false;
 
   /** @param position Grows with every operation that the store applies. */
   constructor(
@@ -44,10 +48,12 @@ export class PooledRecalls {
     this.#threads = threads;
     this.#clock = clock;
     this.#position = position;
+    this.#positionAtRecall = position();
     this.#pool = new RecallPool({
       threadsMax: Math.min(threads.count, Math.floor((ram?.limitBytes ?? Infinity) / ramOfThreadBytes)),
       start: (events) => this.#start(events),
       hasRoom: () => ram?.shortage === undefined,
+      hasTime: () => this.#hasTime,
       wake: () => this.#wake(),
       onFailure: (error) => threads.onFailure?.(error),
     });
@@ -87,14 +93,17 @@ export class PooledRecalls {
     await Promise.all(this.#ending);
   }
 
-  /** One write between two recalls is a client that does both in turn. */
   #isLone(): boolean {
+    const now = nowMs(this.#clock);
     const position = this.#position();
-    const isQuiet = position - this.#positionAtRecall <= 1 && !this.#hasRecalledInTurn;
+    // One write between two recalls is a client that does both in turn.
+    if (position - this.#positionAtRecall > 1) this.#busyUntilMs = now + busyMs;
     this.#positionAtRecall = position;
-    if (!this.#hasRecalledInTurn) this.#clock.soon(() => (this.#hasRecalledInTurn = false));
+    this.#hasTime = this.#threads.sharesWork && now >= this.#busyUntilMs;
+    if (this.#hasRecalledInTurn) return false;
     this.#hasRecalledInTurn = true;
-    return this.#threads.keepsLoneRecalls && isQuiet && this.#pool.isIdle;
+    this.#clock.soon(() => (this.#hasRecalledInTurn = false));
+    return this.#hasTime && this.#pool.isIdle;
   }
 
   #start(events: RecallThreadEvents): RecallThread {

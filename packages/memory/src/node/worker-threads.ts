@@ -33,7 +33,7 @@ export function workerThreads(
   onFailure?: (error: unknown) => void,
 ): RecallThreads {
   if (!Number.isInteger(count) || count < 0) throw new OptionsError('count', 'must be a whole number of at least 0');
-  return { count, memoriesMin, keepsLoneRecalls: true, start, onFailure };
+  return { count, memoriesMin, sharesWork: true, start, onFailure };
 }
 
 function start(events: RecallThreadEvents): RecallThread {

@@ -20,7 +20,7 @@ export function simulatedThreads({ clock, count = 2, nextMs = () => 1 }: Simulat
   return {
     count,
     memoriesMin: 4,
-    keepsLoneRecalls: false,
+    sharesWork: false,
     start(events) {
       const copies = new TableCopies();
       const jobs: JobMessage[] = [];

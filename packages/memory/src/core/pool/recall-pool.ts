@@ -13,6 +13,8 @@ export const poolLimits = {
   waitingMax: 1_024,
   /** So many keep a thread busy while the main thread is. */
   jobsOfThreadMax: 16,
+  /** When each thread has so many, a main thread that has time answers one recall in each of its turns. */
+  jobsBeforeHelp: 4,
   /** Another thread is started when each has so many jobs. */
   jobsOfBusyThread: 2,
   garbageBytesMax: 32 * 2 ** 20,
@@ -28,6 +30,8 @@ export interface PoolHost {
   start(events: RecallThreadEvents): RecallThread;
   /** Whether there is RAM for another thread, or for a shared copy of a table. */
   hasRoom(): boolean;
+  /** Whether the main thread has no writes to serve. */
+  hasTime(): boolean;
   /** Asks for a call of `advance` in a later turn. */
   wake(): void;
   onFailure(error: unknown): void;
@@ -89,27 +93,30 @@ export class RecallPool implements TableWatcher {
       worker: undefined,
       revoke: () => this.#interrupt(job.worker),
     };
-    if (this.#begin(job)) return;
-    if (this.#waiting.length < poolLimits.waitingMax) this.#waiting.push(job);
-    else this.#answerHere(job);
+    const place = this.#place(job);
+    if (place === 'thread') return;
+    if (place === 'here' || this.#waiting.length >= poolLimits.waitingMax) return this.#answerHere(job);
+    this.#waiting.push(job);
+    if (place === 'here-or-later') this.#host.wake();
   }
 
   /** Begins the jobs whose turn has come. The main thread answers one of them at most, so that its turn stays short. */
-  advance(): void {
+  advance(mayAnswer = true): void {
     if (this.#waiting.length === 0) return;
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const job of waiting) job.request.table.leave(job);
-    let mayAnswer = true;
+    let answersLeft = Number(mayAnswer);
     const left = waiting.filter((job) => {
       const { request } = job;
-      if (!request.inTime() || request.table.isReleased) request.resolve(undefined);
-      else if (this.#begin(job, mayAnswer)) mayAnswer &&= job.worker !== undefined;
-      else return true;
-      return false;
+      if (!request.inTime() || request.table.isReleased) return void request.resolve(undefined);
+      const place = this.#place(job);
+      if (place === 'thread' || place === 'later') return place === 'later';
+      if (answersLeft-- > 0) return void this.#answerHere(job);
+      this.#host.wake();
+      return true;
     });
     this.#waiting = [...this.#waiting, ...left];
-    if (!mayAnswer && left.length > 0) this.#host.wake();
   }
 
   tick(): void {
@@ -149,21 +156,19 @@ export class RecallPool implements TableWatcher {
     this.applied();
   }
 
-  /** Returns false if the job has to wait. */
-  #begin(job: Job, mayAnswer = true): boolean {
+  /** Sends the job to a thread, or says what else is to happen. */
+  #place(job: Job): 'thread' | 'here' | 'later' | 'here-or-later' {
     const { table } = job.request;
     if (table.applied < job.after) {
-      if (this.#isOnThread(table)) return false;
+      if (this.#isOnThread(table)) return 'later';
       // Another reader, such as one that writes the table to a file, may take seconds.
       table.forReading();
     }
     const worker = job.staysHere || table.isReleased ? undefined : this.#leastBusy();
-    if (worker !== undefined) {
-      if (worker.jobs.length >= poolLimits.jobsOfThreadMax) return false;
-      if (this.#send(job, worker)) return true;
-    }
-    if (mayAnswer) this.#answerHere(job);
-    return mayAnswer;
+    if (worker === undefined) return 'here';
+    if (worker.jobs.length >= poolLimits.jobsBeforeHelp && this.#host.hasTime()) return 'here-or-later';
+    if (worker.jobs.length >= poolLimits.jobsOfThreadMax) return 'later';
+    return this.#send(job, worker) ? 'thread' : 'here';
   }
 
   #isOnThread(table: GuardedTable): boolean {
@@ -243,7 +248,7 @@ export class RecallPool implements TableWatcher {
       job.request.resolve(answer);
     }
     job.request.table.leave(job);
-    this.advance();
+    this.advance(false);
   }
 
   /** A thread that reads while its table changes may leave its own state broken, so nothing more is taken from it. */
