@@ -482,7 +482,7 @@ test('requests from a node that answers everybody are refused where keys are nee
     requestId: 'r1',
   });
   const strict = forNodes(() => operations, { isOptional: false } as Access);
-  expect(() => strict(from({ 'x-engram-forwarded-by': 'n9' }))).toThrow(/n9 answers clients without a key/);
+  expect(() => strict(from({ 'x-engram-forwarded-by': 'n9' }))).toThrow(/n9 accepts requests without a key/);
   expect(strict(from({ 'x-engram-client': 'node' }))).toBe(operations);
   expect(forNodes(() => operations)(from({}))).toBe(operations);
 });
