@@ -1,7 +1,6 @@
 /** How the time and the RAM of a search grow with the memories. */
 import type { BenchContext } from '../bench-context.js';
 import type { Rows } from '../figure.js';
-import { residentBytes } from '../process-facts.js';
 import { ratioOf } from '../rounds.js';
 import type { SearchKind } from '../search/search-system.js';
 import { startEngram, workloadOf } from '../search/searchers.js';
@@ -17,14 +16,12 @@ export async function compareSizes(small: BenchContext, large: BenchContext, kin
   }
   await searchInTurns(small, searchers);
   const [many, few] = searchers as [Searcher, Searcher];
-  const resident = residentBytes(many.server.pid).total;
   await Promise.all(searchers.map(({ server }) => server.stop()));
 
   const { memories } = large.sizes;
   const what = `${kind}, ${memories} ÷ ${small.sizes.memories}`;
   const linear = { atMost: memories / small.sizes.memories };
   const meanMs = ({ series }: Searcher): number[] => series[0]!.perSecond.map((rate) => 1_000 / rate);
-  const perMemory = async (): Promise<number> => (resident - (await large.filled()).residentEmpty.total) / memories;
   return {
     bars: searchers.flatMap(({ series }) => series.map((one) => one.bar())),
     findings: [
@@ -36,15 +33,6 @@ export async function compareSizes(small: BenchContext, large: BenchContext, kin
         unit: '',
         ...(kind === 'vectors' && { aim: { atLeast: 0.98 } }),
       },
-      ...(kind === 'text'
-        ? [
-            {
-              label: `text, ${memories}: resident per memory, with the pages of the store that recalls read`,
-              value: await perMemory(),
-              unit: 'bytes' as const,
-            },
-          ]
-        : []),
     ],
   };
 }

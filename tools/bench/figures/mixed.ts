@@ -54,7 +54,7 @@ export async function measureMixed(world: BenchContext): Promise<Figure> {
     bars: [stores.bar(), recalls.bar(), ...together.map((one) => one.bar()).map(({ serverMicros: _, ...bar }) => bar)],
     findings: [
       ratioOf('stores beside recalls ÷ alone', together[0].perSecond, stores.perSecond, '/s', { atLeast: 0.5 }),
-      ratioOf('recalls beside stores ÷ alone', together[1].perSecond, recalls.perSecond, '/s'),
+      ratioOf('recalls beside stores ÷ alone', together[1].perSecond, recalls.perSecond, '/s', { atLeast: 0.5 }),
     ],
     notes: ['The load shares the cores with the node.'],
   };

@@ -16,7 +16,8 @@ import { extremes, inTurns, ratioOf, Series, type Load } from '../rounds.js';
 
 export const peerParts = ['rate', 'client', 'tail', 'gateway', 'cores', 'one', 'rest', 'kill'];
 
-const WARM_WRITES = 30_000;
+/** Writes before the first round, for each round that is measured. */
+const WARM_WRITES = 12_000;
 const TAIL_PER_SECOND = 300;
 
 /** The same number of servers of both systems. */
@@ -48,7 +49,7 @@ export async function measurePeers(world: BenchContext, parts: readonly string[]
     await withPair(3, async (pair) => {
       const { slowest, ...ofWrites } = await compareWrites(world, pair, wants);
       rows.push(ofWrites);
-      if (wants('rest')) rows.push({ bars: [], findings: await compareRest(pair, 3 * world.sizes.roundMs) });
+      if (wants('rest')) rows.push({ bars: [], findings: await compareRest(pair, 5 * world.sizes.roundMs) });
       if (wants('kill')) rows.push({ bars: [], findings: await compareKills(world, pair, slowest) });
     });
   if (wants('one')) await withPair(1, async (pair) => void rows.push(await compareOne(world, pair)));
@@ -90,7 +91,7 @@ async function compareWrites(
   // V8 optimises after a number of calls, so a slow machine needs longer.
   const warmUp = new Series(ours.any, CONNECTIONS);
   let slowest = 0;
-  for (let round = 0; round < rounds + 2 && warmUp.latency.summary().n < WARM_WRITES; round += 1)
+  for (let round = 0; round < rounds + 2 && warmUp.latency.summary().n < rounds * WARM_WRITES; round += 1)
     slowest = await warmUp.round(2 * warmUpMs);
   if (theirs) slowest = Math.min(slowest, await new Series(theirs.any, CONNECTIONS).round(warmUpMs / 2));
   if (client) await new Series(ours.client, CONNECTIONS).round(warmUpMs);
@@ -124,16 +125,18 @@ async function compareWrites(
 
 async function compareOne(world: BenchContext, { engram, etcd }: Pair): Promise<Rows> {
   const { rounds, roundMs, warmUpMs } = world.sizes;
-  const loads = [
-    engramLoads(engram, world.corpus).any,
-    ...(etcd ? [etcdLoads(etcd, engram.system.writes.bodies).any] : []),
-  ];
-  for (const load of loads) await new Series(load, CONNECTIONS).round(warmUpMs);
-  const both = loads.map((load) => new Series(load, CONNECTIONS));
-  await inTurns(world, both, rounds, (one) => one.round(roundMs * 0.4));
+  const ours = engramLoads(engram, world.corpus).any;
+  const theirs = etcd && etcdLoads(etcd, engram.system.writes.bodies);
+  await new Series(ours, CONNECTIONS).round(2 * warmUpMs);
+  if (theirs) await new Series(theirs.any, CONNECTIONS).round(warmUpMs / 2);
+  const all = [ours, ...(theirs ? [theirs.any, theirs.gatewayAny] : [])].map((load) => new Series(load, CONNECTIONS));
+  await inTurns(world, all, rounds, (one) => one.round(roundMs * 0.3));
   return {
-    bars: both.map((one) => one.bar()),
-    findings: rateAndCpu('one node ÷ one etcd', both[0], both[1], { atLeast: 1 }),
+    bars: all.map((one) => one.bar()),
+    findings: [
+      ...rateAndCpu('one node ÷ one etcd', all[0], all[1], { atLeast: 1 }),
+      ...rateAndCpu('one node ÷ JSON gateway of one etcd', all[0], all[2]),
+    ],
   };
 }
 
