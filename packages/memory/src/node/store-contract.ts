@@ -223,18 +223,6 @@ export interface MemoryStore extends DeprecatedStoreMethods {
     inTime?: () => boolean,
   ): StoreRecall<Iterable<StoreHit>>;
   /**
-   * Like `recallEach`, but searches one space with each step, so that a caller can yield between spaces too. Every store of
-   * this package has it.
-   *
-   * @param spaces Each space once.
-   */
-  recallInSteps?(
-    spaces: Iterable<SpaceId>,
-    cue: Cue,
-    options: RecallOptions,
-    inTime: () => boolean,
-  ): Iterator<void, StoreRecall<Iterable<StoreHit>>>;
-  /**
    * Like `recallEach`, but large spaces are searched by the `recallThreads` of the store. It sees all that was applied before the
    * call. Every store of this package has it.
    *

@@ -27,7 +27,7 @@ export interface RecallSource {
 type Found = RecallResult | undefined;
 type Recalled = StoreRecall<Iterable<StoreHit>>;
 
-/** The recalls of a store: at once, in steps, or on its threads. All three search alike, and read their hits alike. */
+/** The recalls of a store: at once, or on its threads. Both search alike, and read their hits alike. */
 export class StoreRecalls {
   readonly #source: RecallSource;
 
@@ -46,23 +46,9 @@ export class StoreRecalls {
       throw new EngramError('invalid_argument', `recall takes a list of spaces, not ${describeValue(spaces)}`, {
         hint: "Write recall([parseSpaceId('travel')], …).",
       });
-    const steps = this.inSteps(new Set(spaces), cue, options, inTime);
-    for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
-  }
-
-  *inSteps(
-    spaces: Iterable<SpaceId>,
-    cue: Cue,
-    options: RecallOptions,
-    inTime: () => boolean,
-  ): Generator<void, Recalled> {
-    const searches = this.#searches(spaces, cue, options, inTime);
+    const searches = this.#searches(new Set(spaces), cue, options, inTime);
     let step = searches.next();
-    while (step.done !== true) {
-      const found = step.value && this.#searchNow(step.value, options);
-      yield;
-      step = searches.next(found);
-    }
+    while (step.done !== true) step = searches.next(step.value && this.#searchNow(step.value, options));
     return step.value;
   }
 
