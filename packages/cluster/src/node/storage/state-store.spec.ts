@@ -112,6 +112,19 @@ test('puts of one turn share a sync, and an unchanged record needs none', async 
   expect(syncs - before).toBe(together);
 });
 
+test('a record that differs from the one before in any field is stored', async () => {
+  const store = await open();
+  const plain = { ...record(0, 8), setAside: [], takenUp: [] };
+  const { setAside, takenUp, lineage } = record(0, 8);
+  const lineages = [[lineage[0]!], [lineage[0]!, { epoch: 8, firstSeq: 3 }], [lineage[0]!, { epoch: 7, firstSeq: 4 }]];
+  const changes = [{ seq: 9 }, { lsn: lsn(78) }, { promised: 10 }, { setAside }, { takenUp }];
+  for (const change of [...changes, ...lineages.map((steps) => ({ lineage: steps }))])
+    for (const next of [plain, { ...plain, ...change }, plain]) {
+      await store.putReplicaRecord(next);
+      expect(store.copyRecords()).toEqual([next]);
+    }
+});
+
 test('a long log is compacted without a loss', async () => {
   const segmentBytes = 64 * 1024;
   const store = await open({ segmentBytes });

@@ -124,6 +124,8 @@ class LoggedStateStore implements StateStore {
   /** The latest value of each key. A value whose put failed is included, because it may be durable nevertheless. */
   readonly #values: Map<string, Uint8Array>;
   readonly #durable = new WeakSet<Uint8Array>();
+  /** By partition, if the latest record is plain and its put has not failed. */
+  readonly #lastRecords = new Map<number, { readonly record: ReplicaRecord; readonly put: Promise<void> }>();
   readonly #appendBytes: number;
   #seq = 0;
   #bytesSinceRewrite = 0;
@@ -167,7 +169,14 @@ class LoggedStateStore implements StateStore {
   }
 
   putReplicaRecord(record: ReplicaRecord): Promise<void> {
-    return this.#put(copyKey(record.partition), encodeReplicaRecord(record));
+    // Each checkpoint puts the records of all partitions. Encoding them would hold up writes for several milliseconds.
+    const last = this.#lastRecords.get(record.partition);
+    if (last !== undefined && isPlain(record) && isAtSamePosition(last.record, record)) return last.put;
+    const put = this.#put(copyKey(record.partition), encodeReplicaRecord(record));
+    if (!isPlain(record)) this.#lastRecords.delete(record.partition);
+    else this.#lastRecords.set(record.partition, { record: { ...record, lineage: [...record.lineage] }, put });
+    put.catch(() => this.#lastRecords.delete(record.partition));
+    return put;
   }
 
   firstReplicatedLsn(): Lsn | undefined {
@@ -251,6 +260,18 @@ class LoggedStateStore implements StateStore {
     }
     return parts;
   }
+}
+
+const isPlain = ({ setAside, takenUp }: ReplicaRecord): boolean => setAside.length === 0 && takenUp.length === 0;
+
+function isAtSamePosition(a: ReplicaRecord, b: ReplicaRecord): boolean {
+  return (
+    a.seq === b.seq &&
+    a.lsn === b.lsn &&
+    a.promised === b.promised &&
+    a.lineage.length === b.lineage.length &&
+    a.lineage.every(({ epoch, firstSeq }, at) => epoch === b.lineage[at]!.epoch && firstSeq === b.lineage[at]!.firstSeq)
+  );
 }
 
 /** Every log entry names the node that wrote it. This log does not use that field. */

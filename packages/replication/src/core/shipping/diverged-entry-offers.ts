@@ -7,7 +7,7 @@ import type { PartitionReplica } from './partition-replica.js';
 import { readPayload } from './payload.js';
 import type { Peers } from './peers.js';
 import { persist, toWire, type ReplicationContext } from './context.js';
-import { holdersOf } from './partition-assignment.js';
+import { isHolder } from './partition-assignment.js';
 
 /** A pass through the diverged entries of one partition. */
 interface OfferCursor {
@@ -100,8 +100,7 @@ export class DivergedEntryOffers {
   offered(copy: PartitionReplica, id: number, now: Instant): void {
     const walk = this.#walks.get(copy.partition);
     if (walk?.id !== id || walk.state !== 'offered' || copy.entry?.epoch !== walk.epoch) return;
-    const isHolder = holdersOf(copy.entry).some(({ node }) => node === this.#shared.self.nodeId);
-    if (!isHolder && copy.isIdle) {
+    if (!isHolder(copy.entry, this.#shared.self.nodeId) && copy.isIdle) {
       for (const { epoch, seq } of walk.offered) copy.diverged.remove({ epoch, seq });
       persist(this.#shared, copy);
     }
@@ -118,8 +117,7 @@ export class DivergedEntryOffers {
     // The replica has promised a higher epoch. A later assignment may name this node again, and the replica may then
     // count toward a quorum.
     if (copy.promisedEpoch > copy.entry.epoch) return void (copy.spareSince = undefined);
-    if (holdersOf(copy.entry).some(({ node }) => node === this.#shared.self.nodeId))
-      return void (copy.spareSince = undefined);
+    if (isHolder(copy.entry, this.#shared.self.nodeId)) return void (copy.spareSince = undefined);
     const kept = Math.min(copy.durable, Math.max(copy.committed, (copy.logIndex.firstSeq ?? copy.durable + 1) - 1));
     if (kept === copy.durable) return this.#remove(copy, now);
     const from = { epoch: copy.lineage.epochAt(kept + 1), seq: kept + 1 };

@@ -50,6 +50,12 @@ export function holdersOf(given: PartitionAssignment | PartitionEntry): readonly
   return [...holders.values()];
 }
 
+/** True if `holdersOf` names the node. Each heartbeat asks this for every partition, so it builds no list. */
+export function isHolder({ replicas, next, learners }: PartitionAssignment, nodeId: NodeId): boolean {
+  const isIt = ({ node }: ReplicaHolder): boolean => node === nodeId;
+  return replicas.some(isIt) || next?.some(isIt) === true || learners?.some(isIt) === true;
+}
+
 /** True if the replica on this disk counts toward the quorum. */
 export function countsTowardQuorum(entry: PartitionAssignment, node: NodeId, storage: string): boolean {
   const isIt = (holder: ReplicaHolder): boolean => holder.node === node && holder.storageId === storage;

@@ -41,7 +41,7 @@ import { RecentEntries } from './recent-entries.js';
 import { confirmAsFollower, progressOf, type ReplicaProgress } from './replica-progress.js';
 import { replicaOf, type Identity, type ReplicationContext } from './context.js';
 import { Shipper } from './shipper.js';
-import { assignmentProblem, holdersOf, type PartitionAssignment } from './partition-assignment.js';
+import { assignmentProblem, holdersOf, isHolder, type PartitionAssignment } from './partition-assignment.js';
 import { PositionWaiters } from './position-waiters.js';
 import { protocolVersion, type AppendedItem, type WireMessage } from './wire.js';
 
@@ -691,7 +691,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       if (reign !== undefined || entry === undefined) continue;
       // A primary that could not start tries again, and a replica that is not needed any more is removed after a while.
       if (entry.primary === nodeId) return false;
-      if ((!copy.isEmpty || copy.hasChunks) && !holdersOf(entry).some(({ node }) => node === nodeId)) return false;
+      if ((!copy.isEmpty || copy.hasChunks) && !isHolder(entry, nodeId)) return false;
     }
     return true;
   }
