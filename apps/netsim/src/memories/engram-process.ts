@@ -112,7 +112,7 @@ export class EngramProcess {
     const { partitions, expireEveryMs } = machine.settings;
     const random = host.random.fork('threads');
     const nextMs = (): number | 'dies' => (random.chance(0.01) ? 'dies' : 2 * random.float());
-    const memory = { recallThreads: simulatedThreads({ clock: host.clock, nextMs }) };
+    const memory = { recallThreads: simulatedThreads({ clock: host.clock, nextMs }), segmentFromMemories: 2 };
     const node = await openNode(host, {
       engine: { dataDirectory, version: 'simulated', partitions, log, memory, ...(expireEveryMs && { expireEveryMs }) },
       cluster: machine.isAlone ? undefined : settingsOf(host, machine, log),
