@@ -24,7 +24,6 @@ export class LazyIndex {
   readonly #unread: UnreadTexts;
   readonly #owner: IndexOwner | undefined;
   #held: PackedMemories | GuardedTable = new PackedMemories();
-  #hasLateVectors = false;
 
   constructor(unread: UnreadTexts, owner?: IndexOwner, table?: MemoryTable) {
     this.#unread = unread;
@@ -58,11 +57,6 @@ export class LazyIndex {
 
   get dimension(): number | undefined {
     return this.table?.dimension;
-  }
-
-  /** Whether `addVector` has added any. */
-  get hasLateVectors(): boolean {
-    return this.#hasLateVectors;
   }
 
   get withoutVector(): number {
@@ -107,9 +101,7 @@ export class LazyIndex {
   }
 
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    const isAdded = this.has(id) && this.ownTable().addVector(id, vector);
-    this.#hasLateVectors ||= isAdded;
-    return isAdded;
+    return this.has(id) && this.#ownTable().addVector(id, vector);
   }
 
   removeVectors(): void {

@@ -98,6 +98,11 @@ export class Vectors implements ImagePart {
     if (this.size === 0) this.#dimension = undefined;
   }
 
+  /** Leaves the vectors that came with their memories. */
+  removeLate(): void {
+    for (let at = this.#isLate.indexOf(1); at >= 0; at = this.#isLate.indexOf(1, at + 1)) this.remove(at);
+  }
+
   /** The exact cosine with a normalised cue. Undefined if the vector cannot be read. */
   cosine(ordinal: number, cue: Float32Array): number | undefined {
     const vector = this.#floats.of(ordinal) ?? this.#read(ordinal);

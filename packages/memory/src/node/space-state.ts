@@ -233,6 +233,8 @@ export class SpaceState {
   restore(segment: Segment, changed: ReadonlySet<MemoryId>, stored: Iterable<Memory>, counts: SpaceCounts): boolean {
     const table = MemoryTable.fromImage(segment.image, this.#host.unread);
     table.vectors.stored = (id) => this.storedVector(id);
+    // The node may have another model now.
+    table.vectors.removeLate();
     const before = table.size;
     table.removeAll(changed);
     const hadAny = table.size < before;
@@ -255,9 +257,9 @@ export class SpaceState {
     return hadAny;
   }
 
-  /** Whether the index is complete, compact, and has only what the records have. */
+  /** Whether the index is complete and compact. */
   get fitsSegment(): boolean {
-    return this.isIndexed && !this.isSparse && !this.#index.hasLateVectors;
+    return this.isIndexed && !this.isSparse;
   }
 
   /** Whether a new index would be much smaller. */

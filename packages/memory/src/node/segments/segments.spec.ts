@@ -268,5 +268,22 @@ test('vectors that are not stored do not outlast a restart', async () => {
   store.lateVectors.add(memoryOf(1), Float32Array.of(1, 2, 3));
   await store.close();
 
-  expect((await opened(directory)).store.lateVectors.missing()).toBe(100);
+  expect([filesOf(directory).length, (await opened(directory)).store.lateVectors.missing()]).toEqual([1, 100]);
+});
+
+test('a space with too many vectors for an exact scan is recalled from its segment as before', async () => {
+  const vectorOf = (number: number) => Float32Array.from({ length: 32 }, (_, at) => Math.sin(number * (at + 1.5)));
+  const recallIn = (store: MemoryStore) => store.recall([space], { embedding: vectorOf(0.5) });
+  const directory = await filled(
+    range(1, 5_500).map((number) => stored(number, 'boat', { embedding: vectorOf(number) })),
+    0,
+  );
+  const { store } = await opened(directory);
+  apply(store, [forgotten(3), stored(6_000, 'boat', { embedding: vectorOf(0.501) })]);
+
+  const restarted = await opened(await afterCrash(store, directory));
+  const rebuilt = await opened(await afterCrash(store, directory, false));
+
+  expect([recallIn(restarted.store), restarted.problems]).toEqual([recallIn(rebuilt.store), []]);
+  expect(recallIn(restarted.store).hits[0]?.id).toBe(idOf(6_000));
 });
