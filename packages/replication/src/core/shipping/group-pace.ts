@@ -15,8 +15,8 @@ const pauseMsMin = 0.5;
 
 /**
  * Adaptive group commit. Each append to the log costs a sync, a message to and from each peer, and the wake-ups of all of them. A
- * node that is short of CPU time therefore pauses after an append, so that the next one takes more entries. It has other work
- * meanwhile, so the pause costs it no throughput. A node with time to spare never pauses, however slow its disk is.
+ * node that is short of CPU time therefore pauses after an append, so that the next one takes more entries. The pause shrinks
+ * when it leaves the node idle. A node with time to spare never pauses, however slow its disk is.
  */
 export class GroupPace {
   #beganAt: Instant | undefined;
