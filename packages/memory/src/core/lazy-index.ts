@@ -101,7 +101,7 @@ export class LazyIndex {
   }
 
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    return this.has(id) && this.#ownTable().addVector(id, vector);
+    return this.has(id) && this.ownTable().addVector(id, vector);
   }
 
   removeVectors(): void {
