@@ -146,25 +146,37 @@ const transpose = [0x00ff, 0x0f0f, 0x3333, 0x5555]
   })
   .join('\n');
 
+const streams = 4;
+const streamBytes = 16_384;
+/**
+ * Brings the next signs into the cache. The processor fetches ahead only of a reader that goes in order, which the plan does
+ * not, and is fastest with several such readers far apart.
+ */
+const readAhead = `
+  get ahead  i32.const ${streamBytes}  i32.add  set listEnd
+  loop
+    get touched  ${each(streams, (stream) => `get ahead  i32.load ${stream * streamBytes}  i32.or`)}  set touched
+    ${advance('ahead', 64)}  ${repeatBelow('ahead', 'listEnd')}
+  end
+  ${advance('ahead', (streams - 1) * streamBytes)}
+  get carries  get touched  i32.store 0`;
+
 const instantiate = wasmFunctions({
   sumSigns: {
     parameters: { signs: 'i32', signsEnd: 'i32', blockBytes: 'i32', plan: 'i32', carries: 'i32', sums: 'i32' },
     variables: {
-      i32: ['list', 'listEnd', 'start', 'carry', 'touched'],
+      i32: ['list', 'listEnd', 'start', 'carry', 'ahead', 'touched'],
       v128: ['zero', 'a', 'b', 'either', ...Array.from({ length: 16 }, (_, bit) => `bit${bit}`)],
     },
     code: `
       get plan  i32.load 0  set start
+      get signs  set ahead
       loop
         ${each(sumBits, (bit) => `i32.const 0  get start  i32.const ${bit}  i32.shr_u  i32.const 1  i32.and  i32.sub  i8x16.splat  set bit${bit}`)}
         ${each(16 - sumBits, (i) => `get zero  set bit${sumBits + i}`)}
-        ;; The processor fetches ahead of a reader that goes in order, which the plan does not.
-        get signs  tee list  get blockBytes  i32.add  set listEnd
-        loop
-          get touched  ${each(4, (i) => `get list  i32.load ${64 * i}  i32.or`)}  set touched
-          ${advance('list', 256)}  ${repeatBelow('list', 'listEnd')}
-        end
-        get carries  get touched  i32.store 0
+        get ahead  get signs  get blockBytes  i32.add  i32.lt_u
+        get ahead  i32.const ${streams * streamBytes}  i32.add  get carries  i32.lt_u  i32.and
+        if  ${readAhead}  end
         get plan  i32.const ${4 * planHeadWords}  i32.add  set list
         ${addList(0)}  ${invert}  ${addList(1)}  ${doubleInverted}  ${addList(2)}  ${invert}  ${addList(3)}
         ${transpose}

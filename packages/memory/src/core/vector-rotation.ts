@@ -11,8 +11,6 @@ export function widthOf(dimension: number): number {
  * of the result are about normally distributed, so one way of rounding fits all. It is made of sign changes and
  * Hadamard transforms (Ailon & Chazelle 2009), and gives the same bits on every machine.
  *
- * Codes of rotated vectors are part of a table's image: a change here needs a new version of images.
- *
  * The next call overwrites the result.
  */
 export function rotated(vector: Float32Array): Float64Array {
