@@ -6,6 +6,7 @@ import type { PendingRecord } from './overlay.js';
 import type { PooledRecalls } from './pooled-recalls.js';
 import type { StoreIndexes } from './recall-indexes.js';
 import { recallSpaces, type Search, type SpaceHit } from './recall-spaces.js';
+import type { ScoredMemories } from './scored-memories.js';
 import type { SpaceTable } from './space-table.js';
 import type { StoreHit, StoreRecall } from './store-contract.js';
 
@@ -14,6 +15,7 @@ export interface RecallSource {
   readonly indexes: StoreIndexes;
   /** Undefined for a store without threads. */
   readonly pool: PooledRecalls | undefined;
+  readonly scored: ScoredMemories;
   readonly recallBytesMax: number;
   /** The record of a memory that the index has. Undefined if damage has taken it away. */
   record(space: SpaceId, id: MemoryId): PendingRecord | undefined;
@@ -122,7 +124,14 @@ export class StoreRecalls {
       // The memory or its space may have been removed since it was found.
       const state = source.spaces.get(space);
       if (state?.index.has(hit.id) !== true) continue;
-      const record = shownRecord(state, hit.id) ?? source.record(space, hit.id);
+      const shown = shownRecord(state, hit.id);
+      const scored = shown ? undefined : source.scored.take(space, hit.id);
+      if (scored && bytes + scored.recordBytes <= source.recallBytesMax) {
+        bytes += scored.recordBytes;
+        yield { ...hit, memory: scored.memory };
+        continue;
+      }
+      const record = shown ?? source.record(space, hit.id);
       if (record?.kind !== 'memory') continue;
       if (bytes + record.bytes.byteLength > source.recallBytesMax) {
         tooLarge.push({ space, ...hit });
@@ -132,5 +141,6 @@ export class StoreRecalls {
       const memory = source.decode(space, hit.id, record.bytes);
       if (memory !== undefined) yield { ...hit, memory };
     }
+    source.scored.clear();
   }
 }

@@ -42,6 +42,11 @@ test('a store whose floats are only in its records recalls like an index that ha
     ]);
     expectModel(store);
 
+    const { hits } = store.recall([space], cue);
+    expect(hits.map(({ memory }) => memory)).toEqual(
+      hits.map(({ id }) => [late, ...memories].find((one) => one.id === id)),
+    );
+
     const gone = memories.slice(exactVectorsMax - 1);
     store.merge(gone.map(({ id }) => ({ kind: 'forget', space, id, atMs: 1 })));
     for (const memory of gone) model.remove(memory.id, memory);

@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { bigDataFlag, branchFlag, headerBytes, kindMask, leafFlag, nodeHeaderBytes, treeBytes } from './page-check.js';
 
 /** Branch pages that are kept: enough for 100 000 records with vectors. */
-const keptPages = 1_021;
+const keptPages = 2_039;
 /** Where a meta page has its size of pages, its main tree and the number of its transaction. */
 const meta = { pageBytes: headerBytes + 24, mainTree: headerBytes + 24 + treeBytes, transaction: headerBytes + 128 };
 
