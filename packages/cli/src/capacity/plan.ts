@@ -63,8 +63,10 @@ export const measured = {
     { memories: 100_000, ms: 1.3 },
     { memories: 1_000_000, ms: 6.1 },
   ],
-  /** What a cue with an embedding adds, which is compared with every vector. */
+  /** What a cue with an embedding adds. */
   vectorRecall: { memories: 100_000, dimensions: 384, ms: 12.4 },
+  /** A space with more vectors has codes of them in RAM, and no floats. */
+  codes: { vectorsMin: 5_120, dimensionsMin: 32, bytesPerDimension: 5 / 8, bytes: 20 },
   /** The largest cluster of real processes. */
   nodesMax: 9,
   /** RAM of a process without memories, and of a memory without its embedding, in a store of a million. */
@@ -87,7 +89,7 @@ export function planCapacity(needs: Needs): Plan {
   const { copies, failures, headroom, memories } = needs;
   const vectorBytes = needs.dimensions * numberBytes;
   const storedBytes = needs.bytes * measured.storeRatio + vectorBytes;
-  const ramOfMemory = measured.memoryBytes + vectorBytes + ramOfSpaces(needs) / Math.max(1, memories);
+  const ramOfMemory = measured.memoryBytes + ramOfVector(needs) + ramOfSpaces(needs) / Math.max(1, memories);
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];
   const cores = (needs.writes * writeMs + needs.recalls * recallMs) / 1_000;
   const free = 1 - headroom;
@@ -143,6 +145,12 @@ export function planCapacity(needs: Needs): Plan {
       ...problemsOfSize(needs, 'disk', memories * storedBytes, diskLeft),
     ],
   };
+}
+
+function ramOfVector({ memories, spaces, dimensions }: Needs): number {
+  const { vectorsMin, dimensionsMin, bytesPerDimension, bytes } = measured.codes;
+  const hasCodes = memories / spaces > vectorsMin && dimensions >= dimensionsMin;
+  return hasCodes ? dimensions * bytesPerDimension + bytes : dimensions * numberBytes;
 }
 
 function ramOfSpaces({ memories, spaces, bytes, dimensions }: Needs): number {
