@@ -8,6 +8,8 @@ const batchMax = 64;
 const charactersMax = 256_000;
 /** While fewer calls are in flight to a node, a further one is sent at once. */
 const fewCalls = 4;
+/** After a response, its callers get this many microtasks to make their next calls, which then join the next batch. */
+const callerHops = 16;
 /** A request that takes longer holds up no other calls. */
 const slowMsMax = 1_000;
 /** As the server has it. The result of a batch item does not repeat it. */
@@ -121,7 +123,8 @@ export class Stores {
       // A batch that is full by its length counts like one that is full by its count.
       const load = characters > charactersMax ? batchMax : batch.length;
       lane.inFlight += load;
-      void this.#send(batch).then(() => {
+      void this.#send(batch).then(async () => {
+        for (let hop = 0; hop < callerHops; hop++) await Promise.resolve();
         lane.inFlight -= load;
         this.#flush(key);
       });
