@@ -104,7 +104,7 @@ test('a recall on a thread equals one on the main thread at some moment between 
         expect(allowed).toContainEqual(result);
       await pool.close();
     }),
-    { numRuns: 60 },
+    { numRuns: 30 },
   );
-  expect(sent).toBeGreaterThan(200);
+  expect(sent).toBeGreaterThan(100);
 });

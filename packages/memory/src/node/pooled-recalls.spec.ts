@@ -19,6 +19,12 @@ const stored = (n: number, content = `note ${n} about tea and topic${n % 7}`, sp
   memory: memoryWith(`m${n}`, content, { whenMs: n * 864e5, space }),
 });
 const many = (count: number, from = 0): Operation[] => Array.from({ length: count }, (_, n) => stored(from + n));
+function logged(store: MemoryStore, operations: readonly Operation[]): void {
+  for (const operation of operations) {
+    const lsn = store.applied.lsn + 1;
+    store.apply([{ lsn, hlc: 1n, partition: 0, epoch: 1, seq: lsn, operation }]);
+  }
+}
 const idsOf = ({ hits }: StoreRecall): string[] => hits.map(({ id }) => id);
 
 async function recalled(
@@ -104,14 +110,21 @@ describe('in virtual time', () => {
     expect(seen.jobs).toBe(1);
   });
 
+  test('a client that stores a little between its recalls starts no thread', async () => {
+    const { clock, seen, store } = await opened({ sharesWork: true });
+    for (let n = 0; n < 4; n++, clock.advance(1_000)) {
+      logged(store, many(5, 100 + 5 * n));
+      await recalled(store, { text: 'tea' });
+    }
+    expect(seen.started).toBe(0);
+  });
+
   test('the main thread helps busy threads, unless it has writes', async () => {
     const { seen, store, until } = await withThread({ sharesWork: true });
     const burst = () => until(Promise.all(Array.from({ length: 10 }, () => recalled(store, { text: 'tea' }))));
     await burst();
     expect(seen.jobs).toBe(poolLimits.jobsBeforeHelp);
-    store.apply(
-      many(2, 100).map((operation, at) => ({ lsn: at + 1, hlc: 1n, partition: 0, epoch: 1, seq: at + 1, operation })),
-    );
+    logged(store, many(2, 100));
     await burst();
     expect(seen.jobs).toBe(poolLimits.jobsBeforeHelp + 10);
   });

@@ -14,13 +14,13 @@ export interface RecallThreads {
   readonly memoriesMin: number;
   /** Whether the main thread, while it has no writes, answers a recall that comes alone or finds all threads busy. */
   readonly sharesWork: boolean;
-  /** Starts one. */
+  /** @internal */
   start(events: RecallThreadEvents): RecallThread;
   /** Hears that a thread has died, hung or not started. No recall is lost by that. */
   readonly onFailure?: ((error: unknown) => void) | undefined;
 }
 
-/** For so long after writes, the main thread is kept free for more. */
+/** With more than one write in this time, the main thread is kept free for them, for as long again. */
 const busyMs = 20;
 /** A thread takes about a sixth of this. */
 const ramOfThreadBytes = 256 * 2 ** 20;
@@ -35,7 +35,8 @@ export class PooledRecalls {
   #stopTicks: (() => void) | undefined;
   #isWaking = false;
   #hasRecalledInTurn = false;
-  #positionAtRecall: number;
+  /** The recall before this one. The first has none, so the replay of a start is not taken for writes. */
+  #latest = { position: Infinity, atMs: 0 };
   #busyUntilMs = -Infinity;
   #hasTime = false;
 
@@ -48,7 +49,6 @@ export class PooledRecalls {
     this.#threads = threads;
     this.#clock = clock;
     this.#position = position;
-    this.#positionAtRecall = position();
     this.#pool = new RecallPool({
       threadsMax: Math.min(threads.count, Math.floor((ram?.limitBytes ?? Infinity) / ramOfThreadBytes)),
       start: (events) => this.#start(events),
@@ -97,8 +97,9 @@ export class PooledRecalls {
     const now = nowMs(this.#clock);
     const position = this.#position();
     // One write between two recalls is a client that does both in turn.
-    if (position - this.#positionAtRecall > 1) this.#busyUntilMs = now + busyMs;
-    this.#positionAtRecall = position;
+    const writesMax = Math.max(1, (now - this.#latest.atMs) / busyMs);
+    if (position - this.#latest.position > writesMax) this.#busyUntilMs = now + busyMs;
+    this.#latest = { position, atMs: now };
     this.#hasTime = this.#threads.sharesWork && now >= this.#busyUntilMs;
     if (this.#hasRecalledInTurn) return false;
     this.#hasRecalledInTurn = true;
