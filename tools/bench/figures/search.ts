@@ -112,8 +112,8 @@ export async function searcherOf(
   const [warmUp, ...series] = [16, ...CLIENTS].map(
     (clients) => new Series(searchLoad(`${name}, ${clientsOf(clients)}`, server, workload, settings), clients),
   );
-  // Only Engram has code to compile.
-  await warmUp!.round(world.sizes.warmUpMs * (name.startsWith('Engram') ? 1.5 : 0.25));
+  // Engram compiles its code, and each connection to PostgreSQL maps the pages that it reads.
+  await warmUp!.round(world.sizes.warmUpMs * (name.startsWith('Engram') ? 1.5 : 0.75));
   return { name, server, settings, quality, series, megabytes: [] };
 }
 
