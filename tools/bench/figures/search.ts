@@ -17,6 +17,7 @@ export function searchParts(kind: SearchKind): string[] {
   return ['engram', ...peers.filter(({ kinds }) => kinds.includes(kind)).map(({ name }) => name.toLowerCase())];
 }
 
+const WARM_SEARCHES = 15_000;
 const CLIENTS = [1, 16] as const;
 /** A peer gets the shortest candidate list with which it finds this share of the nearest vectors. */
 const PEER_RECALL = 0.95;
@@ -112,8 +113,13 @@ export async function searcherOf(
   const [warmUp, ...series] = [16, ...CLIENTS].map(
     (clients) => new Series(searchLoad(`${name}, ${clientsOf(clients)}`, server, workload, settings), clients),
   );
-  // Engram compiles its code, and each connection to PostgreSQL maps the pages that it reads.
-  await warmUp!.round(world.sizes.warmUpMs * (name.startsWith('Engram') ? 1.5 : 0.75));
+  // Each connection to PostgreSQL maps the pages that it reads. Each thread of Engram compiles its code, which takes a
+  // number of calls.
+  const { rounds, warmUpMs } = world.sizes;
+  for (let left = name.startsWith('Engram') ? rounds + 1 : 1; left > 0; left -= 1) {
+    await warmUp!.round(warmUpMs * 0.75);
+    if (warmUp!.latency.summary().n >= WARM_SEARCHES) break;
+  }
   return { name, server, settings, quality, series, megabytes: [] };
 }
 
