@@ -1,8 +1,6 @@
 /** Becomes `dist/main.js`. Runs `main.ts` from the bundle that `bundle-program.ts` makes, with cached code. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import * as kernel from '@engram/kernel';
-import * as kernelForNode from '@engram/kernel/node';
 import { compileCached } from './code-cache.js';
 import type * as Main from './main.js';
 import { postponeMemoryReducer } from './steady-heap.js';
@@ -30,7 +28,8 @@ if (!argv.includes('--help') && !argv.includes('-h')) {
   process.once('exit', (code) => code === 0 && save());
 }
 
-// Node.js 22 cannot require an ES module before 22.12.
+// Node.js 22 cannot require an ES module before 22.12. A static import would come before `postponeMemoryReducer`.
+const [kernel, kernelForNode] = await Promise.all([import('@engram/kernel'), import('@engram/kernel/node')]);
 const imported: Record<string, unknown> = { '@engram/kernel': kernel, '@engram/kernel/node': kernelForNode };
 const requireFile = createRequire(import.meta.url);
 const requireAny = Object.assign((name: string) => imported[name] ?? requireFile(name), requireFile);

@@ -3,7 +3,13 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 const MiB = 2 ** 20;
 const given = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`.replaceAll('_', '-');
-const defaults = { growth: '--heap-growing-percent=0', maps: '--retain-maps-for-n-gc=2', code: '--flush-bytecode' };
+const isNode20 = process.versions.node.startsWith('20.');
+const defaults: Readonly<Record<string, string>> = {
+  growth: '--heap-growing-percent=0',
+  maps: '--retain-maps-for-n-gc=2',
+  code: '--flush-bytecode',
+  ...(!isNode20 && { reducer: '--memory-reducer-gc-count=2' }),
+};
 let current = defaults;
 
 /** The node of agents shares a laptop with its user and mostly rests, so its size matters more than its latency. */
@@ -20,9 +26,12 @@ export function growthPercent(heapBytes: number, roomBytes: number): number {
  */
 export function keepHeapSteady(argv: readonly string[], ramLimitBytes: number): void {
   const roomBytes = Math.min((restsMostly(argv) ? 48 : 192) * MiB, ramLimitBytes / 4);
+  const steady = { ...defaults, maps: '--retain-maps-for-n-gc=1000', code: '--no-flush-bytecode' };
+  // The memory reducer discards the optimised code of a resting node.
+  const reducer = !isNode20 && !restsMostly(argv) && { reducer: '--memory-reducer-gc-count=0' };
   setInterval(() => {
     const growth = `--heap-growing-percent=${growthPercent(getHeapStatistics().used_heap_size, roomBytes)}`;
-    if (growth !== current.growth) use({ growth, maps: '--retain-maps-for-n-gc=1000', code: '--no-flush-bytecode' });
+    if (growth !== current['growth']) use({ ...steady, ...reducer, growth });
   }, 1_000).unref();
 }
 
@@ -35,11 +44,11 @@ export function withDefaultFlags(work: () => void): void {
 }
 
 /**
- * V8's memory reducer discards the optimised code of a resting node, and only Node's command line can switch it off. But it
- * has one timer, which the first megabyte of old objects starts: this starts it with the longest delay, 24 days.
+ * In Node.js 20, only the command line can switch the memory reducer off. But it has one timer, which the first megabyte of old
+ * objects starts. This starts it with the longest delay, 24 days, so it must be called before much is loaded.
  */
 export function postponeMemoryReducer(argv: readonly string[]): void {
-  if (argv[0] !== 'start' || restsMostly(argv) || given.includes('memory-reducer')) return;
+  if (!isNode20 || argv[0] !== 'start' || restsMostly(argv) || given.includes('memory-reducer')) return;
   setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${2 ** 31 - 1e6}`);
   // The name of a property is an old object at once.
   Reflect.set({}, ' '.repeat(2 * MiB), 0);
