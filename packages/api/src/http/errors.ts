@@ -1,4 +1,4 @@
-import { STATUS_CODES } from 'node:http';
+import { STATUS_CODES, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { EngramError, type ErrorCode } from '@engram/kernel';
 import { errorStatus, errorToDetail, requestIdHeader } from '@engram/rpc';
@@ -128,7 +128,10 @@ const notHttp = {
 
 /** Answers an invalid request directly on the socket, then closes the connection, because its framing is lost. */
 export function answerClientError(error: Error & { code?: string }, socket: Socket, requestId: string): void {
-  if (error.code === 'ECONNRESET' || !socket.writable) {
+  // Node.js keeps the current response there. Bytes inside one that has begun would be read as a part of it.
+  const { _httpMessage: response } = socket as Socket & { _httpMessage?: ServerResponse | null };
+  const isResponding = response?.headersSent === true && !response.writableEnded;
+  if (error.code === 'ECONNRESET' || !socket.writable || isResponding) {
     socket.destroy();
     return;
   }

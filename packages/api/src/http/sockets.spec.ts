@@ -100,6 +100,16 @@ test.each([
   expect(answer).toMatchObject({ status: 408, error: { code: 'deadline_exceeded' } });
 });
 
+test('a stream that times out while its results are being sent is cut, without a second response inside the first', async () => {
+  const line = '{"space":"streamed","content":"the first line"}\n';
+  const head =
+    'POST /api/v1/memory/batch HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-ndjson\r\nContent-Length: 999';
+
+  const received = await raw(`${head}\r\n\r\n${line}`);
+
+  expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200']);
+});
+
 test('a body that does not arrive times out long before a stream does, and its bytes are released', async () => {
   const narrow = await httpNode({
     bodyBytesMax: 1_000,
