@@ -462,10 +462,12 @@ export interface SegmentStorage {
   areCurrent(): boolean;
 }
 
-type Optional = 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments';
-
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<Database, Exclude<keyof Database, Optional>> & Partial<Pick<Database, Optional>>;
+export type StoreDatabase = Pick<
+  Database,
+  Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>
+> &
+  Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>>;
 
 function openRoot(directory: string): RootDatabase {
   // Event-turn batching would add writes whose failures no caller can await.
