@@ -26,7 +26,7 @@ const cli: Cli = {
   // Most commands need no node, and loading one takes a second.
   startServer: async (loaded, log) =>
     (await import('./server.js')).startServer(loaded, log, {
-      onRamLimit: (bytes) => argv[0] === 'start' && keepHeapSteady(argv, bytes),
+      onServing: (bytes) => argv[0] === 'start' && keepHeapSteady(argv, bytes),
     }),
   now: () => performance.now(),
   pause: (ms, signal) =>

@@ -26,7 +26,7 @@ export type { RunningServer };
 interface StartOptions {
   /** How often certificates and keys are read again. @default some seconds */
   readonly reloadEveryMs?: number;
-  readonly onRamLimit?: (bytes: number) => void;
+  readonly onServing?: (ramLimitBytes: number) => void;
 }
 
 /** How long a node that stops waits for the collector of its traces. */
@@ -42,7 +42,7 @@ const lastSpansMs = 500;
 export function startServer(
   loaded: LoadedConfig,
   log: Logger,
-  { reloadEveryMs, onRamLimit }: StartOptions = {},
+  { reloadEveryMs, onServing }: StartOptions = {},
 ): Promise<RunningServer> {
   return CloseStack.opening(async (stack) => {
     // Configuration.
@@ -59,7 +59,6 @@ export function startServer(
 
     // Node.
     const host = { ...machineHost(), ram: machineRam(config.node.ram_limit) };
-    onRamLimit?.(host.ram.limitBytes);
     const node = await openNode(
       host,
       nodeOptions(config, { host, metrics, log, keyring, tls: certificates.nodes, tracing }),
@@ -130,6 +129,8 @@ export function startServer(
       version,
     });
     await keys?.publish(localAccess(config, httpAddress));
+
+    onServing?.(host.ram.limitBytes);
 
     // Stop. A backup tells the other nodes that it ends, so it ends while they can be reached.
     const servers = { closeHttp: (ms: number) => closeHttp(http, ms), closeGrpc: (ms: number) => grpc.close(ms) };

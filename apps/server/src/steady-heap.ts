@@ -25,7 +25,7 @@ export function growthPercent(heapBytes: number, roomBytes: number): number {
  * time discards compiled code. The flags are set a second later, because they also disable the cached code of Node.js itself.
  */
 export function keepHeapSteady(argv: readonly string[], ramLimitBytes: number): void {
-  const roomBytes = Math.min((restsMostly(argv) ? 48 : 192) * MiB, ramLimitBytes / 4);
+  const roomBytes = Math.min((restsMostly(argv) ? 48 : 192) * MiB, ramLimitBytes / 8);
   const steady = { ...defaults, maps: '--retain-maps-for-n-gc=1000', code: '--no-flush-bytecode' };
   // The memory reducer discards the optimised code of a resting node.
   const reducer = !isNode20 && !restsMostly(argv) && { reducer: '--memory-reducer-gc-count=0' };
