@@ -20,7 +20,7 @@ import { normalised } from './vectors.js';
 import type { Weights } from './weights.js';
 
 /** How many standard deviations an estimate may be too low, and its memory is still found. */
-export const margins = {
+const margins = {
   /** By signs, for a hit. */
   signs: 2,
   /** By signs, for the many matches from which activation spreads. */

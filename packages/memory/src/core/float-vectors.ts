@@ -11,10 +11,10 @@ const noSlot = -1;
 const noOrdinal = -1;
 
 /**
- * Vectors in RAM with all their bits, of one dimension and of length 1, so the cosine is a dot
- * product. The first page grows to 1 MiB by doubling from a single vector. Each further page is as large as all before
- * it, up to 16 MiB, and growing never copies more than half a MiB. The system provides memory for the part of a page
- * that is in use. Freed slots are reused.
+ * Vectors in RAM with all their bits, of one dimension and of length 1, so the cosine is a dot product. The first page
+ * grows to 1 MiB by doubling from a single vector. Each further page is as large as all before it, up to 16 MiB, and
+ * growing never copies more than half a MiB. The system provides memory for the part of a page that is in use. Freed
+ * slots are reused.
  */
 export class FloatVectors implements ImagePart {
   #dimension: number | undefined;

@@ -1,7 +1,7 @@
 import { endianness } from 'node:os';
 
 /** A hash of the code that decides what a segment holds. `segment-edition.spec.ts` keeps it current. */
-const sourceHash = '9b1e9c698027d9e5';
+const sourceHash = '7fbdfa423cb955f4';
 
 /** A segment is only read by the code that wrote it, with the same Unicode tables and byte order. */
 export const segmentEdition = [sourceHash, process.versions['unicode'], endianness()].join(' ');
