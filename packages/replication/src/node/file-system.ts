@@ -94,7 +94,12 @@ async function openWithDurableWrites(path: string): Promise<LogFile> {
 }
 
 /** Writes all of `bytes`, in several calls if the file system accepts only a part at a time. */
-export async function writeFully(file: Pick<LogFile, 'write'>, bytes: Uint8Array, offset: number): Promise<void> {
+export function writeFully(file: LogFile, bytes: Uint8Array, offset: number): Promise<void> {
+  return writeAll(file, bytes, offset);
+}
+
+/** The same for anything that writes. */
+export async function writeAll(file: Pick<LogFile, 'write'>, bytes: Uint8Array, offset: number): Promise<void> {
   for (let written = 0; written < bytes.length; ) {
     const more = await file.write(bytes.subarray(written), offset + written);
     if (more <= 0) throw new Error('the file system wrote nothing and gave no reason');

@@ -1,5 +1,5 @@
 import { isDiskFull } from '@engram/kernel/node';
-import { writeFully, type LogFile } from './file-system.js';
+import { writeAll, type LogFile } from './file-system.js';
 
 /**
  * A segment that is open for writing. It preallocates space: if a group ends after the preallocated space, more zeros
@@ -34,7 +34,7 @@ export class SegmentFile {
     // A group that is followed by new zeros shares one sync with them.
     const durable = this.#isSynced && end <= this.#preallocated ? this.#durable : undefined;
     this.#isSynced = false;
-    await writeFully(durable ?? this.#file, bytes, offset);
+    await writeAll(durable ?? this.#file, bytes, offset);
     this.#isSynced = durable !== undefined;
     this.#written = end;
     if (end <= this.#preallocated) return;
@@ -67,7 +67,7 @@ export class SegmentFile {
   /** Preallocates space. A lack of space is no error here: the disk counts as full only when a group does not fit. */
   async #preallocate(): Promise<void> {
     try {
-      await writeFully(this.#file, new Uint8Array(this.#preallocateBytes), this.#preallocated);
+      await writeAll(this.#file, new Uint8Array(this.#preallocateBytes), this.#preallocated);
       this.#preallocated += this.#preallocateBytes;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
