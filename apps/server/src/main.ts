@@ -15,6 +15,7 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
+const onServing = (ramLimitBytes: number) => argv[0] === 'start' && keepHeapSteady(argv, ramLimitBytes);
 const interruption = new AbortController();
 const cli: Cli = {
   stdin: process.stdin,
@@ -24,10 +25,7 @@ const cli: Cli = {
   // Found from both `src/` and `dist/`.
   programFile: fileURLToPath(new URL('../bin/engram.js', import.meta.url)),
   // Most commands need no node, and loading one takes a second.
-  startServer: async (loaded, log) =>
-    (await import('./server.js')).startServer(loaded, log, {
-      onServing: (bytes) => argv[0] === 'start' && keepHeapSteady(argv, bytes),
-    }),
+  startServer: async (loaded, log) => (await import('./server.js')).startServer(loaded, log, { onServing }),
   now: () => performance.now(),
   pause: (ms, signal) =>
     pause(ms, undefined, signal === undefined ? {} : { signal }).then(

@@ -77,11 +77,10 @@ export async function recoverDirectory(
   knownDurableLsn: Lsn | undefined,
 ): Promise<RecoveryOutcome> {
   const recovery = new LogRecovery(checksum, { cleanMark: listed.cleanMark, knownDurableLsn });
-  for (const { lsn, file } of listed.segments) {
-    const path = join(directory, file);
-    const bytes = await attempt(`reading ${path}`, fileSystem.readWhole(path));
-    if (!recovery.segment(lsn, bytes)) break;
-  }
+  // A function of its own: a variable of the loop would keep one segment in RAM while the next is read.
+  const recover = async (lsn: Lsn, path: string): Promise<boolean> =>
+    recovery.segment(lsn, await attempt(`reading ${path}`, fileSystem.readWhole(path)));
+  for (const { lsn, file } of listed.segments) if (!(await recover(lsn, join(directory, file)))) break;
   return recovery.finish();
 }
 
