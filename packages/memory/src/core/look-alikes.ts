@@ -19,6 +19,12 @@ const abbreviationCloseness = 0.5;
 /** The end of a compound, or a word behind a particle, is less often the same word than a beginning is. */
 const endingShare = 0.8;
 
+interface Ends {
+  readonly letters: number;
+  readonly beginnings: TermChains;
+  readonly endings: TermChains;
+}
+
 /**
  * Finds the terms of a space that look like a word: other endings of it in any language, abbreviations, compounds that end
  * with it, and typos. What it finds depends only on the set of terms.
@@ -26,8 +32,9 @@ const endingShare = 0.8;
 export class LookAlikes implements ImagePart {
   readonly #terms: StringTable;
   readonly #kind: number;
-  readonly #beginnings = new TermChains();
-  readonly #endings = new TermChains();
+  /** Terms by their first and last three letters, and by four: far fewer share those, and most searches need them. */
+  readonly #byThree: Ends = { letters: 3, beginnings: new TermChains(), endings: new TermChains() };
+  readonly #byFour: Ends = { letters: 4, beginnings: new TermChains(), endings: new TermChains() };
   #isIndexed = false;
 
   /** @param kind That of the terms which are words. */
@@ -38,9 +45,7 @@ export class LookAlikes implements ImagePart {
 
   added(term: number, text: string): void {
     if (this.#isIndexed) {
-      if (!isComparable(text)) return;
-      this.#beginnings.add(beginningOf(text), term);
-      if (!hasDigit(text)) this.#endings.add(endingOf(text), term);
+      this.#eachGroupOf(text, (chains, key) => chains.add(key, term));
     } else if (this.#terms.size >= indexedFrom) {
       this.#isIndexed = true;
       this.#eachWord((each) => this.added(each, this.#terms.text(each)));
@@ -49,10 +54,7 @@ export class LookAlikes implements ImagePart {
 
   /** Must be called while the table has the term. */
   removed(term: number): void {
-    const text = this.#isIndexed ? this.#terms.text(term) : '';
-    if (!isComparable(text)) return;
-    this.#beginnings.remove(beginningOf(text), term);
-    if (!hasDigit(text)) this.#endings.remove(endingOf(text), term);
+    if (this.#isIndexed) this.#eachGroupOf(this.#terms.text(term), (chains, key) => chains.remove(key, term));
   }
 
   /** The closeness of each such term, in (0,1]. */
@@ -75,34 +77,43 @@ export class LookAlikes implements ImagePart {
       this.#eachWord(compare);
       return found;
     }
-    // Unless it is a typo, a look-alike shares `least` letters at one end. Most terms of a chain share only three.
-    const least = isHash || likeness === 'typo' ? 0 : leastShared(word);
-    const follow = (chains: TermChains, key: number, place: number): void => {
-      const chain = chains.group(key, sharersMax);
-      const count = least === 0 ? chain.length : terms.keepWithLetter(chain, place, word.at(place)?.charCodeAt(0));
-      for (let at = 0; at < count; at++) compare(chain[at]);
-    };
-    follow(this.#beginnings, beginningOf(word), least - 1);
+    // Unless it is a typo, a look-alike shares `leastShared` letters at one end.
+    const ends = isHash || likeness === 'typo' || leastShared(word) === 3 ? this.#byThree : this.#byFour;
+    if (word.length < ends.letters) return found;
+    const beginning = beginningOf(word, isHash ? hashCharacters : ends.letters);
+    for (const term of ends.beginnings.group(beginning, sharersMax)) compare(term);
     if (isHash || likeness === 'beginning') return found;
-    follow(this.#endings, endingOf(word), -least);
+    for (const term of ends.endings.group(endingOf(word, ends.letters), sharersMax)) compare(term);
     if (likeness === 'typo') for (const corrected of earlySlips(word)) compare(terms.find(this.#kind, corrected));
     return found;
   }
 
   get bytes(): number {
-    return this.#beginnings.bytes + this.#endings.bytes;
+    return this.#chains.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   writeTo(image: ImageWriter): void {
     image.addNumbers(Number(this.#isIndexed));
-    this.#beginnings.writeTo(image);
-    this.#endings.writeTo(image);
+    for (const chains of this.#chains) chains.writeTo(image);
   }
 
   readFrom(image: ImageReader): void {
     this.#isIndexed = image.number() === 1;
-    this.#beginnings.readFrom(image);
-    this.#endings.readFrom(image);
+    for (const chains of this.#chains) chains.readFrom(image);
+  }
+
+  get #chains(): readonly TermChains[] {
+    return [this.#byThree.beginnings, this.#byThree.endings, this.#byFour.beginnings, this.#byFour.endings];
+  }
+
+  #eachGroupOf(text: string, visit: (chains: TermChains, key: number) => void): void {
+    if (!isComparable(text)) return;
+    if (hasDigit(text)) return visit(this.#byThree.beginnings, beginningOf(text, hashCharacters));
+    for (const { letters, beginnings, endings } of [this.#byThree, this.#byFour]) {
+      if (text.length < letters) return;
+      visit(beginnings, beginningOf(text, letters));
+      visit(endings, endingOf(text, letters));
+    }
   }
 
   #eachWord(visit: (term: number) => void): void {
@@ -116,8 +127,8 @@ const digit = /\d/;
 const isComparable = (text: string): boolean => comparable.test(text);
 const hasDigit = (text: string): boolean => digit.test(text);
 
-const beginningOf = (text: string): number => keyOf(text, 0, hasDigit(text) ? hashCharacters : 3);
-const endingOf = (text: string): number => keyOf(text, text.length - 3, text.length);
+const beginningOf = (text: string, letters: number): number => keyOf(text, 0, letters);
+const endingOf = (text: string, letters: number): number => keyOf(text, text.length - letters, text.length);
 
 function keyOf(text: string, from: number, to: number): number {
   let key = 0;

@@ -109,24 +109,6 @@ export class StringTable implements ImagePart {
     return letters;
   }
 
-  /**
-   * Moves those strings to the front that have this letter, and returns how many they are.
-   *
-   * @param place Counted from the end if it is negative.
-   */
-  keepWithLetter(numbers: Int32Array, place: number, code = -1): number {
-    const characters = this.#characters;
-    const starts = this.#starts;
-    let kept = 0;
-    for (let at = 0; at < numbers.length; at++) {
-      const start = starts[numbers[at]!]!;
-      const length = characters[start - 1]!;
-      const index = place < 0 ? length + place : place;
-      if (index >= 0 && index < length && characters[start + index] === code) numbers[kept++] = numbers[at]!;
-    }
-    return kept;
-  }
-
   get bytes(): number {
     return this.#characters.byteLength + this.#starts.byteLength + this.#byHash.bytes;
   }
