@@ -375,7 +375,7 @@ describe('list and forget', () => {
         },
       );
       expect((await engram([...argv, '--space', 'days', '--after', '2026-02-30'])).err).toContain(
-        'after must be a time',
+        'after must be an RFC 3339 time',
       );
     },
   );

@@ -68,7 +68,7 @@ test('a folder that does not exist ends the start, however short the wait', asyn
 test('engram fetch-models says what it could not fetch, and where the files belong', async () => {
   await hubThat((_, answer) => answer.writeHead(404).end());
   const failed = await run(['fetch-models', '--data-dir', dataDirectory, '--reranker', 'ms-marco']);
-  expect(failed).toMatchObject({ code: 1, out: '', err: expect.stringContaining('the answer is 404') });
+  expect(failed).toMatchObject({ code: 1, out: '', err: expect.stringContaining('the response is 404') });
   expect(failed.err).toContain(join(dataDirectory, 'models', 'ms-marco'));
   expect((await run(['fetch-models', '--data-dir', dataDirectory])).code).toBe(2);
 });

@@ -58,9 +58,9 @@ test.each(['0', new Date(0).toUTCString()])('429 with Retry-After: %s is asked a
 });
 
 test.each([
-  [429, '0', 3, 'the answer is 429'],
+  [429, '0', 3, 'the response is 429'],
   [429, '3600', 1, 'try again in 3600 s'],
-  [404, '0', 1, 'the answer is 404'],
+  [404, '0', 1, 'the response is 404'],
 ])('%i with Retry-After: %s fails after %i requests', async (status, after, requests, why) => {
   const hub = await serve((_, response) => response.writeHead(status, { 'retry-after': after }).end());
   await expect(download(hub.url)).rejects.toThrow(why);
