@@ -31,6 +31,7 @@ import {
 } from './record-codec.js';
 import { segmentFilesIn, type SegmentFiles } from './segments/segment-files.js';
 import { segmentKeyPrefix } from './segments/segment-records.js';
+import { StoredDigests } from './segments/stored-digests.js';
 import {
   allDeletions,
   nextDeletionStep,
@@ -66,6 +67,7 @@ const cleanKey = 'clean';
  */
 export class Database {
   readonly directory: string;
+  readonly #digests: StoredDigests;
   #root!: RootDatabase;
   #memories!: Table<Uint8Array, Key>;
   #unmapped!: UnmappedTable;
@@ -92,7 +94,8 @@ export class Database {
   /** A crash could still bring the old file back. */
   #isRenameUnsynced = false;
 
-  private constructor(directory: string, root: RootDatabase) {
+  private constructor(directory: string, root: RootDatabase, digests: StoredDigests) {
+    this.#digests = digests;
     this.directory = directory;
     this.#attach(root);
     this.#hasRemains = !isSame(this.#state.get(cleanKey), this.#state.get('applied'));
@@ -118,11 +121,12 @@ export class Database {
       await mkdir(directory, { recursive: true });
       // lmdb creates files that every user can read, and the directory may already exist with open permissions.
       await chmod(directory, 0o700);
-      inspectDataFile(directory);
+      const digests = new StoredDigests();
+      inspectDataFile(directory, segmentFilesOf(directory).list().length > 0 ? digests.visit : undefined);
       // Only a rewrite that was interrupted leaves it.
       await removeCopy(directory);
       root = openRoot(directory);
-      const database = new Database(directory, root);
+      const database = new Database(directory, root, digests);
       database.#checkFormat();
       return database;
     } catch (error) {
@@ -209,7 +213,8 @@ export class Database {
   get segments(): SegmentStorage {
     const range = { start: segmentKeyPrefix, end: `${segmentKeyPrefix}${afterEveryId}` };
     return {
-      files: segmentFilesIn(join(this.directory, 'segments')),
+      files: segmentFilesOf(this.directory),
+      digestOf: (space) => this.#digests.of(space),
       records: () => this.#state.getRange(range).map(({ key, value }) => [key, value] as const),
       areCurrent: () => {
         const applied = this.#state.get('applied');
@@ -458,6 +463,8 @@ export interface SegmentStorage {
   readonly files: SegmentFiles;
   /** In the order of their keys. */
   records(): Iterable<readonly [key: string, bytes: Uint8Array]>;
+  /** Of the memories and tombstones that the space had when the database was opened. */
+  digestOf(space: SpaceId): number;
   /** False if a release without segments has written to the database since. */
   areCurrent(): boolean;
 }
@@ -468,6 +475,8 @@ export type StoreDatabase = Pick<
   Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>
 > &
   Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>>;
+
+const segmentFilesOf = (directory: string): SegmentFiles => segmentFilesIn(join(directory, 'segments'));
 
 function openRoot(directory: string): RootDatabase {
   // Event-turn batching would add writes whose failures no caller can await.

@@ -15,18 +15,21 @@ import { rebuildHint } from './memory-fields.js';
  * The layout is that of data format 2 (`MDB_page`, `MDB_node`, `MDB_db`, `MDB_meta` in lmdb's mdb.c), for 64-bit
  * hosts.
  */
-export function inspectDataFile(directory: string): void {
+export function inspectDataFile(directory: string, visit?: EntryVisitor): void {
   const path = join(directory, 'data.mdb');
   if (!existsSync(path)) return;
   const fd = openSync(path, 'r');
   try {
     const size = fstatSync(fd).size;
     // An empty file is valid: a crash during the very first start leaves one, and lmdb initialises it.
-    if (size > 0) new PageWalk(fd, size, path).walk();
+    if (size > 0) new PageWalk(fd, size, path).walk(visit);
   } finally {
     closeSync(fd);
   }
 }
+
+/** Hears of an entry: where in the page its key is, and the first four bytes of its value. */
+export type EntryVisitor = (table: string, page: Buffer, keyFrom: number, keyTo: number, firstWord: number) => void;
 
 /** A record of a table. The value is valid as long as the caller keeps it. */
 export interface FileRecord {
@@ -83,6 +86,8 @@ interface Tree {
   readonly root: bigint;
   /** Only the main tree contains other trees. */
   readonly holdsTrees: boolean;
+  /** Only a table has one. */
+  readonly name?: string;
 }
 
 class PageWalk {
@@ -95,8 +100,9 @@ class PageWalk {
   /** The pages that were read last, and the number of the first. */
   #ahead = Buffer.alloc(0);
   #firstAhead = 0;
+  #visitEntry: EntryVisitor | undefined;
   #window: Buffer | undefined;
-  readonly #overflowHeader = Buffer.alloc(headerBytes);
+  readonly #overflowHeader = Buffer.alloc(headerBytes + 4);
 
   constructor(fd: number, size: number, path: string) {
     this.#fd = fd;
@@ -112,7 +118,8 @@ class PageWalk {
     this.#visited = new Uint8Array(Math.ceil(this.#pages / 8));
   }
 
-  walk(): void {
+  walk(visit: EntryVisitor | undefined): void {
+    this.#visitEntry = visit;
     const latest = this.#latestMeta();
     this.#walkTree(treeAt(latest, headerBytes + 24, false));
     this.#walkTree(treeAt(latest, headerBytes + 24 + treeBytes, true));
@@ -195,7 +202,7 @@ class PageWalk {
       level = below;
     }
     const trees: Tree[] = [];
-    this.#visitAll(level, (page, number) => this.#checkLeaf(page, number, tree.holdsTrees ? trees : undefined));
+    this.#visitAll(level, (page, number) => this.#checkLeaf(page, number, tree, trees));
     for (const inner of trees) this.#walkTree(inner);
   }
 
@@ -229,8 +236,8 @@ class PageWalk {
     return children;
   }
 
-  /** @param trees Receives the trees that the page names, if it may name any. */
-  #checkLeaf(page: Buffer, number: number, trees: Tree[] | undefined): void {
+  /** @param trees Receives the trees that the page names. */
+  #checkLeaf(page: Buffer, number: number, { holdsTrees, name }: Tree, trees: Tree[]): void {
     this.#expectFlags(page, number, leafFlag);
     for (const node of this.#nodes(page, number)) {
       const dataBytes = uint32(page, node);
@@ -239,21 +246,24 @@ class PageWalk {
       if (flags === bigDataFlag) {
         this.#expectRoom(data + 8, number);
         this.#checkOverflow(uint64(page, data), dataBytes);
-      } else if (flags === subTreeFlag && trees !== undefined) {
+      } else if (flags === subTreeFlag && holdsTrees) {
         this.#expectRoom(data + treeBytes, number);
-        trees.push(treeAt(page, data, false));
+        trees.push({ ...treeAt(page, data, false), name: keyOf(page, node).slice(0, -1) });
       } else if (flags === 0) {
         this.#expectRoom(data + dataBytes, number);
       } else {
         throw this.#damaged(`has an entry with flags ${flags}`, number);
       }
+      if (name === undefined || this.#visitEntry === undefined) continue;
+      const firstWord = flags === bigDataFlag ? uint32(this.#overflowHeader, headerBytes) : uint32(page, data);
+      this.#visitEntry(name, page, node + nodeHeaderBytes, data, firstWord);
     }
   }
 
   #checkOverflow(number: number, dataBytes: number): void {
     this.#claim(number);
     const page = this.#overflowHeader;
-    readSync(this.#fd, page, 0, headerBytes, number * this.#pageBytes);
+    readSync(this.#fd, page, 0, page.length, number * this.#pageBytes);
     this.#expectNumber(page, number);
     this.#expectFlags(page, number, overflowFlag);
     const pages = Math.floor((headerBytes - 1 + dataBytes) / this.#pageBytes) + 1;

@@ -106,6 +106,12 @@ export class RecordDigests {
   }
 }
 
+/** A digest with a further fingerprint. */
+export function plus(digest: number, fingerprint: number): number {
+  const sum = digest + fingerprint;
+  return sum < modulus ? sum : sum - modulus;
+}
+
 /** A digest without one of its fingerprints. */
 export const without = (digest: number, fingerprint: number): number => (digest + modulus - fingerprint) % modulus;
 
@@ -118,6 +124,16 @@ export function memoryFingerprint(space: SpaceId, id: MemoryId, record: Uint8Arr
 /** The fingerprint of a forgotten id. When it was forgotten does not matter, because replicas may disagree on that. */
 export function tombstoneFingerprint(space: SpaceId, id: MemoryId): number {
   return mixed(crc32(`${space} ${id} forgotten`), 0);
+}
+
+/**
+ * `memoryFingerprint` or, without a checksum, `tombstoneFingerprint` of an entry in the file. Its key has a zero byte between
+ * space and id.
+ */
+export function fingerprintOfEntry(page: Uint8Array, keyFrom: number, keyTo: number, checksum?: number): number {
+  let crc = ~0;
+  for (let at = keyFrom; at < keyTo; at++) crc = crcOfByte[(crc ^ (page[at]! || 0x20)) & 0xff]! ^ (crc >>> 8);
+  return checksum === undefined ? mixed(~continued(crc, ' forgotten'), 0) : mixed(~crc, checksum);
 }
 
 /** The fingerprint of the policy of a space. 0 if it has none. */

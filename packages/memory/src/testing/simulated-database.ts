@@ -9,6 +9,7 @@ import {
   type IdempotencyRecord,
   type SpaceRecord,
 } from '../node/record-codec.js';
+import { memoryFingerprint, plus, tombstoneFingerprint } from '../node/record-digests.js';
 import { simulatedSegmentFiles } from './simulated-segment-files.js';
 
 /** The data on the simulated disk. It survives the processes that open it. */
@@ -138,6 +139,11 @@ class SimulatedDatabase implements StoreDatabase {
       files: simulatedSegmentFiles(segmentFiles, this.#options),
       records: () => [...segmentRecords].sort(([a], [b]) => (a < b ? -1 : 1)),
       areCurrent: () => true,
+      digestOf: (space) =>
+        [
+          ...Array.from(this.memoriesOf(space, undefined), ({ id, bytes }) => memoryFingerprint(space, id, bytes)),
+          ...Array.from(this.tombstonesOf(space, undefined), ({ id }) => tombstoneFingerprint(space, id)),
+        ].reduce(plus, 0),
     };
   }
 

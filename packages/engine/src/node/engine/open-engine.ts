@@ -35,7 +35,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
         onSegmentProblem: (space, reason) =>
           options.log?.warn(
             { space, reason },
-            'the index segment of a space is unavailable; no data is lost, but a start takes longer',
+            'the index segment of a space is unavailable; no data is lost: a start indexes its records instead, and a new segment is written',
           ),
         onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
           options.log?.warn(

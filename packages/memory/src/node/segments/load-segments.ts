@@ -103,6 +103,7 @@ function restore(load: SegmentLoad, head: Head, tail: readonly MemoryId[]): bool
   const { space } = head;
   const shared = load.isShared(head.memories);
   const segment = database.segments!.files.read(head.file, (into) => decodeSegment(into, head.checksum, shared));
+  if (head.digest !== database.segments!.digestOf(space)) throw new Error('the records of the space differ from it');
   const changed = new Set([...segment.unsettled, ...tail]);
   expiryTimes.restore(space, segment.expiryTimes);
   const stored = function* (): Iterable<Memory> {

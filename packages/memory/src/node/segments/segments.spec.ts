@@ -99,15 +99,20 @@ const seenIn = (store: MemoryStore) => ({
   recalls: ['ferry to island3', 'lighthouse', 'islnd5'].map((text) => store.recall([space], { text }, { limit: 30 })),
 });
 
-test('a start reads the segment instead of the records', async () => {
-  const directory = await filled();
-  const otherWords = memoryRecord.encode(memoryOf(7, 'lighthouse'));
-  await changeFile(directory, (table) => table('memories').putSync([space, idOf(7)], otherWords));
+test.each<[string, (table: (name: string) => Database) => unknown]>([
+  ['has other words', (table) => table('memories').putSync([space, idOf(7)], memoryRecord.encode(memoryOf(7, 'boat')))],
+  ['is lost', (table) => table('memories').removeSync([space, idOf(7)])],
+  ['is a lost tombstone', (table) => table('tombstones').removeSync([space, idOf(2)])],
+])('a segment does not hide a record that %s', async (_name, change) => {
+  const directory = await filled([forgotten(2), stored(900, 'too long for a page '.repeat(500))]);
+  const intact = await opened(directory);
+  await intact.store.close();
+  await changeFile(directory, change);
 
   const { store, problems } = await opened(directory);
 
-  expect(store.recall([space], { text: 'lighthouse' }).hits).toEqual([]);
-  expect([store.space(space)?.memories, problems]).toEqual([300, []]);
+  expect([intact.problems, problems]).toEqual([[], [expect.stringMatching(/differ/)]]);
+  expect(store.digests.of(0)).toBe(sumOf(fingerprintsOf(store, 500)));
 });
 
 test('after a crash, a segment and its tail give what the records give', async () => {
@@ -248,9 +253,12 @@ test.each<[string, Operation, boolean]>([
 
 test('a record that was damaged while the store was stopped is found when it is read', async () => {
   const directory = await filled();
-  await changeFile(directory, (table) => table('memories').putSync([space, idOf(7)], Buffer.from('not a record')));
+  await changeFile(directory, (table) =>
+    table('memories').putSync([space, idOf(7)], Buffer.from(memoryRecord.encode(memoryOf(7))).fill(0, 4)),
+  );
   const { store } = await opened(directory);
 
+  expect(store.damaged(space), 'the start reads the segment instead of the records').toBe(0);
   expect(store.lookup(space, idOf(7))).toEqual({ kind: 'damaged' });
   apply(store, [stored(900)]);
   const restarted = await opened(await afterCrash(store, directory));
