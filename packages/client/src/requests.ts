@@ -298,6 +298,12 @@ function noAnswer(url: string, cause: unknown): EngramError {
   });
 }
 
+/** Whether an attempt got no response, and may have reached a node all the same. */
+export function mayHaveArrived({ code, cause }: EngramError): boolean {
+  if (code !== 'unavailable' || cause === undefined) return false;
+  return !/^(ECONNREFUSED|ENOTFOUND)$/.test((cause as { cause?: { code?: string } }).cause?.code ?? '');
+}
+
 export function tooLate(timeoutMs: number, last: EngramError | undefined): EngramError {
   return new EngramError(
     'deadline_exceeded',

@@ -1,6 +1,6 @@
-import type { EngramError } from './engram-error.js';
+import { EngramError } from './engram-error.js';
 import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
-import { isTransient, jsonOf, tooLate, waitOf, type Requests } from './requests.js';
+import { isTransient, jsonOf, mayHaveArrived, tooLate, waitOf, type Requests } from './requests.js';
 import { errorIn, storedOf, type WireError, type WireStored } from './wire.js';
 
 const batchMax = 64;
@@ -21,6 +21,9 @@ interface Store {
   /** Has an id, so the memory is stored once, however often and in whichever batches it is sent. */
   readonly json: string;
   readonly isIdGiven: boolean;
+  /** Whether an attempt has no outcome yet, and whether an earlier one may have stored it. */
+  isInFlight: boolean;
+  mayBeStored: boolean;
   readonly query: string;
   readonly slowMs: number;
   /** Whether it shares requests only with calls of its space, which may be the one that fails. */
@@ -44,6 +47,25 @@ interface Lane {
 interface WireResult extends Pick<WireStored, 'stored_at' | 'searchable_characters'> {
   readonly outcome: string;
   readonly error?: WireError;
+}
+
+function noteFailure(store: Store, error: EngramError): void {
+  store.lastError = error;
+  store.isInFlight = false;
+  store.mayBeStored ||= error.details['indeterminate'] === true || mayHaveArrived(error);
+}
+
+/** Names the id, with which the caller can repeat a write that may have happened. */
+function lateError({ json, lastError, isInFlight, mayBeStored }: Store, timeoutMs: number): EngramError {
+  const late = tooLate(timeoutMs, lastError);
+  if (!isInFlight && !mayBeStored) return late;
+  const { id } = JSON.parse(json) as { readonly id: string };
+  return new EngramError(late.code, late.message, {
+    hint: `The memory may be stored. Repeat the call with the id ${id}.`,
+    retryable: true,
+    details: { ...late.details, indeterminate: true, id },
+    cause: lastError,
+  });
 }
 
 /**
@@ -73,6 +95,8 @@ export class Stores {
         isIdGiven,
         query: ack === undefined ? '' : `?ack=${encodeURIComponent(ack)}`,
         slowMs: Math.min(slowMsMax, timeoutMs / 4),
+        isInFlight: false,
+        mayBeStored: false,
         isApart: false,
         tries: 0,
         isEnded: false,
@@ -91,7 +115,7 @@ export class Stores {
       const own = signal && AbortSignal.any([signal]);
       const abort = (): void => store.end(undefined, signal!.reason);
       own?.addEventListener('abort', abort);
-      const timer = setTimeout(() => store.end(undefined, tooLate(timeoutMs, store.lastError)), timeoutMs);
+      const timer = setTimeout(() => store.end(undefined, lateError(store, timeoutMs)), timeoutMs);
       this.#enqueue(store);
     });
   }
@@ -150,11 +174,13 @@ export class Stores {
         body() {
           // A call that has ended is not sent again.
           sent = batch.filter(({ isEnded }) => !isEnded);
+          for (const store of sent)
+            [store.mayBeStored, store.isInFlight] = [store.mayBeStored || store.isInFlight, true];
           return isSingle ? first.json : `[${sent.map(({ json }) => json).join()}]`;
         },
       },
       cancel.signal,
-      (error) => batch.forEach((store) => (store.lastError = error)),
+      (error) => batch.forEach((store) => noteFailure(store, error)),
     );
     return new Promise((release) => {
       const slow = setTimeout(() => {
@@ -189,7 +215,7 @@ export class Stores {
     const error = result?.error && errorIn(result.error);
     if (store.isEnded) return;
     if (error !== undefined && isTransient(error)) {
-      store.lastError = error;
+      noteFailure(store, error);
       const pause = setTimeout(() => this.#sendApart(store), waitOf(error, store.tries++));
       store.onEnd = () => clearTimeout(pause);
     } else if (error !== undefined && !/^(invalid_argument|payload_too_large)$/.test(error.code))

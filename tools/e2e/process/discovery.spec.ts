@@ -199,7 +199,7 @@ describe.concurrent('a cluster', () => {
     expect(await viewOf(node)).toMatchObject({
       state: 'forming',
       waiting_for: expect.stringMatching(
-        /^waiting for 2 more of the 3 nodes that are expected\. Discovery names 1 address, and none answers/,
+        /^waiting for 2 more of the 3 nodes that are expected\. Discovery names 1 address, and none responds/,
       ) as string,
     });
     expect(await ask(node, '/api/v1/memory', { content: 'too early' })).toMatchObject({
