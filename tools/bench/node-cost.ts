@@ -31,7 +31,8 @@ export async function costOf(nodes: readonly Target[], work: () => Promise<unkno
   const sent = await Promise.all(nodes.map(sentBy));
   return {
     processor: used.map((after, at) => ((after - usedBefore[at]!) / seconds) * 100),
-    bytes: sent.map((after, at) => (after - sentBefore[at]!) / seconds),
+    // A connection that closes takes its count with it.
+    bytes: sent.map((after, at) => (after < sentBefore[at]! ? NaN : (after - sentBefore[at]!) / seconds)),
     resident: nodes.map(({ pid }) => residentBytes(pid).total),
   };
 }

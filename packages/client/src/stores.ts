@@ -1,4 +1,4 @@
-import { EngramError } from './engram-error.js';
+import type { EngramError } from './engram-error.js';
 import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
 import { isTransient, jsonOf, mayHaveArrived, tooLate, waitOf, type Requests } from './requests.js';
 import { errorIn, storedOf, type WireError, type WireStored } from './wire.js';
@@ -21,9 +21,8 @@ interface Store {
   /** Has an id, so the memory is stored once, however often and in whichever batches it is sent. */
   readonly json: string;
   readonly isIdGiven: boolean;
-  /** Whether an attempt has no outcome yet, and whether an earlier one may have stored it. */
-  isInFlight: boolean;
-  mayBeStored: boolean;
+  /** Attempts that are not known to have failed. */
+  unsure: number;
   readonly query: string;
   readonly slowMs: number;
   /** Whether it shares requests only with calls of its space, which may be the one that fails. */
@@ -51,21 +50,16 @@ interface WireResult extends Pick<WireStored, 'stored_at' | 'searchable_characte
 
 function noteFailure(store: Store, error: EngramError): void {
   store.lastError = error;
-  store.isInFlight = false;
-  store.mayBeStored ||= error.details['indeterminate'] === true || mayHaveArrived(error);
+  if (error.details['indeterminate'] !== true && !mayHaveArrived(error)) store.unsure--;
 }
 
 /** Names the id, with which the caller can repeat a write that may have happened. */
-function lateError({ json, lastError, isInFlight, mayBeStored }: Store, timeoutMs: number): EngramError {
+function lateError({ json, lastError, unsure }: Store, timeoutMs: number): EngramError {
   const late = tooLate(timeoutMs, lastError);
-  if (!isInFlight && !mayBeStored) return late;
+  if (unsure === 0) return late;
   const { id } = JSON.parse(json) as { readonly id: string };
-  return new EngramError(late.code, late.message, {
-    hint: `The memory may be stored. Repeat the call with the id ${id}.`,
-    retryable: true,
-    details: { ...late.details, indeterminate: true, id },
-    cause: lastError,
-  });
+  const hint = `The memory may be stored: repeat the call with the id ${id}. ${late.hint}`;
+  return Object.assign(late, { hint, details: { ...late.details, indeterminate: true, id } });
 }
 
 /**
@@ -95,8 +89,7 @@ export class Stores {
         isIdGiven,
         query: ack === undefined ? '' : `?ack=${encodeURIComponent(ack)}`,
         slowMs: Math.min(slowMsMax, timeoutMs / 4),
-        isInFlight: false,
-        mayBeStored: false,
+        unsure: 0,
         isApart: false,
         tries: 0,
         isEnded: false,
@@ -174,8 +167,7 @@ export class Stores {
         body() {
           // A call that has ended is not sent again.
           sent = batch.filter(({ isEnded }) => !isEnded);
-          for (const store of sent)
-            [store.mayBeStored, store.isInFlight] = [store.mayBeStored || store.isInFlight, true];
+          for (const store of sent) store.unsure++;
           return isSingle ? first.json : `[${sent.map(({ json }) => json).join()}]`;
         },
       },

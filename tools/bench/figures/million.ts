@@ -81,7 +81,15 @@ async function recallAfterFailover(world: BenchContext): Promise<Rows> {
       await pause(20);
     }
     const promotedAt = performance.now();
-    await recallOnce(url, FILLED_SPACE, corpus.cue(kill).text);
+    // A partial result does not count.
+    for (let isWhole = false; !isWhole; )
+      isWhole = await recallOnce(url, FILLED_SPACE, corpus.cue(kill).text).then(
+        () => true,
+        (error: unknown) => {
+          if (performance.now() - killedAt > FAILOVER_LIMIT_MS) throw error;
+          return pause(20, false);
+        },
+      );
     recallS.push((performance.now() - promotedAt) / 1_000);
     totalS.push((performance.now() - killedAt) / 1_000);
   }

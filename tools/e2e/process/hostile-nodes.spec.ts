@@ -130,7 +130,7 @@ test('a caller with the key that is not a node of the cluster is refused', async
     [],
     untilEnded,
   );
-  expect([ended, heard.length]).toEqual([expect.stringContaining('no node of this cluster'), 0]);
+  expect([ended, heard.length]).toEqual([expect.stringContaining('not a node of this cluster'), 0]);
 });
 
 test('no number, map or other claim of one node stops the others, not even after restarts', async () => {

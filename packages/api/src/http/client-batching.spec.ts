@@ -156,6 +156,26 @@ describe('concurrent calls', () => {
     expect(await contents(memory, 'orphan')).toEqual(['patient']);
   });
 
+  test.each([1, 3])('say that they may be stored, and under which id, if all responses are lost: %i', async (count) => {
+    const { memory } = start({
+      fetch: (url, init) => fetch(url, init).then(() => Promise.reject(new TypeError('fetch failed'))),
+    });
+    const space = `unheard-${count}`;
+
+    const errors = await Promise.all(
+      Array.from({ length: count }, (_, at) =>
+        memory.remember(`${at}`, { space, timeoutMs: 500 }).catch((error) => error),
+      ),
+    );
+
+    const direct = start().memory;
+    for (const [at, { code, details }] of errors.entries()) {
+      expect([code, details.indeterminate]).toEqual(['deadline_exceeded', true]);
+      await direct.remember(`${at}`, { space, id: details.id });
+    }
+    expect(await contents(direct, space)).toHaveLength(count);
+  });
+
   test('go one by one through a proxy that refuses batches', async () => {
     const { memory } = start({
       space: 'proxied',

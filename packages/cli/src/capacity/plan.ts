@@ -56,15 +56,15 @@ export interface Plan {
 export const measured = {
   machine: 'two shared cores of a virtual machine, Node 20.20',
   /** Processor milliseconds of a write on a node that runs alone, and with three copies on all nodes together. */
-  writeAloneMs: 0.11,
-  writeThreeCopiesMs: 0.6,
+  writeAloneMs: 0.22,
+  writeThreeCopiesMs: 1.16,
   /** Of a recall by words from a space with so many memories: the mean time of one at a time, as its client sees it. */
   recalls: [
-    { memories: 100_000, ms: 1.3 },
-    { memories: 1_000_000, ms: 6.1 },
+    { memories: 100_000, ms: 2.5 },
+    { memories: 1_000_000, ms: 16.8 },
   ],
   /** What a cue with an embedding adds. */
-  vectorRecall: { memories: 100_000, dimensions: 384, ms: 12.4 },
+  vectorRecall: { memories: 100_000, dimensions: 384, ms: 2.8 },
   /** A space with more vectors has codes of them in RAM, and no floats. */
   codes: { vectorsMin: 5_120, dimensionsMin: 32, bytesPerDimension: 5 / 8, bytes: 20 },
   /** The largest cluster of real processes. */
@@ -90,6 +90,8 @@ export function planCapacity(needs: Needs): Plan {
   const vectorBytes = needs.dimensions * numberBytes;
   const storedBytes = needs.bytes * measured.storeRatio + vectorBytes;
   const ramOfMemory = measured.memoryBytes + ramOfVector(needs) + ramOfSpaces(needs) / Math.max(1, memories);
+  // The segment of a space is a copy of its index.
+  const diskBytes = storedBytes + ramOfMemory;
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];
   const cores = (needs.writes * writeMs + needs.recalls * recallMs) / 1_000;
   const free = 1 - headroom;
@@ -118,8 +120,8 @@ export function planCapacity(needs: Needs): Plan {
     },
     {
       limit: 'disk',
-      nodes: holding(memories * storedBytes, diskLeft),
-      because: `${all} × ${amount(storedBytes)} bytes = ${gigabytes(memories * copies * storedBytes)}, and as much for copies that move`,
+      nodes: holding(memories * diskBytes, diskLeft),
+      because: `${all} × ${amount(diskBytes)} bytes = ${gigabytes(memories * copies * diskBytes)}, and as much for copies that move`,
     },
   ];
   const binding = limits.reduce((most, limit) => (limit.nodes > most.nodes ? limit : most));
@@ -133,7 +135,7 @@ export function planCapacity(needs: Needs): Plan {
       // A second one writes to the disk and indexes embeddings beside the requests.
       cores: 2,
       ram_bytes: Math.ceil((measured.processBytes + ofNode * ramOfMemory) / free),
-      disk_bytes: Math.ceil(2 * ofNode * storedBytes + measured.logBytes),
+      disk_bytes: Math.ceil(2 * ofNode * diskBytes + measured.logBytes),
     },
     backup_bytes: Math.ceil(
       needs.backups * memories * storedBytes +
@@ -142,7 +144,7 @@ export function planCapacity(needs: Needs): Plan {
     problems: [
       ...problemsOfLoad(needs),
       ...problemsOfSize(needs, 'RAM', memories * ramOfMemory, ramLeft),
-      ...problemsOfSize(needs, 'disk', memories * storedBytes, diskLeft),
+      ...problemsOfSize(needs, 'disk', memories * diskBytes, diskLeft),
     ],
   };
 }

@@ -47,7 +47,9 @@ describe('docs/operations/capacity.md', () => {
 
   test('calculates with the figures of docs/benchmarks.md', () => {
     const benchmarks = readFileSync(join(pageFile, '../../benchmarks.md'), 'utf8');
-    const [three, alone] = [...benchmarks.matchAll(/^\| CPU per write[^|]*\| (\d+) µs/gm)].map(([, micros]) => micros);
+    const [three, alone] = [...benchmarks.matchAll(/^\| CPU per write[^|]*\| ([\d ]+) µs/gm)].map(([, micros]) =>
+      micros!.replace(' ', ''),
+    );
     expect(measured.writeThreeCopiesMs).toBeCloseTo(Number(three) / 1_000, 2);
     expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
     const { recalls, memoryBytes, vectorRecall } = measured;
