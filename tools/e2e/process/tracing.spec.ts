@@ -58,7 +58,8 @@ test('a write through another node than its primary is one trace, with the steps
     // All clocks are that of this machine, which a node reads in whole milliseconds when it starts.
     expect(span.startMs).toBeGreaterThanOrEqual((parent?.startMs ?? began) - 25);
     expect(span.endMs).toBeGreaterThanOrEqual(span.startMs);
-    expect(span.endMs).toBeLessThanOrEqual((parent?.endMs ?? ended) + 25);
+    // A node ends a span after it has sent the response, and a busy machine may run the receiver first.
+    expect(span.endMs).toBeLessThanOrEqual((parent?.endMs ?? ended) + 1_000);
   }
   expect(spans.find(({ name }) => name === 'replicate')!.attributes).toMatchObject({ 'engram.ack': 'quorum' });
   expect(JSON.stringify(spans.map(({ attributes }) => attributes))).not.toContain(cluster.space);
