@@ -167,6 +167,22 @@ test('linearizable reads at the same time share their rounds, and default reads 
 
 test('linearizable reads are refused until the upgrade is finalized', async () => {
   const { followers, get } = await begin();
-  onTestFinished(patched(ClusterDriver.prototype, 'mayWrite', () => (format) => format === 1));
+  const inFormat1 = (map) =>
+    function () {
+      return { ...map.call(this), format: undefined };
+    };
+  onTestFinished(patched(ClusterDriver.prototype, 'map', inFormat1));
   expect(await get(followers[0], 'old', linearizable)).toBe('precondition_failed');
+});
+
+test.each(['primary', 'follower'])('a %s waits for a finalized format that is not recorded yet', async (role) => {
+  const { cluster, primary, followers, ask, get } = await begin();
+  const through = role === 'primary' ? primary : followers[0];
+  let isRecorded = false;
+  onTestFinished(patched(ClusterDriver.prototype, 'mayWrite', () => (format) => format === 1 || isRecorded));
+  expect(await get(through, 'old', linearizable)).toBe('tea of old');
+  const deleted = ask(through, (memory) => memory.erasure.deleteSpace(space));
+  await cluster.run(50);
+  isRecorded = true;
+  expect(await cluster.settle(deleted)).toMatchObject({ memories: 2 });
 });

@@ -126,6 +126,7 @@ export function notFinalized(what: string): EngramError {
     `${what} needs format ${deletionFormat}, and the upgrade to it is not finalized.`,
     {
       hint: 'Run `engram upgrade finalize` once every node is upgraded. No node can go back to the release before afterwards.',
+      details: { neededFormat: deletionFormat },
     },
   );
 }

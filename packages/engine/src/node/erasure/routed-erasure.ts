@@ -1,4 +1,5 @@
-import type { MemoryId, NodeId, SpaceId } from '@engram/kernel';
+import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
+import type { ClusterMap } from '@engram/placement';
 import { durabilityOf } from '../messages/from-message.js';
 import { filterMessage } from '../messages/to-message.js';
 import { outwaitDoubts } from '../routing/confirmed-reads.js';
@@ -54,15 +55,20 @@ export class RoutedErasure implements ErasureOperations {
 
   deleteSpace(space: SpaceId, request: DeleteSpaceRequest = {}): Promise<DeletedSpace> {
     const context = this.#context;
-    const { engine, requests } = context.parts;
+    const { engine, requests, router } = context.parts;
+    const refused = (error: unknown): never => {
+      throw whileFormatSpreads(error, router.cluster.map());
+    };
     return context.run(
       { operation: 'delete_space', kind: 'write', space, idempotent: true },
       {
-        local: async () => this.#noted(await erasureOf(engine).deleteSpace(space, request)),
+        local: async () => this.#noted(await erasureOf(engine).deleteSpace(space, request).catch(refused)),
         remote: async (node, deadlineMs) => {
           const call = context.writing(deadlineMs, true);
           const message = { memorySpace: space, dryRun: request.dryRun === true, generation: request.generation };
-          const { memories, generation, durability } = await requests.forward(node, 'deleteSpace', message, call);
+          const { memories, generation, durability } = await requests
+            .forward(node, 'deleteSpace', message, call)
+            .catch(refused);
           return { memories, generation, ...(durability && { durability: durabilityOf(durability) }) };
         },
       },
@@ -80,4 +86,14 @@ export class RoutedErasure implements ErasureOperations {
     const roster = router.cluster.map()?.roster ?? [];
     return roster.flatMap(({ id }) => (id === engine.nodeId || router.cluster.isAlive(id) ? [] : [id]));
   }
+}
+
+/** A primary learns and records a format shortly after it was finalized, or after its cluster formed. The router waits for that. */
+function whileFormatSpreads(error: unknown, map: ClusterMap | undefined): unknown {
+  const needed = error instanceof EngramError ? error.details['neededFormat'] : undefined;
+  if (typeof needed !== 'number' || (map?.format?.number ?? 1) < needed) return error;
+  return new EngramError('unavailable', `The primary has not recorded format ${needed} yet.`, {
+    hint: 'Nothing was deleted. Try again in a moment. If the error stays, check the disk of the primary.',
+    details: { retryAfterMs: 100 },
+  });
 }

@@ -86,10 +86,11 @@ async function outwait(
 export const isUnreadable = (doubts: readonly UnconfirmedWrite[]): boolean => doubts.some(({ target }) => !target);
 
 /** @throws EngramError `precondition_failed` if this cluster cannot keep the promise of a linearizable request */
-export function checkLinearizable({ engine, router }: OperationsParts): void {
+export function checkLinearizable({ router }: OperationsParts): void {
   const map = router.cluster.map();
   if (map === undefined) return;
-  if (engine.mayWrite?.(2) !== true)
+  // It stores nothing new, so it need not wait until this node has recorded the format.
+  if ((map.format?.number ?? 1) < 2)
     throw new EngramError('precondition_failed', 'The consistency linearizable needs cluster format 2.', {
       hint: 'Upgrade every node, then run `engram upgrade finalize`.',
     });

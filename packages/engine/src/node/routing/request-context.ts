@@ -48,7 +48,7 @@ export type LocalEngine = Pick<
   | 'withoutPrimary'
 > &
   Partial<Pick<Engine, 'erasure'>> &
-  Partial<Pick<Engine, 'catalog' | 'unconfirmed' | 'mayWrite'>> & {
+  Partial<Pick<Engine, 'catalog' | 'unconfirmed'>> & {
     /** Absent for an engine that repairs nothing. */
     readonly repairs?: {
       /** Runs a read, and again if it has met a damaged memory that could be repaired. */
