@@ -103,6 +103,26 @@ export class LogRecovery {
    * segment is needed then.
    */
   segment(nameLsn: Lsn, bytes: Uint8Array): boolean {
+    return this.#add(nameLsn, bytes, (header) => scanSegment(bytes, header, this.#checksum));
+  }
+
+  /**
+   * Adds a finished segment of which only the header was read. Its frames are taken to end with `lastLsn`, as the header of the next
+   * segment states, and are verified by whoever reads them.
+   */
+  unreadSegment(nameLsn: Lsn, head: Uint8Array, lastLsn: Lsn, fileBytes: number): boolean {
+    return this.#add(nameLsn, head, ({ firstLsn, hlcHighWater }) => ({
+      entries: lastLsn + 1 - firstLsn,
+      nextLsn: plus(lastLsn, 1),
+      hlcHighWater,
+      provenLsn: lastLsn,
+      unprovenOffset: fileBytes,
+      soundBytes: fileBytes,
+      continued: true,
+    }));
+  }
+
+  #add(nameLsn: Lsn, bytes: Uint8Array, scan: (header: SegmentHeader) => SegmentScan): boolean {
     if (this.#damage) return false;
     const file = segmentFileName(nameLsn);
     const decoded = decodeSegmentHeader(bytes, this.#checksum);
@@ -130,7 +150,7 @@ export class LogRecovery {
     if (header.firstLsn > header.precedingLsn + 1) {
       this.#gaps.push({ firstLsn: plus(header.precedingLsn, 1), lastLsn: lsn(header.firstLsn - 1) });
     }
-    this.#take(file, header, scanSegment(bytes, header, this.#checksum));
+    this.#take(file, header, scan(header));
     return true;
   }
 

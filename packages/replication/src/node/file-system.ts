@@ -1,5 +1,5 @@
 import { constants, write } from 'node:fs';
-import { open, readdir, readFile, mkdir, unlink } from 'node:fs/promises';
+import { open, readdir, readFile, mkdir, stat, unlink } from 'node:fs/promises';
 import { replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 
 /** An open file. Offsets and lengths are in bytes. */
@@ -29,6 +29,8 @@ export interface LogFileSystem {
   list(directory: string): Promise<readonly string[]>;
   /** Returns all bytes of a file. */
   readWhole(path: string): Promise<Uint8Array>;
+  /** Returns the length of a file. Without it, opening a log reads every segment. */
+  sizeOf?(path: string): Promise<number>;
   /** Creates a file. Fails if it exists. */
   create(path: string): Promise<LogFile>;
   /** Opens a file for reading and writing. Fails if it does not exist. */
@@ -48,6 +50,7 @@ export const nodeFileSystem: LogFileSystem = {
   makeDirectory: async (path) => void (await mkdir(path, { recursive: true, mode: 0o700 })),
   list: (directory) => readdir(directory),
   readWhole: (path) => retryWhileBusy(() => readFile(path)),
+  sizeOf: async (path) => (await stat(path)).size,
   create: (path) => openFile(path, 'wx+'),
   // Only Linux promises as much for O_DSYNC as for fdatasync. On macOS it leaves the data in the cache of the drive.
   openForWriting: (path) => (process.platform === 'linux' ? openWithDurableWrites(path) : openFile(path, 'r+')),

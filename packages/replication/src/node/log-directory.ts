@@ -5,13 +5,11 @@ import { isDiskFull, isOutOfMemory, outOfMemory } from '@engram/kernel/node';
 import {
   CLEAN_SHUTDOWN_FILE,
   decodeCleanMark,
-  LogRecovery,
   parseSegmentFileName,
   type CleanShutdownMarker,
   type Checksum,
   type LogDamage,
   type Lsn,
-  type RecoveryOutcome,
 } from '../core/index.js';
 import { ignoreMissing, TEMPORARY_SUFFIX, type LogFileSystem } from './file-system.js';
 
@@ -67,21 +65,6 @@ export async function listLogDirectory(fileSystem: LogFileSystem, directory: str
     temporaryFiles: temporaryFiles,
     unknownFiles: unknownFiles,
   };
-}
-
-/** Reads the segments one at a time and passes them to `LogRecovery`. Changes nothing. */
-export async function recoverDirectory(
-  fileSystem: LogFileSystem,
-  directory: string,
-  listed: LogDirectory,
-  knownDurableLsn: Lsn | undefined,
-): Promise<RecoveryOutcome> {
-  const recovery = new LogRecovery(checksum, { cleanMark: listed.cleanMark, knownDurableLsn });
-  // A function of its own: a variable of the loop would keep one segment in RAM while the next is read.
-  const recover = async (lsn: Lsn, path: string): Promise<boolean> =>
-    recovery.segment(lsn, await attempt(`reading ${path}`, fileSystem.readWhole(path)));
-  for (const { lsn, file } of listed.segments) if (!(await recover(lsn, join(directory, file)))) break;
-  return recovery.finish();
 }
 
 export async function removeLeftovers(

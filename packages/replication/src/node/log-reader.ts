@@ -13,6 +13,7 @@ import {
   type Lsn,
   type SegmentSummary,
 } from '../core/index.js';
+import { placesIn } from '../core/sound-prefix.js';
 import { systemCode, type LogFile, type LogFileSystem } from './file-system.js';
 import { attempt, checksum, damagedError } from './log-directory.js';
 
@@ -44,6 +45,12 @@ export class KnownPlaces {
         offset: SEGMENT_HEADER_BYTES,
       }
     );
+  }
+
+  /** Notes the offsets in a segment that recovery has verified, so that the replay of its last entries reads only those. */
+  noteAll(segment: SegmentSummary, bytes: Uint8Array): void {
+    for (const place of placesIn(bytes.subarray(0, segment.bytes), CHUNK_BYTES / 8))
+      this.note(segment, place.lsn, place.offset);
   }
 
   note({ firstLsn }: SegmentSummary, at: Lsn, offset: number): void {
@@ -118,12 +125,15 @@ async function* readSegment(
           // The frame may continue after this chunk. Read again from its start, with room for the whole frame.
           const needed = bytes.length - at < FRAME_HEADER_BYTES ? FRAME_HEADER_BYTES : frames.wantedBytes(at);
           const cut = needed !== undefined && at + needed > bytes.length && offset + at + needed <= segment.bytes;
+          // A segment that recovery has not read counts with its whole file, which may end with preallocated space.
+          if (!cut && expected > segment.lastLsn) return;
           if (!cut) throw damaged(offset + at, expected, frame.reason);
           chunkBytes = Math.max(CHUNK_BYTES, needed);
           break;
         }
         if (frame.kind === 'entry') {
-          if (frame.lsn !== expected) throw damaged(offset + at, expected, 'a frame out of sequence');
+          if (frame.lsn !== expected || expected > segment.lastLsn)
+            throw damaged(offset + at, expected, 'a frame out of sequence');
           expected = plus(expected, 1);
           if (frame.lsn >= from) yield { lsn: frame.lsn, entry: frame.entry };
         }
@@ -147,7 +157,7 @@ async function openSegment(fileSystem: LogFileSystem, path: string, from: Lsn): 
   }
 }
 
-async function readRange(file: LogFile, offset: number, length: number, path: string): Promise<Uint8Array> {
+export async function readRange(file: LogFile, offset: number, length: number, path: string): Promise<Uint8Array> {
   const bytes = new Uint8Array(length);
   let filled = 0;
   while (filled < length) {

@@ -11,24 +11,21 @@ import {
   type RecoveredLog,
 } from '../core/index.js';
 import { createWhole, ignoreMissing, withFile, writeFully, type LogFileSystem } from './file-system.js';
-import {
-  attempt,
-  checksum,
-  damagedError,
-  listLogDirectory,
-  recoverDirectory,
-  removeLeftovers,
-} from './log-directory.js';
+import { attempt, checksum, damagedError, listLogDirectory, removeLeftovers } from './log-directory.js';
+import { KnownPlaces } from './log-reader.js';
+import { recoverDirectory } from './recover-directory.js';
 
 export interface OpenedLog {
   readonly start: LogStart;
   readonly recovered: RecoveredLog;
   readonly strays: readonly string[];
+  readonly unverifiedLsn: Lsn | undefined;
+  readonly places: KnownPlaces;
 }
 
 /**
  * Prepares the directory for appends and returns what recovery found. Nothing is changed until recovery has read
- * every segment and found no damage. After each later step the directory is in a state that recovery accepts, so a
+ * the segments and found no damage. After each later step the directory is in a state that recovery accepts, so a
  * crash between steps is harmless.
  */
 export async function prepareDirectory(
@@ -36,6 +33,7 @@ export async function prepareDirectory(
   directory: string,
   random: Random,
   knownDurableLsn: Lsn | undefined,
+  skipsApplied: boolean,
 ): Promise<OpenedLog> {
   await attempt(`creating ${directory}`, fileSystem.makeDirectory(directory));
   const listed = await listLogDirectory(fileSystem, directory);
@@ -45,13 +43,17 @@ export async function prepareDirectory(
       details: { directory },
     });
   }
-  const recovered = await recoverDirectory(fileSystem, directory, listed, knownDurableLsn);
+  const found = await recoverDirectory(fileSystem, directory, listed, knownDurableLsn, skipsApplied);
+  const { outcome: recovered, newestBytes, unverifiedLsn } = found;
   if (recovered.kind === 'damaged') throw damagedError(directory, recovered.damage);
+  const places = new KnownPlaces();
+  const newest = recovered.segments.at(-1);
+  if (newest) places.noteAll(newest, newestBytes);
   return attempt(
     `preparing ${directory}`,
     (async () => {
       await removeLeftovers(fileSystem, directory, listed);
-      await makeTailDurable(fileSystem, directory, recovered);
+      await makeTailDurable(fileSystem, directory, recovered, newestBytes);
       if (listed.cleanMarkPresent) {
         await fileSystem.remove(join(directory, CLEAN_SHUTDOWN_FILE)).catch(ignoreMissing);
         await fileSystem.syncDirectory(directory);
@@ -60,7 +62,7 @@ export async function prepareDirectory(
         recovered.logId === undefined
           ? await createLog(fileSystem, directory, random, recovered)
           : { ...recovered, logId: recovered.logId, sealed: recovered.unproven === undefined };
-      return { start, recovered, strays: listed.unknownFiles };
+      return { start, recovered, strays: listed.unknownFiles, unverifiedLsn, places };
     })(),
   );
 }
@@ -70,7 +72,12 @@ export async function prepareDirectory(
  * a failed sync: Linux marks the pages clean, so a read returns their data, but another sync alone would write
  * nothing (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
  */
-async function makeTailDurable(fileSystem: LogFileSystem, directory: string, recovered: RecoveredLog): Promise<void> {
+async function makeTailDurable(
+  fileSystem: LogFileSystem,
+  directory: string,
+  recovered: RecoveredLog,
+  newestBytes: Uint8Array,
+): Promise<void> {
   const newest = recovered.segments.at(-1);
   if (!newest || (!recovered.tornTail && !recovered.unproven)) return;
   const path = join(directory, segmentFileName(newest.firstLsn));
@@ -78,8 +85,7 @@ async function makeTailDurable(fileSystem: LogFileSystem, directory: string, rec
     if (recovered.tornTail) await file.truncate(newest.bytes);
     if (recovered.unproven) {
       const { offset } = recovered.unproven;
-      const whole = await fileSystem.readWhole(path);
-      await writeFully(file, whole.subarray(offset, newest.bytes), offset);
+      await writeFully(file, newestBytes.subarray(offset, newest.bytes), offset);
     }
     await file.dataSync();
   });

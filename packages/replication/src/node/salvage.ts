@@ -15,11 +15,11 @@ import {
   checksum,
   damagedError,
   listLogDirectory,
-  recoverDirectory,
   SALVAGE_PLAN_FILE,
   SALVAGED_SUFFIX,
   type LogDirectory,
 } from './log-directory.js';
+import { recoverDirectory } from './recover-directory.js';
 import { drawLogId } from './open-log.js';
 
 /** Options of `salvageLog`. */
@@ -82,7 +82,7 @@ export async function salvageLog(directory: string, options: SalvageOptions = {}
     await carryOut(fileSystem, directory, await readPlan(fileSystem, directory));
     listed = await listLogDirectory(fileSystem, directory);
   }
-  const found = await recoverDirectory(fileSystem, directory, listed, known);
+  const { outcome: found } = await recoverDirectory(fileSystem, directory, listed, known);
   if (found.kind === 'recovered')
     return { needed: false, dryRun, resumed, entriesKept: found.entries, losses: [], moved: [], written: [] };
 
@@ -120,7 +120,8 @@ export async function salvageLog(directory: string, options: SalvageOptions = {}
       createWhole(fileSystem, directory, join(directory, SALVAGE_PLAN_FILE), Buffer.from(JSON.stringify(plan))),
     );
     await carryOut(fileSystem, directory, plan);
-    const check = await recoverDirectory(fileSystem, directory, await listLogDirectory(fileSystem, directory), known);
+    const salvaged = await listLogDirectory(fileSystem, directory);
+    const { outcome: check } = await recoverDirectory(fileSystem, directory, salvaged, known);
     if (check.kind === 'damaged') throw damagedError(directory, check.damage);
   }
   const { entriesKept, losses } = salvage;

@@ -260,7 +260,7 @@ describe('a failing disk', () => {
     const operations: string[] = [];
     await opened(copy, { fileSystem: faultyFileSystem((operation) => void operations.push(operation)) });
     const from = operations.indexOf('openForWriting');
-    expect(operations.slice(from, from + 4)).toEqual(['openForWriting', 'readWhole', 'write', 'dataSync']);
+    expect(operations.slice(from, from + 3)).toEqual(['openForWriting', 'write', 'dataSync']);
   });
 
   test('without room refuses appends, can still be read, and accepts appends when it has room again; refused entries do not return', async () => {

@@ -61,6 +61,7 @@ import type {
 import { gatherRecall, type RecallAnswer, type RecallRequest } from './gather-recall.js';
 import { GuardedClock } from './guarded-clock.js';
 import { KeyLocks } from './key-locks.js';
+import { LogScrub } from './log-scrub.js';
 import { MemoryState } from './memory-state.js';
 import { memoryNotFound, shuttingDown, spaceNotFound } from './refusals.js';
 import { ProvisionalWrites } from './provisional-writes.js';
@@ -124,6 +125,7 @@ export class Engine {
   readonly #acknowledgements: AcknowledgementGate;
   readonly #startedAtMs: number;
   readonly #time: Clock;
+  readonly #logScrub: LogScrub;
   readonly #startedAt: Instant;
   readonly #admission: WriteAdmission;
   readonly #upkeep: Upkeep;
@@ -189,6 +191,8 @@ export class Engine {
     });
     this.warnings.add('clock', () => this.wallClock.warning());
     this.scrub = new Scrub(store.integrity, this.#time, options.log);
+    this.#logScrub = new LogScrub(log, this.#time, options.log);
+    this.warnings.add('log', () => this.#logScrub.warning);
     this.repairs = new Repairs({
       store,
       replicas: () => (this.#commitLog as CommitLog | undefined)?.primaries,
@@ -559,6 +563,7 @@ export class Engine {
     this.scrub.stop();
     this.repairs.stop();
     this.consolidator.stop();
+    await this.#logScrub.stop();
     await this.purge.close();
     await this.withoutPrimary?.close();
     await this.#locks.settled();

@@ -60,6 +60,8 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     });
     try {
       const log = await openWriteAheadLog({
+        // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
+        skipsApplied: options.commitLog === undefined,
         ...options.wal,
         directory: directory.walPath,
         knownDurableLsn: store.applied.lsn,

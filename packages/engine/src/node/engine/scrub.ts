@@ -2,7 +2,7 @@ import { every, type Clock, type Log } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import type { StoreIntegrity, VerifiedUntil } from '@engram/memory';
 
-/** How often a round begins, unless the last one still runs. The start of a node has read everything. */
+/** How often a round begins, unless the last one still runs. */
 const everyMs = 3_600_000;
 /** With 128 records or 128 KiB in each step, a round in the background reads about 1 MiB a second at most. */
 const pauseMs = 125;

@@ -1,0 +1,71 @@
+import { EngramError, type Clock, type Log } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import type { Lsn, WriteAheadLog } from '@engram/replication';
+
+/** A step takes about a millisecond, and the 128 MiB that a log keeps take about half a minute. */
+const stepBytes = 2 ** 17;
+const pauseMs = 25;
+/** About what a frame adds to its payload. */
+const frameBytes = 100;
+
+/** Verifies, once and in the background, the entries of the log that its opening has skipped. The store has them all. */
+export class LogScrub {
+  /** Never rejects. */
+  readonly done: Promise<void>;
+  readonly #log: WriteAheadLog;
+  readonly #clock: Clock;
+  readonly #stopped = new AbortController();
+  /** The newest damage, which retention removes last. */
+  #damage: { readonly text: string; readonly lastLsn: number } | undefined;
+
+  constructor(log: WriteAheadLog, clock: Clock, logger: Log | undefined) {
+    this.#log = log;
+    this.#clock = clock;
+    this.done = this.#run(log.recovery.unverifiedLsn ?? 0, logger);
+  }
+
+  /** Holds until the damaged file is deleted. */
+  get warning(): string | undefined {
+    return this.#damage && this.#damage.lastLsn >= this.#log.status().firstLsn ? this.#damage.text : undefined;
+  }
+
+  stop(): Promise<void> {
+    this.#stopped.abort();
+    return this.done;
+  }
+
+  async #run(lastLsn: number, logger: Log | undefined): Promise<void> {
+    for (let from = 1; from <= lastLsn && (await this.#pause()); ) {
+      from = Math.max(from, this.#log.status().firstLsn);
+      try {
+        if (from <= lastLsn) from = await this.#verify(from, lastLsn);
+      } catch (error) {
+        if (from < this.#log.status().firstLsn) continue;
+        const upTo =
+          error instanceof EngramError && error.code === 'log_damaged' ? error.details['lastLsn'] : undefined;
+        const text = `an old file of the log cannot be read; the store has its entries, but check the disk: ${(error as Error).message}`;
+        this.#damage = { text, lastLsn: typeof upTo === 'number' ? upTo : lastLsn };
+        logger?.error({}, text);
+        from = Math.max(from, this.#damage.lastLsn) + 1;
+      }
+    }
+  }
+
+  /** Returns where to go on. It lets go of a file that was deleted, because a purge must free it. */
+  async #verify(from: number, lastLsn: number): Promise<number> {
+    let bytes = 0;
+    for await (const { lsn, entry } of this.#log.read(from as Lsn)) {
+      if (lsn > lastLsn) break;
+      if ((bytes += frameBytes + entry.payload.length) < stepBytes) continue;
+      bytes = 0;
+      if (!(await this.#pause()) || lsn < this.#log.status().firstLsn) return lsn + 1;
+    }
+    return lastLsn + 1;
+  }
+
+  /** False once it is stopped. */
+  async #pause(): Promise<boolean> {
+    await sleep(this.#clock, pauseMs, this.#stopped.signal);
+    return !this.#stopped.signal.aborted;
+  }
+}

@@ -1,0 +1,93 @@
+import { appendFile, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { faultyFileSystem } from '../../test/faulty-file-system.js';
+import { entryOf } from '../../test/log-fixtures.js';
+import { temporaryDirectory } from '../../test/temporary-directory.js';
+import { lsn } from '../core/index.js';
+import { openWriteAheadLog, type WalOptions, type WriteAheadLog } from './write-ahead-log.js';
+
+async function opened(directory: string, options: Partial<WalOptions> = {}): Promise<WriteAheadLog> {
+  const log = await openWriteAheadLog({ directory, ...options });
+  onTestFinished(() => log.close());
+  return log;
+}
+
+/** A closed log with the entries 1 to 40, ten in each segment. */
+async function filled(): Promise<{ directory: string; files: string[] }> {
+  const directory = await temporaryDirectory();
+  const log = await opened(directory);
+  for (let first = 1; first < 40; first += 10) {
+    if (first > 1) await log.roll!();
+    await log.append(Array.from({ length: 10 }, (_, at) => entryOf(first + at)));
+  }
+  await log.close();
+  const names = (await readdir(directory)).filter((name) => name.endsWith('.wal')).sort();
+  return { directory, files: names.map((name) => join(directory, name)) };
+}
+
+async function positionsIn(log: WriteAheadLog, from = 1): Promise<number[]> {
+  const positions = [];
+  for await (const read of log.read(lsn(from))) positions.push(read.lsn);
+  return positions;
+}
+
+async function flip(file: string, at: number): Promise<void> {
+  const bytes = await readFile(file);
+  bytes[at]! ^= 1;
+  await writeFile(file, bytes);
+}
+
+const skipping = { skipsApplied: true, knownDurableLsn: 29 };
+
+test('a log that skips applied segments is the same as one that reads them, also with preallocated space', async () => {
+  const { directory, files } = await filled();
+  await appendFile(files[0]!, new Uint8Array(500));
+  const whole = await opened(directory);
+  await whole.close();
+
+  const log = await opened(directory, skipping);
+
+  expect(log.recovery).toEqual({ ...whole.recovery, unverifiedLsn: 20 });
+  expect(await positionsIn(log)).toEqual(Array.from({ length: 40 }, (_, at) => at + 1));
+});
+
+test.each<[string, (files: string[]) => Promise<void>]>([
+  ['a wrong bit', (files) => flip(files[1]!, 300)],
+  ['a cut', (files) => truncate(files[0]!, 300)],
+  ['a missing file', (files) => rm(files[1]!)],
+])('%s among the skipped segments is found when they are read', async (_name, damage) => {
+  const { directory, files } = await filled();
+  await damage(files);
+
+  const log = await opened(directory, skipping);
+
+  expect(await positionsIn(log, 21)).toHaveLength(20);
+  await expect(positionsIn(log)).rejects.toMatchObject({ code: 'log_damaged' });
+});
+
+test.each<[string, (files: string[]) => Promise<void>, number]>([
+  ['the header of an applied segment', (files) => flip(files[0]!, 20), 40],
+  ['the header after an applied segment', (files) => flip(files[1]!, 33), 40],
+  ['a segment whose last entry is not applied', (files) => flip(files[2]!, 300), 29],
+  ['the newest segment', (files) => flip(files[3]!, 300), 40],
+])('damage in %s is refused at once', async (_name, damage, knownDurableLsn) => {
+  const { directory, files } = await filled();
+  await damage(files);
+
+  await expect(opened(directory, { ...skipping, knownDurableLsn })).rejects.toMatchObject({ code: 'log_damaged' });
+});
+
+test('the last entries of a large segment are read without the others', async () => {
+  const directory = await temporaryDirectory();
+  const first = await opened(directory);
+  await first.append(Array.from({ length: 500 }, (_, at) => ({ ...entryOf(at + 1), payload: new Uint8Array(10_000) })));
+  await first.close();
+  let reads = 0;
+  const fileSystem = faultyFileSystem((operation) => void (reads += Number(operation === 'read')));
+
+  const positions = await positionsIn(await opened(directory, { fileSystem }), 499);
+
+  expect(positions).toEqual([499, 500]);
+  expect(reads).toBeLessThanOrEqual(3);
+});
