@@ -1,25 +1,19 @@
 /** The three loops over a page of codes, in WebAssembly and in JavaScript. They use only integers, so both agree. */
 import { wasmFunctions } from './web-assembly.js';
 
-/** The signs of this many vectors are stored together: for each component a plane, with one bit of each vector. */
+/** A plane has the sign of one component for all vectors of a page. The kernels read this many of its bits at a time. */
 export const blockSize = 128;
-export const planeBytes = blockSize / 8;
-/** Planes are added this many at a time. */
-export const planesAtOnce = 16;
-/** The weights of the four lists of a plan. */
-export const listWeights = [2, -2, -1, 1];
-/** A plan begins with the sum to start from, and the length in bytes of each of its four lists. */
-export const planHeadWords = 5;
+/** A pass over a page adds so many planes, of which every second one is inverted. */
+export const planesPerPass = 16;
 
-/** All parameters but `blockBytes`, `width`, `low` and `high` are addresses in `memory`. */
+/** All parameters but `width`, `low` and `high` are addresses in `memory`. */
 export interface CodeKernels {
   readonly memory: ArrayBufferLike;
   /**
-   * For each vector of whole blocks, a weighted sum of its signs in 16 bits. The plan lists where in a block the planes
-   * with each of the `listWeights` are. The sum to start from counts twice. `carries` is room for `planeBytes`
-   * for each `planesAtOnce` components.
+   * For each vector of whole blocks, adds a weighted sum of its signs to 16 bits that must be 0. The plan lists the addresses of
+   * planes, in whole passes. Those before `heavyEnd` count twice.
    */
-  sumSigns(signs: number, signsEnd: number, blockBytes: number, plan: number, carries: number, sums: number): void;
+  sumSigns(plan: number, heavyEnd: number, planEnd: number, sums: number, sumsEnd: number): void;
   /** Of whole blocks of 16-bit values, the places of those in `[low, high)`. The word before `places` receives their count. */
   select(values: number, valuesEnd: number, low: number, high: number, places: number): void;
   /** For each place, the dot product of its 4-bit levels with the 16-bit components of the cue. */
@@ -37,13 +31,11 @@ export function plainKernels(memory: ArrayBufferLike): CodeKernels {
   const words = new Int32Array(memory);
   return {
     memory,
-    sumSigns(signs, signsEnd, blockBytes, plan, _carries, sums) {
-      for (let block = signs, first = sums / 2; block < signsEnd; block += blockBytes, first += blockSize) {
-        shorts.fill(2 * words[plan / 4]!, first, first + blockSize);
-        for (let list = 0, at = plan / 4 + planHeadWords; list < 4; list++) {
-          const end = at + words[plan / 4 + 1 + list]! / 4;
-          for (; at < end; at += 8) addPlanes(words, block, at, listWeights[list]!, shorts, first);
-        }
+    sumSigns(plan, heavyEnd, planEnd, sums, sumsEnd) {
+      for (let list = plan; list < planEnd; list += 32) {
+        const weight = list < heavyEnd ? 2 : 1;
+        for (let at = 0, first = sums / 2; first < sumsEnd / 2; at += blockSize / 8, first += blockSize)
+          addPlanes(words, at, list / 4, weight, shorts, first);
       }
     },
     select(values, valuesEnd, low, high, places) {
@@ -85,7 +77,7 @@ function addPlanes(
     for (let bit = 0; bit < 4; bit++) {
       let counts = 0;
       for (let i = 0; i < 8; i++)
-        counts = (counts + ((words[((block + words[list + i]!) >> 2) + word]! >>> bit) & 0x1111_1111)) | 0;
+        counts = (counts + (((words[((block + words[list + i]!) >> 2) + word]! ^ -(i & 1)) >>> bit) & 0x1111_1111)) | 0;
       for (let k = 0; k < 8; k++)
         sums[first + 8 * (bit + 4 * (k & 3)) + 2 * word + (k >> 2)]! += weight * ((counts >>> (4 * k)) & 15);
     }
@@ -98,41 +90,31 @@ const advance = (address: string, by: number): string => `get ${address}  i32.co
 const repeatBelow = (address: string, end: string): string => `get ${address}  get ${end}  i32.lt_u  br_if 0`;
 
 /**
- * The 128 sums of a block are held as planes too: `bit0` has the lowest bit of each. Adding a plane then takes five
- * instructions (carry-save adders: Muła, Kurz & Lemire 2018). The weights of 4 096 components sum to less than 2^13.
+ * Until the last pass, the 128 sums of a block are held as planes too: the first 16 bytes have the lowest bit of each. Adding a plane
+ * then takes five instructions (carry-save adders: Muła, Kurz & Lemire 2018). The weights of 4 096 components sum to less than 2^12.
  */
-const sumBits = 13;
+const sumBits = 12;
+const passBits = Math.log2(planesPerPass);
 
 /**
- * Adds 2^(level + 1) planes of the list to the bits up to `level`, and leaves their carry on the stack. Nobody reads what it stores:
+ * Adds 2^(level + 1) planes of the pass to the bits up to `level`, and leaves their carry on the stack. It stores the bits early:
  * without a store between them, V8 puts all loads first and runs out of registers.
  */
 function addToLevel(level: number, first: number): string {
   const half = (at: number): string =>
-    level === 0 ? `get signs  get list  i32.load ${4 * at}  i32.add  v128.load 0` : addToLevel(level - 1, at);
+    level > 0
+      ? addToLevel(level - 1, at)
+      : `get inPlane  get plan  i32.load ${4 * at}  i32.add  v128.load 0  ${at % 2 === 1 ? 'get ones  v128.xor' : ''}`;
   return `${half(first)}  ${half(first + 2 ** level)}  set b  tee a  get b  v128.xor  set either
     get a  get b  v128.and  get either  get bit${level}  v128.and  v128.or
     get either  get bit${level}  v128.xor  set bit${level}
-    ${level === 1 ? 'set a  get carry  get a  v128.store 0  get a' : ''}`;
+    ${level === 0 ? '' : storeBit(level)}`;
 }
 
-const addList = (number: number): string => `
-  get list  get plan  i32.load ${4 + 4 * number}  i32.add  set listEnd
-  get carries  set carry
-  loop
-    get carry  ${addToLevel(3, 0)}  v128.store 0
-    ${advance('carry', 16)}  ${advance('list', 4 * planesAtOnce)}  ${repeatBelow('list', 'listEnd')}
-  end
-  loop
-    ${advance('carry', -16)}  get carry  v128.load 0  set a
-    ${each(sumBits - 4, (i) => `get a  get bit${4 + i}  v128.and  get a  get bit${4 + i}  v128.xor  set bit${4 + i}  set a`)}
-    ${repeatBelow('carries', 'carry')}
-  end`;
-
-/** Adding to the inverted sum subtracts. */
-const invert = each(sumBits, (bit) => `get bit${bit}  v128.not  set bit${bit}`);
-const doubleInverted = `${each(sumBits - 1, (i) => `get bit${sumBits - 2 - i}  set bit${sumBits - 1 - i}`)}
-  get zero  v128.not  set bit0`;
+const loadBit = (bit: number): string => `get bits  v128.load ${16 * bit}  set bit${bit}`;
+const storeBit = (bit: number): string => `get bits  get bit${bit}  v128.store ${16 * bit}`;
+const carryTo = (bit: number): string => `${loadBit(bit)}
+  tee a  get bit${bit}  v128.and  get a  get bit${bit}  v128.xor  set bit${bit}  ${storeBit(bit)}`;
 
 /** Transposes 16 × 16 bits in each 16-bit lane, by swapping ever smaller squares. */
 const transpose = [0x00ff, 0x0f0f, 0x3333, 0x5555]
@@ -146,43 +128,31 @@ const transpose = [0x00ff, 0x0f0f, 0x3333, 0x5555]
   })
   .join('\n');
 
-const streams = 4;
-const streamBytes = 16_384;
-/**
- * Brings the next signs into the cache. The processor fetches ahead only of a reader that goes in order, which the plan does
- * not, and is fastest with several such readers far apart.
- */
-const readAhead = `
-  get ahead  i32.const ${streamBytes}  i32.add  set listEnd
-  loop
-    get touched  ${each(streams, (stream) => `get ahead  i32.load ${stream * streamBytes}  i32.or`)}  set touched
-    ${advance('ahead', 64)}  ${repeatBelow('ahead', 'listEnd')}
-  end
-  ${advance('ahead', (streams - 1) * streamBytes)}
-  get carries  get touched  i32.store 0`;
-
 const instantiate = wasmFunctions({
   sumSigns: {
-    parameters: { signs: 'i32', signsEnd: 'i32', blockBytes: 'i32', plan: 'i32', carries: 'i32', sums: 'i32' },
+    parameters: { plan: 'i32', heavyEnd: 'i32', planEnd: 'i32', sums: 'i32', sumsEnd: 'i32' },
     variables: {
-      i32: ['list', 'listEnd', 'start', 'carry', 'ahead', 'touched'],
-      v128: ['zero', 'a', 'b', 'either', ...Array.from({ length: 16 }, (_, bit) => `bit${bit}`)],
+      i32: ['inPlane', 'bits'],
+      v128: ['ones', 'a', 'b', 'either', ...Array.from({ length: 16 }, (_, bit) => `bit${bit}`)],
     },
     code: `
-      get plan  i32.load 0  set start
-      get signs  set ahead
+      get ones  v128.not  set ones
       loop
-        ${each(sumBits, (bit) => `i32.const 0  get start  i32.const ${bit}  i32.shr_u  i32.const 1  i32.and  i32.sub  i8x16.splat  set bit${bit}`)}
-        ${each(16 - sumBits, (i) => `get zero  set bit${sumBits + i}`)}
-        get ahead  get signs  get blockBytes  i32.add  i32.lt_u
-        get ahead  i32.const ${streams * streamBytes}  i32.add  get carries  i32.lt_u  i32.and
-        if  ${readAhead}  end
-        get plan  i32.const ${4 * planHeadWords}  i32.add  set list
-        ${addList(0)}  ${invert}  ${addList(1)}  ${doubleInverted}  ${addList(2)}  ${invert}  ${addList(3)}
-        ${transpose}
-        ${each(16, (eight) => `get sums  get bit${eight}  v128.store ${16 * eight}`)}
-        get signs  get blockBytes  i32.add  set signs
-        ${advance('sums', 2 * blockSize)}  ${repeatBelow('signs', 'signsEnd')}
+        i32.const 0  set inPlane
+        ;; A pass that counts twice begins at the second bit.
+        get sums  get plan  get heavyEnd  i32.lt_u  i32.const 4  i32.shl  i32.add  set bits
+        loop
+          ${each(passBits, loadBit)}
+          ${addToLevel(passBits - 1, 0)}  ${storeBit(0)}
+          ${each(sumBits - passBits, (i) => carryTo(passBits + i))}  set a
+          ${advance('inPlane', blockSize / 8)}  ${advance('bits', 2 * blockSize)}  ${repeatBelow('bits', 'sumsEnd')}
+        end
+        ${advance('plan', 4 * planesPerPass)}  ${repeatBelow('plan', 'planEnd')}
+      end
+      get sums  set bits
+      loop
+        ${each(16, loadBit)}  ${transpose}  ${each(16, storeBit)}
+        ${advance('bits', 2 * blockSize)}  ${repeatBelow('bits', 'sumsEnd')}
       end`,
   },
   select: {

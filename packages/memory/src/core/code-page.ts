@@ -1,9 +1,11 @@
-import { blockSize, fastKernels, plainKernels, planeBytes, type CodeKernels } from './code-kernels.js';
-import { componentScale, planWordsOf, type CodedCue } from './coded-cue.js';
+import { blockSize, fastKernels, plainKernels, type CodeKernels } from './code-kernels.js';
+import { componentScale, planesOf, type CodedCue } from './coded-cue.js';
 
 /** The distance of the 16 levels, in standard deviations of a component: the best for a normal distribution (Max 1960). */
 const levelStep = 0.3352;
 const middleLevel = 7.5;
+/** Planes that are a power of two apart would compete for the same few lines of the CPU's cache. */
+const planeGapBytes = 64;
 
 /** A column of 16-bit numbers, all below `columnEnd`. */
 export type CodeColumn = 'signSums' | 'lots';
@@ -17,10 +19,10 @@ export const columnEnd = 2 ** 15;
  * and a lot, which decides whether it is in a sample. The same memory has room for the arguments of the kernels.
  */
 export class CodePage {
-  /** The whole state of the page. */
-  readonly codes: Uint8Array;
   readonly signSums: Uint16Array;
+  readonly #codes: Uint8Array;
   readonly #width: number;
+  readonly #planeBytes: number;
   readonly #kernels: CodeKernels;
   readonly #signs: Uint16Array;
   readonly #levels: Uint16Array;
@@ -32,26 +34,33 @@ export class CodePage {
   readonly #placeCount: Uint32Array;
   readonly #places: Uint32Array;
   #componentSum = 0;
+  #heavyPlanes = 0;
 
   /** @param places A multiple of `blockSize`. @param isFast A test can ask for the kernels in JavaScript. */
   constructor(places: number, width: number, isFast = true) {
-    const codeBytes = places * codeBytesOf(width);
-    const bytes = codeBytes + 10 * places + 4 * planWordsOf(width) + 3 * width + 4;
+    const codeBytes = places * codeBytesOf(width) + width * planeGapBytes;
+    const bytes = codeBytes + 10 * places + 4 * planesOf(width) + 2 * width + 4;
     this.#width = width;
+    this.#planeBytes = places / 8 + planeGapBytes;
     this.#kernels = (isFast ? fastKernels(bytes) : undefined) ?? plainKernels(new ArrayBuffer(bytes));
     const { memory } = this.#kernels;
     const after = (view: ArrayBufferView): number => view.byteOffset + view.byteLength;
-    this.codes = new Uint8Array(memory, 0, codeBytes);
-    this.#signs = new Uint16Array(memory, 0, (places * (width + 1)) / 16);
-    this.#levels = new Uint16Array(memory, after(this.#signs), (places * width) / 4);
-    this.#factors = new Float32Array(memory, after(this.#levels), places);
+    this.#codes = new Uint8Array(memory, 0, codeBytes);
+    this.#factors = new Float32Array(memory, 0, places);
     this.#lots = new Uint16Array(memory, after(this.#factors), places);
+    this.#signs = new Uint16Array(memory, after(this.#lots), (this.#planeBytes * width) / 2);
+    this.#levels = new Uint16Array(memory, after(this.#signs), (places * width) / 4);
     this.signSums = new Uint16Array(memory, codeBytes, places);
     this.#cue = new Int16Array(memory, after(this.signSums), width);
-    this.#plan = new Uint32Array(memory, after(this.#cue), planWordsOf(width));
+    this.#plan = new Uint32Array(memory, after(this.#cue), planesOf(width));
     this.#levelSums = new Int32Array(memory, after(this.#plan), places);
     this.#placeCount = new Uint32Array(memory, after(this.#levelSums), 1);
     this.#places = new Uint32Array(memory, after(this.#placeCount), places);
+  }
+
+  /** The whole state of a page of which so many places are in use. The system provides no memory for the rest. */
+  codes(used: number): Uint8Array {
+    return this.#codes.subarray(0, this.#levels.byteOffset + (used * this.#width) / 2);
   }
 
   /** @param place An empty one. @param values A rotated vector of length 1. */
@@ -60,7 +69,8 @@ export class CodePage {
     const levels = this.#levels;
     const width = this.#width;
     const scale = Math.sqrt(width) / levelStep;
-    const signsAt = this.#signsAt(place);
+    const signsAt = shortOf(place);
+    const planeShorts = this.#planeBytes >> 1;
     const bit = bitOf(place);
     const levelsAt = (place * width) >> 2;
     let product = 0;
@@ -68,7 +78,7 @@ export class CodePage {
       const shifted = values[i]! * scale + 8;
       const level = shifted < 0 ? 0 : shifted > 15 ? 15 : shifted | 0;
       product += (level - middleLevel) * values[i]!;
-      signs[signsAt + 8 * i]! |= (level >> 3) << bit;
+      signs[signsAt + planeShorts * i]! |= (level >> 3) << bit;
       // Four levels in 16 bits are eight components apart, as the lanes of the kernel need them.
       levels[levelsAt + 8 * (i >> 5) + (i & 7)]! |= level << ((i & 24) >> 1);
     }
@@ -78,9 +88,9 @@ export class CodePage {
 
   /** Moves a code here, and leaves nothing of it where it was. If both places are the same, it is gone. */
   take(place: number, from: CodePage, fromPlace: number): void {
-    const [to, at] = [this.#signsAt(place), from.#signsAt(fromPlace)];
+    const [to, at] = [shortOf(place), shortOf(fromPlace)];
     const [toBit, bit] = [bitOf(place), bitOf(fromPlace)];
-    for (let i = 0; i < 8 * this.#width; i += 8) {
+    for (let i = 0; i < this.#signs.length; i += this.#planeBytes >> 1) {
       this.#signs[to + i] = (this.#signs[to + i]! & ~(1 << toBit)) | (((from.#signs[at + i]! >> bit) & 1) << toBit);
       from.#signs[at + i]! &= ~(1 << bit);
     }
@@ -94,18 +104,18 @@ export class CodePage {
   }
 
   /** Sets the cue of the following calls. */
-  begin({ plan, components, componentSum }: CodedCue): void {
-    this.#plan.set(plan);
+  begin({ planes, heavyPlanes, components, componentSum }: CodedCue): void {
+    for (let i = 0; i < planes.length; i++) this.#plan[i] = this.#signs.byteOffset + planes[i]! * this.#planeBytes;
+    this.#heavyPlanes = heavyPlanes;
     this.#cue.set(components);
     this.#componentSum = componentSum;
   }
 
   /** Fills `signSums` for the first `used` places. */
   sumSigns(used: number): void {
-    const blockBytes = (this.#width + 1) * planeBytes;
-    const signsEnd = Math.ceil(used / blockSize) * blockBytes;
-    const carries = this.#places.byteOffset + this.#places.byteLength;
-    this.#kernels.sumSigns(0, signsEnd, blockBytes, this.#plan.byteOffset, carries, this.signSums.byteOffset);
+    const { byteOffset: plan, byteLength: planBytes } = this.#plan;
+    const sums = this.signSums.fill(0, 0, inBlocks(used)).byteOffset;
+    this.#kernels.sumSigns(plan, plan + 4 * this.#heavyPlanes, plan + planBytes, sums, sums + 2 * inBlocks(used));
   }
 
   /** Those of the first `used` places whose value is in `[low, high)`, in order. Valid until the next call. */
@@ -139,11 +149,11 @@ export class CodePage {
     for (let i = 0; i < count; i++) cosines[from + i] = (sums[i]! - middle) * factors[places[i]!]!;
     return from + count;
   }
+}
 
-  /** A block ends with a plane of zeros, which fills up the lists of a plan. */
-  #signsAt(place: number): number {
-    return (((place & -blockSize) * (this.#width + 1)) >> 4) + (place & 7);
-  }
+/** Which 16 bits of a plane have the sign of a place. */
+function shortOf(place: number): number {
+  return ((place & -blockSize) >> 4) + (place & 7);
 }
 
 function bitOf(place: number): number {
@@ -154,7 +164,7 @@ function bitOf(place: number): number {
 const estimatedAtOnce = 256;
 
 export function codeBytesOf(width: number): number {
-  return (width + 1) / 8 + width / 2 + 4 + 2;
+  return width / 8 + width / 2 + 4 + 2;
 }
 
 function inBlocks(places: number): number {

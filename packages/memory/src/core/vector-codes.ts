@@ -6,8 +6,8 @@ import { grown } from './growable.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 import { rotated, widthOf } from './vector-rotation.js';
 
-/** A page has at most this many components, which take 5 MiB. */
-const pageComponentsMax = 2 ** 23;
+/** A page has at most this many components, which take 20 MiB. The CPU reads long planes faster than short ones. */
+const pageComponentsMax = 2 ** 25;
 
 /** Slots of codes, and what was estimated for them. */
 export class Found {
@@ -127,7 +127,9 @@ export class VectorCodes implements ImagePart {
 
   writeTo(image: ImageWriter): void {
     image.addNumbers(this.#size, this.#pages.length);
-    const pages = this.#pages.map((page) => (page instanceof CodePage ? page.codes : page));
+    const pages = this.#pages.map((page, at) =>
+      page instanceof CodePage ? page.codes(this.#usedAt(at * this.#pageSlots)) : page,
+    );
     image.addArrays(this.#slotPlusOne, this.#ordinals, ...pages);
   }
 
@@ -139,7 +141,7 @@ export class VectorCodes implements ImagePart {
   }
 
   #usedAt(first: number): number {
-    return Math.min(this.#pageSlots, this.#size - first);
+    return Math.max(0, Math.min(this.#pageSlots, this.#size - first));
   }
 
   #pageOf(slot: number): CodePage {
@@ -147,7 +149,7 @@ export class VectorCodes implements ImagePart {
     const held = this.#pages[number]!;
     if (held instanceof CodePage) return held;
     const page = this.#newPage();
-    page.codes.set(held);
+    page.codes(this.#pageSlots).set(held);
     return (this.#pages[number] = page);
   }
 

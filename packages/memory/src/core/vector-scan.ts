@@ -6,7 +6,7 @@ import { Found, type VectorCodes } from './vector-codes.js';
 /** The mean of so many cosines is off by about a twentieth of their deviation, and the deviation by 4 %. */
 const sampleMin = 384;
 /** The error of an estimate by signs and by levels, as a standard deviation, for one component and a cosine of 0. */
-const signError = 0.84;
+const signError = 0.88;
 const levelError = 0.108;
 /** Errors are summed in whole steps of this size, so that the sums do not depend on the order of the memories. */
 const errorStep = 2 ** -14;
