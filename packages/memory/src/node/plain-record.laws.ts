@@ -10,6 +10,7 @@ const text = fc.oneof(
   fc.constantFrom('\ufeffmark', 'half \ud800'),
 );
 const time = fc.oneof(fc.integer({ min: -200, max: 200 }), fc.integer({ min: 2 ** 40, max: 2 ** 41 }));
+const embeddingOf = (length: number) => Float32Array.from({ length }, (_, at) => Math.sin(at));
 const memory = fc
   .record({
     content: text,
@@ -17,10 +18,17 @@ const memory = fc
     confidence: fc.constantFrom(0, 0.7, 1),
     whenMs: time,
     storedAtMs: time,
+    dimension: fc.constantFrom(0, 0, 63, 64),
   })
-  .map(({ content, ...fields }) => memoryWith('m1', content, fields));
-/** Counted from the end, where most of the structure is. */
-const damage = fc.record({ at: fc.nat(60), byte: fc.nat(255), cuts: fc.boolean() });
+  .map(({ content, dimension, ...fields }) =>
+    memoryWith('m1', content, { ...fields, ...(dimension > 0 && { embedding: embeddingOf(dimension) }) }),
+  );
+/** Counted from the end or from before an embedding, where most of the structure is. */
+const damage = fc.record({
+  at: fc.oneof(fc.nat(60), fc.integer({ min: 250, max: 290 })),
+  byte: fc.nat(255),
+  cuts: fc.boolean(),
+});
 
 test('what the decoder of plain records returns, the general one returns too', () => {
   fc.assert(
@@ -42,6 +50,8 @@ test('what the decoder of plain records returns, the general one returns too', (
 test('a usual memory is plain, one with metadata or of another version is not', () => {
   const usual = memoryWith('m1', 'Tea at five. '.repeat(30), { tags: ['home'], whenMs: 2 ** 40, storedAtMs: 2 ** 41 });
   expect(plainMemory(pack([1, ...toMemoryFields(usual)]), 0, 1, usual)).toEqual(usual);
+  const embedded = { ...usual, embedding: embeddingOf(384) };
+  expect(plainMemory(pack([1, ...toMemoryFields(embedded)]), 0, 1, usual)).toEqual(embedded);
   expect(plainMemory(pack([2, ...toMemoryFields(usual)]), 0, 1, usual)).toBeUndefined();
   expect(plainMemory(pack([1, ...toMemoryFields({ ...usual, metadata: {} })]), 0, 1, usual)).toBeUndefined();
 });

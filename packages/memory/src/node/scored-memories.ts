@@ -12,7 +12,7 @@ export interface ScoredMemory {
 
 /** The memories that a recall has just read for their vectors. Most of them are its hits, which it reads next. */
 export class ScoredMemories {
-  readonly #read = new Map<MemoryId, ScoredMemory>();
+  #read = new Map<MemoryId, ScoredMemory>();
 
   note(memory: Memory, recordBytes: number): void {
     if (this.#read.size < memoriesMax && recordBytes <= recordBytesMax)
@@ -27,6 +27,7 @@ export class ScoredMemories {
 
   /** Must be called when a memory leaves an index, and should be when a recall has read its hits. */
   clear(): void {
-    if (this.#read.size > 0) this.#read.clear();
+    // In V8, the table of a cleared map points to its successor. Once one is old, all later ones and their memories become old too.
+    if (this.#read.size > 0) this.#read = new Map();
   }
 }
