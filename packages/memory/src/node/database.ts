@@ -17,7 +17,8 @@ import {
 } from './database-copy.js';
 import { damaged, rebuildHint } from './memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
-import { inspectDataFile, readTable } from './page-check.js';
+import { inspectDataFile } from './page-check.js';
+import { readTable } from './read-table.js';
 import {
   appliedRecord,
   idempotencyRecord,
@@ -114,15 +115,21 @@ export class Database {
     this.#deletionTables = { state: this.#state, records: [this.#memories, this.#conflicts, this.#tombstones] };
   }
 
-  /** Throws EngramError `store_damaged`, `disk_full` or `invalid_config`; the message names the directory. */
-  static async open(directory: string): Promise<Database> {
+  /**
+   * Throws EngramError `store_damaged`, `disk_full` or `invalid_config`; the message names the directory.
+   *
+   * @param beforeCheck Called if there are segments, before the check of the pages blocks the thread.
+   */
+  static async open(directory: string, beforeCheck?: () => void): Promise<Database> {
     let root: RootDatabase | undefined;
     try {
       await mkdir(directory, { recursive: true });
       // lmdb creates files that every user can read, and the directory may already exist with open permissions.
       await chmod(directory, 0o700);
       const digests = new StoredDigests();
-      inspectDataFile(directory, segmentFilesOf(directory).list().length > 0 ? digests.visit : undefined);
+      const hasSegments = segmentFilesOf(directory).list().length > 0;
+      if (hasSegments) beforeCheck?.();
+      inspectDataFile(directory, hasSegments ? digests.visitorOf : undefined);
       // Only a rewrite that was interrupted leaves it.
       await removeCopy(directory);
       root = openRoot(directory);
@@ -216,10 +223,6 @@ export class Database {
       files: segmentFilesOf(this.directory),
       digestOf: (space) => this.#digests.of(space),
       records: () => this.#state.getRange(range).map(({ key, value }) => [key, value] as const),
-      areCurrent: () => {
-        const applied = this.#state.get('applied');
-        return applied !== undefined && appliedRecord.knowsSegments(applied);
-      },
     };
   }
 
@@ -465,8 +468,6 @@ export interface SegmentStorage {
   records(): Iterable<readonly [key: string, bytes: Uint8Array]>;
   /** Of the memories and tombstones that the space had when the database was opened. */
   digestOf(space: SpaceId): number;
-  /** False if a release without segments has written to the database since. */
-  areCurrent(): boolean;
 }
 
 /** The part of `Database` that the store uses. */

@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { open, type Database } from 'lmdb';
 import { expect, test } from 'vitest';
 import { inTempDirectory } from '../../test/temp-directory.js';
-import { inspectDataFile, readTable } from './page-check.js';
+import { inspectDataFile } from './page-check.js';
+import { readTable } from './read-table.js';
 
 /**
  * The check must accept every file that lmdb can write: with entries of every size, on their own pages or not, with

@@ -151,10 +151,7 @@ export const idempotencyRecord = {
 };
 
 export const appliedRecord = {
-  /** Releases without segments accept a leading zero in the stamp and never write one, so it tells who has committed last. */
-  encode: ({ lsn, hlc }: AppliedRecord): Uint8Array => seal([recordVersion, lsn, hlc.toString().padStart(20, '0')]),
-  /** Whether the last commit has kept the tails of segments complete. */
-  knowsSegments: (bytes: Uint8Array): boolean => /^0\d/.test(String(open(bytes, 3, 'the applied position')[2])),
+  encode: ({ lsn, hlc }: AppliedRecord): Uint8Array => seal([recordVersion, lsn, hlc.toString()]),
   decode(bytes: Uint8Array): AppliedRecord {
     const what = 'the applied position';
     const [, lsn, hlc] = open(bytes, 3, what);

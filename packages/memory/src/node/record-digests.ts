@@ -67,7 +67,7 @@ export class RecordDigests {
   /** Adds the next record, in the order of the ids, to the second sum. */
   recounted(space: SpaceId, id: MemoryId, fingerprint: number): void {
     const recount = this.#recounts.get(space)!;
-    [recount.upTo, recount.sum] = [id, (recount.sum + fingerprint) % modulus];
+    [recount.upTo, recount.sum] = [id, plus(recount.sum, fingerprint)];
   }
 
   /** The second sum replaces the digest. */
@@ -99,10 +99,10 @@ export class RecordDigests {
 
   #change(space: SpaceId, by: number, id = ''): void {
     const recount = this.#recounts.size === 0 ? undefined : this.#recounts.get(space);
-    if (recount !== undefined && id <= recount.upTo) recount.sum = (recount.sum + by) % modulus;
+    if (recount !== undefined && id <= recount.upTo) recount.sum = plus(recount.sum, by);
     const partition = this.#partitionOf(space);
-    this.#partitions.set(partition, (this.of(partition) + by) % modulus);
-    this.#spaces.set(space, ((this.#spaces.get(space) ?? 0) + by) % modulus);
+    this.#partitions.set(partition, plus(this.of(partition), by));
+    this.#spaces.set(space, plus(this.ofSpace(space), by));
   }
 }
 
@@ -113,12 +113,12 @@ export function plus(digest: number, fingerprint: number): number {
 }
 
 /** A digest without one of its fingerprints. */
-export const without = (digest: number, fingerprint: number): number => (digest + modulus - fingerprint) % modulus;
+export const without = (digest: number, fingerprint: number): number => plus(digest, modulus - fingerprint);
 
 /** The fingerprint of a stored memory. Its encoded record begins with a checksum of the rest. */
 export function memoryFingerprint(space: SpaceId, id: MemoryId, record: Uint8Array): number {
   const checksum = record[0]! + record[1]! * 2 ** 8 + record[2]! * 2 ** 16 + record[3]! * 2 ** 24;
-  return mixed(~continued(continued(continued(~0, space), ' '), id), checksum);
+  return mixed(~continued(keySeedOf(space), id), checksum);
 }
 
 /** The fingerprint of a forgotten id. When it was forgotten does not matter, because replicas may disagree on that. */
@@ -126,14 +126,27 @@ export function tombstoneFingerprint(space: SpaceId, id: MemoryId): number {
   return mixed(crc32(`${space} ${id} forgotten`), 0);
 }
 
-/**
- * `memoryFingerprint` or, without a checksum, `tombstoneFingerprint` of an entry in the file. Its key has a zero byte between
- * space and id.
- */
-export function fingerprintOfEntry(page: Uint8Array, keyFrom: number, keyTo: number, checksum?: number): number {
-  let crc = ~0;
-  for (let at = keyFrom; at < keyTo; at++) crc = crcOfByte[(crc ^ (page[at]! || 0x20)) & 0xff]! ^ (crc >>> 8);
-  return checksum === undefined ? mixed(~continued(crc, ' forgotten'), 0) : mixed(~crc, checksum);
+/** What the fingerprints of all memories and tombstones of a space begin with. */
+export const keySeedOf = (space: string): number => continued(continued(~0, space), ' ');
+
+/** `memoryFingerprint` or `tombstoneFingerprint` of an entry in the file. A start computes it for every record. */
+export function fingerprintOfEntry(
+  keySeed: number,
+  view: DataView,
+  idFrom: number,
+  idTo: number,
+  checksum: number,
+  isTombstone: boolean,
+): number {
+  let crc = keySeed;
+  let at = idFrom;
+  for (; at + 4 <= idTo; at += 4) {
+    crc ^= view.getInt32(at, true);
+    const low = crcOfByte[768 + (crc & 0xff)]! ^ crcOfByte[512 + ((crc >> 8) & 0xff)]!;
+    crc = low ^ crcOfByte[256 + ((crc >> 16) & 0xff)]! ^ crcOfByte[crc >>> 24]!;
+  }
+  for (; at < idTo; at++) crc = crcOfByte[(crc ^ view.getUint8(at)) & 0xff]! ^ (crc >>> 8);
+  return mixed(~(isTombstone ? continued(crc, ' forgotten') : crc), isTombstone ? 0 : checksum);
 }
 
 /** The fingerprint of the policy of a space. 0 if it has none. */
@@ -153,11 +166,14 @@ function continued(crc: number, text: string): number {
   return crc;
 }
 
-const crcOfByte = Int32Array.from({ length: 256 }, (_, byte) => ~crc32(Uint8Array.of(byte), 0xffff_ffff));
+/** Four tables of 256: for a byte that is followed by no, one, two and three zeros. */
+const crcOfByte = new Int32Array(1_024);
+for (let at = 0; at < 256; at++) crcOfByte[at] = ~crc32(Uint8Array.of(at), 0xffff_ffff);
+for (let at = 0; at < 768; at++) crcOfByte[at + 256] = crcOfByte[crcOfByte[at]! & 0xff]! ^ (crcOfByte[at]! >>> 8);
 
 /** Checksums are linear, so differences could cancel each other out in a sum. This function is not. */
 function mixed(key: number, content: number): number {
   const low = mix32(key ^ mix32(content ^ 0x9e3779b9));
   const high = mix32(content ^ mix32(key ^ 0x85ebca6b));
-  return (high % 2 ** 20) * 2 ** 32 + low;
+  return (high & 0xf_ffff) * 2 ** 32 + low;
 }

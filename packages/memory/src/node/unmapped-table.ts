@@ -1,15 +1,9 @@
 import { closeSync, openSync, readSync } from 'node:fs';
-import { bigDataFlag, branchFlag, headerBytes, kindMask, leafFlag, nodeHeaderBytes, treeBytes } from './page-check.js';
+import { latestMeta, nodeFlags, nodeHeaderBytes, pageKinds, Pages, type Tree } from './lmdb-pages.js';
 
 /** Branch pages that are kept: enough for 100 000 records with vectors. */
 const keptPages = 2_039;
-/** Where a meta page has its size of pages, its main tree and the number of its transaction. */
-const meta = { pageBytes: headerBytes + 24, mainTree: headerBytes + 24 + treeBytes, transaction: headerBytes + 128 };
-
-interface Tree {
-  readonly depth: number;
-  readonly root: number;
-}
+const noPages = new Pages(Buffer.alloc(0));
 
 /**
  * Reads a table of an open lmdb file with `read`, beside lmdb. Every page that lmdb touches counts as memory of this process
@@ -18,7 +12,7 @@ interface Tree {
  * A commit never writes to a page of the commit before it. So the tree that was the latest when a commit began can be read
  * until that commit has ended. Keys have one character for each byte.
  *
- * This only saves memory: it gives up on anything unusual, and the caller asks lmdb. `page-check.ts` describes the layout.
+ * This only saves memory: it gives up on anything unusual, and the caller asks lmdb.
  */
 export class UnmappedTable {
   readonly #path: string;
@@ -29,7 +23,7 @@ export class UnmappedTable {
   #isClosed = false;
   #pageBytes = 0;
   /** The branch pages, each in the place that its number gives it, and the leaf that was read last. */
-  #pages = Buffer.alloc(0);
+  #pages = noPages;
   readonly #numbers = new Float64Array(keptPages + 1);
   /** Where the leaf of the last search ends: the key of the next one, or undefined for the last. */
   #nextLeafKey: string | undefined;
@@ -83,23 +77,23 @@ export class UnmappedTable {
     this.#isClosed = true;
     if (this.#fd !== undefined) closeSync(this.#fd);
     this.#fd = this.#tree = undefined;
-    this.#pages = Buffer.alloc(0);
+    this.#pages = noPages;
   }
 
   /** The records of one leaf, up to the first large one, and the key from which to go on. */
   #someFrom(from: string, end: string): [{ key: string; value: Buffer }[], string | undefined] {
     const tree = this.#currentTree();
     if (tree === undefined) throw new RangeError('the table is not known');
-    if (tree.depth === 0) return [[], undefined];
+    if (tree.root === undefined) return [[], undefined];
     const leaf = this.#leafOf(tree, from, true);
     const records = [];
-    for (let index = this.#firstFrom(leaf, 0, from); index < this.#countOf(leaf); index++) {
-      const node = this.#nodeAt(leaf, index);
-      const key = this.#keyOf(node);
+    for (let index = this.#firstFrom(leaf, 0, from); index < this.#pages.countOf(leaf); index++) {
+      const node = this.#pages.nodeAt(leaf, index);
+      const key = this.#pages.keyOf(node);
       if (key >= end) return [records, undefined];
       if (key < from) throw new RangeError('keys are out of order');
       records.push({ key, value: this.#valueOf(node) });
-      if (this.#pages.readUInt16LE(node + 4) === bigDataFlag) return [records, `${key}\0`];
+      if (this.#pages.flagsOf(node) === nodeFlags.bigData) return [records, `${key}\0`];
     }
     return [records, this.#nextLeafKey];
   }
@@ -108,15 +102,13 @@ export class UnmappedTable {
     if (this.#tree !== undefined || this.#isWriting || this.#isClosed) return this.#tree;
     try {
       this.#fd ??= openSync(this.#path, 'r');
-      const first = this.#read(0, meta.transaction + 8);
-      this.#pageBytes = first.readUInt32LE(meta.pageBytes);
-      const second = this.#read(this.#pageBytes, first.length);
-      const isFirst = first.readBigUInt64LE(meta.transaction) >= second.readBigUInt64LE(meta.transaction);
+      const { main, pageBytes } = latestMeta(this.#fd);
+      this.#pageBytes = pageBytes;
       // The system provides memory for the pages that are in use.
-      if (this.#pages.length === 0) this.#pages = Buffer.allocUnsafeSlow((keptPages + 1) * this.#pageBytes);
+      if (this.#pages === noPages) this.#pages = new Pages(Buffer.allocUnsafeSlow((keptPages + 1) * pageBytes));
       this.#numbers.fill(0);
-      const node = this.#find(treeAt(isFirst ? first : second, meta.mainTree), `${this.#name}\0`);
-      if (node !== undefined) this.#tree = treeAt(this.#pages, this.#dataOf(node));
+      const node = this.#find(main, `${this.#name}\0`);
+      if (node !== undefined) this.#tree = this.#pages.treeAt(this.#pages.dataOf(node));
     } catch {
       this.#tree = undefined;
     }
@@ -125,27 +117,27 @@ export class UnmappedTable {
 
   /** Where the node of the key is in `#pages`. */
   #find(tree: Tree, key: string): number | undefined {
-    if (tree.depth === 0) return undefined;
+    if (tree.root === undefined) return undefined;
     const leaf = this.#leafOf(tree, key, false);
     const index = this.#firstFrom(leaf, 0, key);
-    const node = index < this.#countOf(leaf) ? this.#nodeAt(leaf, index) : undefined;
+    const node = index < this.#pages.countOf(leaf) ? this.#pages.nodeAt(leaf, index) : undefined;
     return node !== undefined && this.#compare(node, key) === 0 ? node : undefined;
   }
 
   #leafOf({ root, depth }: Tree, key: string, notesNext: boolean): number {
-    let number = root;
+    let number = root!;
     this.#nextLeafKey = undefined;
     for (let level = 1; level < depth; level++) {
-      const page = this.#page(number, number % keptPages, branchFlag);
+      const page = this.#page(number, number % keptPages, pageKinds.branch);
       // The first node of a branch has no key.
       let next = this.#firstFrom(page, 1, key);
-      const count = this.#countOf(page);
-      if (next < count && this.#compare(this.#nodeAt(page, next), key) === 0) next++;
-      if (notesNext && next < count) this.#nextLeafKey = this.#keyOf(this.#nodeAt(page, next));
-      number = this.#pages.readUIntLE(this.#nodeAt(page, next - 1), 6);
+      const count = this.#pages.countOf(page);
+      if (next < count && this.#compare(this.#pages.nodeAt(page, next), key) === 0) next++;
+      if (notesNext && next < count) this.#nextLeafKey = this.#pages.keyOf(this.#pages.nodeAt(page, next));
+      number = this.#pages.childOf(this.#pages.nodeAt(page, next - 1));
     }
     if (this.#nextLeafKey !== undefined && this.#nextLeafKey <= key) throw new RangeError('keys are out of order');
-    return this.#page(number, keptPages, leafFlag);
+    return this.#page(number, keptPages, pageKinds.leaf);
   }
 
   #page(number: number, place: number, kind: number): number {
@@ -153,8 +145,8 @@ export class UnmappedTable {
     const at = place * this.#pageBytes;
     if (this.#numbers[place] === number) return at;
     this.#numbers[place] = 0;
-    const read = readSync(this.#fd!, pages, at, this.#pageBytes, number * this.#pageBytes);
-    if (read < this.#pageBytes || pages.readUIntLE(at, 6) !== number || (pages[at + 18]! & kindMask) !== kind)
+    const read = readSync(this.#fd!, pages.bytes, at, this.#pageBytes, number * this.#pageBytes);
+    if (read < this.#pageBytes || pages.pageNumberAt(at) !== number || pages.kindOf(at) !== kind)
       throw new RangeError('a page is not the one that belongs here');
     this.#numbers[place] = number;
     return at;
@@ -162,63 +154,26 @@ export class UnmappedTable {
 
   /** The index of the first node from `low` on whose key is not below this one. */
   #firstFrom(page: number, low: number, key: string): number {
-    for (let high = this.#countOf(page); low < high; ) {
+    for (let high = this.#pages.countOf(page); low < high; ) {
       const middle = (low + high) >> 1;
-      if (this.#compare(this.#nodeAt(page, middle), key) < 0) low = middle + 1;
+      if (this.#compare(this.#pages.nodeAt(page, middle), key) < 0) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
   #compare(node: number, key: string): number {
-    const pages = this.#pages;
-    const length = this.#short(node + 6);
+    const { bytes } = this.#pages;
+    const length = this.#pages.dataOf(node) - node - nodeHeaderBytes;
     for (let i = 0; i < length && i < key.length; i++) {
-      const difference = pages[node + nodeHeaderBytes + i]! - key.charCodeAt(i);
+      const difference = bytes[node + nodeHeaderBytes + i]! - key.charCodeAt(i);
       if (difference !== 0) return difference;
     }
     return length - key.length;
   }
 
   #valueOf(node: number): Buffer {
-    const pages = this.#pages;
-    const bytes = pages.readUInt32LE(node);
-    const data = this.#dataOf(node);
-    if (this.#short(node + 4) === bigDataFlag)
-      return this.#read(pages.readUIntLE(data, 6) * this.#pageBytes + headerBytes, bytes);
-    if (data + bytes > pages.length) throw new RangeError('a record runs over the end of its page');
-    const value = Buffer.allocUnsafe(bytes);
-    pages.copy(value, 0, data, data + bytes);
-    return value;
+    const value = this.#pages.valueAt(node, this.#fd!, this.#pageBytes);
+    return value.buffer === this.#pages.bytes.buffer ? Buffer.from(value) : value;
   }
-
-  #read(position: number, length: number): Buffer {
-    const bytes = Buffer.allocUnsafe(length);
-    if (readSync(this.#fd!, bytes, 0, length, position) < length) throw new RangeError('the file ends too early');
-    return bytes;
-  }
-
-  #countOf(page: number): number {
-    return this.#short(page + 20) >> 1;
-  }
-
-  #nodeAt(page: number, index: number): number {
-    return page + headerBytes + this.#short(page + headerBytes + 2 * index);
-  }
-
-  #keyOf(node: number): string {
-    return this.#pages.toString('latin1', node + nodeHeaderBytes, this.#dataOf(node));
-  }
-
-  #dataOf(node: number): number {
-    return node + nodeHeaderBytes + this.#short(node + 6);
-  }
-
-  #short(at: number): number {
-    return this.#pages[at]! | (this.#pages[at + 1]! << 8);
-  }
-}
-
-function treeAt(bytes: Buffer, at: number): Tree {
-  return { depth: bytes.readUInt16LE(at + 6), root: bytes.readUIntLE(at + 40, 6) };
 }

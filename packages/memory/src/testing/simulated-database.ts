@@ -138,7 +138,6 @@ class SimulatedDatabase implements StoreDatabase {
     return {
       files: simulatedSegmentFiles(segmentFiles, this.#options),
       records: () => [...segmentRecords].sort(([a], [b]) => (a < b ? -1 : 1)),
-      areCurrent: () => true,
       digestOf: (space) =>
         [
           ...Array.from(this.memoriesOf(space, undefined), ({ id, bytes }) => memoryFingerprint(space, id, bytes)),

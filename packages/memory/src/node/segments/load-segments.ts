@@ -5,9 +5,9 @@ import type { ExpiryTimes } from '../expiry-times.js';
 import { memoryRecord } from '../record-codec.js';
 import type { RecordDigests } from '../record-digests.js';
 import type { SpaceTable } from '../space-table.js';
-import { decodeSegment } from './segment-codec.js';
 import { segmentEdition } from './segment-edition.js';
-import { decodeSegmentRecord, headKey, numberInKey, type SegmentFile, type SegmentRecord } from './segment-records.js';
+import { decodeSegmentRecord, headKey, numberInKey, type SegmentFile, type SegmentHead } from './segment-records.js';
+import type { SegmentsAhead } from './segments-ahead.js';
 
 /** What a space has on the disk. */
 export interface KeptSegment {
@@ -31,18 +31,13 @@ export interface SegmentLoad {
   readonly spaces: SpaceTable;
   readonly digests: RecordDigests;
   readonly expiryTimes: ExpiryTimes;
-  /** Files beyond this size in all are not read. Their spaces are indexed piece by piece, which a RAM limit can stop. */
-  readonly roomBytes: number;
-  /** Whether threads will read the table of a space with this many memories. */
-  isShared(memories: number): boolean;
+  readonly ahead: SegmentsAhead;
   onLoaded(bytes: number): void;
   onUnusable(space: SpaceId, reason: string): void;
 }
 
-type Head = Extract<SegmentRecord, { kind: 'head' }>;
-
 interface Found {
-  head?: Head;
+  head?: SegmentHead;
   readonly tail: { readonly key: string; readonly ids: readonly MemoryId[] }[];
 }
 
@@ -54,9 +49,8 @@ export function loadSegments(load: SegmentLoad): LoadedSegments {
   const kept = new Map<SpaceId, KeptSegment>();
   const found = bySpace(records);
   for (const [space, { isFinished }] of database.allDeletions?.() ?? []) if (!isFinished) found?.delete(space);
-  const areCurrent = found !== undefined && database.segments?.areCurrent() === true;
-  let room = load.roomBytes;
-  for (const [space, { head, tail }] of areCurrent ? found : []) {
+  let room = load.ahead.roomBytes;
+  for (const [space, { head, tail }] of found ?? []) {
     if (head === undefined) continue;
     try {
       if (head.edition !== segmentEdition) throw new Error('another release has written it');
@@ -77,6 +71,7 @@ export function loadSegments(load: SegmentLoad): LoadedSegments {
     for (const { key } of tail) unused.delete(key);
     load.onLoaded(head.bytes);
   }
+  load.ahead.clear();
   return { kept, unused: [...unused] };
 }
 
@@ -98,11 +93,11 @@ function bySpace(records: readonly (readonly [string, Uint8Array])[]): Map<Space
 }
 
 /** Changes nothing if it throws. Returns whether the file has memories that were removed or replaced since. */
-function restore(load: SegmentLoad, head: Head, tail: readonly MemoryId[]): boolean {
+function restore(load: SegmentLoad, head: SegmentHead, tail: readonly MemoryId[]): boolean {
   const { database, expiryTimes } = load;
   const { space } = head;
-  const shared = load.isShared(head.memories);
-  const segment = database.segments!.files.read(head.file, (into) => decodeSegment(into, head.checksum, shared));
+  const segment = load.ahead.take(head, database.segments!.files);
+  // It also shows whether a release without segments has written since, which does not extend the tail.
   if (head.digest !== database.segments!.digestOf(space)) throw new Error('the records of the space differ from it');
   const changed = new Set([...segment.unsettled, ...tail]);
   expiryTimes.restore(space, segment.expiryTimes);

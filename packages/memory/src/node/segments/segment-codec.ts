@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import type { MemoryId } from '@engram/kernel';
 import { zeros, type Column, type ColumnType } from '../../core/growable.js';
 import type { TableImage } from '../../core/table-image.js';
-import type { ReadInto } from './segment-files.js';
+import type { Decoding, ReadInto } from './segment-files.js';
 
 export type ExpiryTime = readonly [id: MemoryId, atMs: number];
 
@@ -108,36 +108,40 @@ export class SegmentEncoder {
   }
 }
 
-/** Throws for a file that is damaged. @param shared Whether the arrays are to be in shared memory. */
-export function decodeSegment(readInto: ReadInto, expectedChecksum: number, shared: boolean): Segment {
+/**
+ * Reads the header. It and `finish` throw for a file that is damaged.
+ *
+ * @param shared Whether the arrays are to be in shared memory.
+ */
+export function beginDecoding(readInto: ReadInto, expectedChecksum: number, shared: boolean): Decoding<Segment> {
   let checksum = 0;
-  const read = (target: Uint8Array): Uint8Array => {
-    // In pieces, so that the checksum finds them in the cache of the CPU.
-    for (let at = 0; at < target.length; at += chunkBytes / 4) {
-      const piece = target.subarray(at, at + chunkBytes / 4);
-      readInto(piece);
-      checksum = continued(checksum, piece);
-    }
-    return target;
+  const read = (length: number): Uint8Array => {
+    const bytes = new Uint8Array(length);
+    readInto(bytes);
+    checksum = continued(checksum, bytes);
+    return bytes;
   };
   const readJson = (): unknown => {
-    const frame = Buffer.from(read(new Uint8Array(8)));
-    const json = frame.readUInt32LE(0) > jsonBytesMax ? undefined : read(new Uint8Array(frame.readUInt32LE(0)));
+    const frame = Buffer.from(read(8));
+    const json = frame.readUInt32LE(0) > jsonBytesMax ? undefined : read(frame.readUInt32LE(0));
     if (json === undefined || crc32(json) !== frame.readUInt32LE(4)) throw new Error('its header is damaged');
     return JSON.parse(new TextDecoder().decode(json));
   };
 
   const { numbers, unsettled, embedded, ...header } = readJson() as Header;
-  const arrays = header.arrays.map(([type, length, bytesInFile]) => {
-    const array = zeros(types[type]!, length, shared);
-    if (bytesInFile > 0) read(bytesOf(array).subarray(0, bytesInFile));
-    return array;
-  });
-  const expiryTimes: ExpiryTime[] = [];
-  for (let page = readJson() as ExpiryTime[]; page.length > 0; page = readJson() as ExpiryTime[])
-    expiryTimes.push(...page);
-  if (checksum !== expectedChecksum) throw new Error('it does not match its checksum');
-  return { image: { numbers, arrays }, unsettled, embedded, expiryTimes };
+  const arrays = header.arrays.map(([type, length]) => zeros(types[type]!, length, shared));
+  const targets = header.arrays.flatMap(([, , bytes], at) =>
+    bytes > 0 ? [bytesOf(arrays[at]!).subarray(0, bytes)] : [],
+  );
+  const finish = (): Segment => {
+    for (const target of targets) checksum = continued(checksum, target);
+    const expiryTimes: ExpiryTime[] = [];
+    for (let page = readJson() as ExpiryTime[]; page.length > 0; page = readJson() as ExpiryTime[])
+      expiryTimes.push(...page);
+    if (checksum !== expectedChecksum) throw new Error('it does not match its checksum');
+    return { image: { numbers, arrays }, unsettled, embedded, expiryTimes };
+  };
+  return { targets, finish };
 }
 
 /** zlib starts again for a buffer without memory. */

@@ -1,10 +1,17 @@
-import { closeSync, openSync, readdirSync, readSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readSync, readv } from 'node:fs';
 import { mkdir, open, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { removePath } from '@engram/kernel/node';
 
 /** Fills the target with the next bytes of a file. Throws if the file ends before that. */
 export type ReadInto = (target: Uint8Array) => void;
+
+/** A file of which the header is read. `finish` reads the rest, once the targets are filled with the next bytes. */
+export interface Decoding<Result> {
+  readonly targets: readonly Uint8Array[];
+  finish(): Result;
+}
 
 /** Where segments are kept, by their numbers. */
 export interface SegmentFiles {
@@ -26,7 +33,7 @@ const reserveBytes = 256 * 2 ** 20;
 
 /** The files are not synced: that would delay the syncs of the log, and a checksum finds those that a power failure has cut. */
 export function segmentFilesIn(directory: string): SegmentFiles {
-  const pathOf = (file: number): string => join(directory, `${file}.segment`);
+  const pathOf = (file: number): string => pathIn(directory, file);
   return {
     list() {
       try {
@@ -52,17 +59,46 @@ export function segmentFilesIn(directory: string): SegmentFiles {
     read(file, decode) {
       const fd = openSync(pathOf(file), 'r');
       try {
-        return decode((target) => {
-          for (let at = 0; at < target.length; ) {
-            const read = readSync(fd, target, at, target.length - at, null);
-            if (read === 0) throw new Error(`${pathOf(file)} is cut short`);
-            at += read;
-          }
-        });
+        return decode(readerOf(fd, pathOf(file)));
       } finally {
         closeSync(fd);
       }
     },
     remove: (file) => removePath(pathOf(file), { force: true }),
+  };
+}
+
+/** Fills the targets in one job of the thread pool, which begins before this returns and needs no turn of the event loop. */
+export async function readInBackground<Result>(
+  directory: string,
+  file: number,
+  begin: (readInto: ReadInto) => Decoding<Result>,
+): Promise<Result> {
+  const path = pathIn(directory, file);
+  const fd = openSync(path, 'r');
+  try {
+    const readInto = readerOf(fd, path);
+    const { targets, finish } = begin(readInto);
+    let { bytesRead } = await promisify(readv)(fd, targets);
+    // One call reads 2 GiB at most.
+    for (const target of targets) {
+      readInto(target.subarray(bytesRead));
+      bytesRead = Math.max(0, bytesRead - target.length);
+    }
+    return finish();
+  } finally {
+    closeSync(fd);
+  }
+}
+
+const pathIn = (directory: string, file: number): string => join(directory, `${file}.segment`);
+
+function readerOf(fd: number, path: string): ReadInto {
+  return (target) => {
+    for (let at = 0; at < target.length; ) {
+      const read = readSync(fd, target, at, Math.min(target.length - at, 2 ** 30), null);
+      if (read === 0) throw new Error(`${path} is cut short`);
+      at += read;
+    }
   };
 }

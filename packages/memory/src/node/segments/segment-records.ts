@@ -28,14 +28,16 @@ export interface TailPart {
   readonly ids: readonly MemoryId[];
 }
 
-export type SegmentRecord =
-  | ({ readonly kind: 'head'; readonly space: SpaceId } & SegmentFile & SpaceCounts)
-  | ({ readonly kind: 'tail' } & TailPart);
+export type SegmentHead = { readonly kind: 'head'; readonly space: SpaceId } & SegmentFile & SpaceCounts;
+
+export type SegmentRecord = SegmentHead | ({ readonly kind: 'tail' } & TailPart);
 
 /** All keys begin with it. */
 export const segmentKeyPrefix = 'segment/';
 
-export const headKey = (space: SpaceId): string => `${segmentKeyPrefix}head/${space}`;
+export const headKeyPrefix = `${segmentKeyPrefix}head/`;
+
+export const headKey = (space: SpaceId): string => `${headKeyPrefix}${space}`;
 /** In the order of the numbers, so that the parts of one commit share their pages. */
 export const tailKey = (number: number): string => `${segmentKeyPrefix}tail/${String(number).padStart(16, '0')}`;
 export const numberInKey = (key: string): number => Number(key.slice(key.lastIndexOf('/') + 1));

@@ -10,16 +10,20 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseMemoryId, parseSpaceId } from '@engram/kernel';
+import { parseMemoryId, parseSpaceId, Random } from '@engram/kernel';
 import { open as openLmdb, type Database } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
 import { fingerprintsOf, sumOf } from '../../../test/fingerprints.js';
+import { MemoryTable } from '../../core/memory-table.js';
 import { completeDraft } from '../draft.js';
 import { openMemoryStore } from '../memory-store.js';
 import type { Operation } from '../operation.js';
 import { appliedRecord, memoryRecord, seal } from '../record-codec.js';
 import type { MemoryStore } from '../store-contract.js';
-import { decodeSegmentRecord, encodeSegmentRecord, headKey } from './segment-records.js';
+import { resolveStoreOptions } from '../store-options.js';
+import { segmentFilesIn } from './segment-files.js';
+import { decodeSegmentRecord, encodeSegmentRecord, headKey, type SegmentHead } from './segment-records.js';
+import { SegmentsAhead } from './segments-ahead.js';
 
 const space = parseSpaceId('travel');
 const idOf = (number: number) => parseMemoryId(`m${String(number).padStart(4, '0')}`);
@@ -204,6 +208,39 @@ test.each<[string, (directory: string, file: string) => unknown, RegExp]>([
 
   const rebuilt = await opened(directory);
   expect([seenIn(rebuilt.store), rebuilt.problems, filesOf(directory).length]).toEqual([seen, [], 1]);
+});
+
+test('segments are read ahead, and each is handed out once', async () => {
+  const directory = await filled();
+  let head!: SegmentHead;
+  await changeFile(
+    directory,
+    (table) => (head = decodeSegmentRecord(table('state').get(headKey(space))) as SegmentHead),
+  );
+  const ahead = new SegmentsAhead(resolveStoreOptions({ directory }));
+  const files = segmentFilesIn(join(directory, 'segments'));
+
+  await ahead.during(async (begin) => begin());
+  await files.remove(head.file);
+
+  expect(MemoryTable.fromImage(ahead.take(head, files).image).size).toBe(300);
+  expect(() => ahead.take(head, files)).toThrow(/ENOENT/);
+});
+
+test('reading ahead does not keep a damaged database from being refused', async () => {
+  const directory = await filled();
+  const file = join(directory, 'data.mdb');
+  const bytes = readFileSync(file);
+  const noise = Random.fromSeed('noise').bytes(bytes.length);
+  const pageBytes = bytes.readUInt32LE(48);
+  const withoutNodes = Buffer.from(bytes);
+  for (let at = 2 * pageBytes; at < bytes.length; at += pageBytes)
+    withoutNodes.set(noise.subarray(at + 24, at + pageBytes), at + 24);
+
+  for (const damaged of [noise, bytes.subarray(0, 100), bytes.subarray(0, 2 * pageBytes), withoutNodes]) {
+    writeFileSync(file, damaged);
+    await expect(opened(directory)).rejects.toMatchObject({ code: 'store_damaged' });
+  }
 });
 
 function flip(file: string, at: number): void {

@@ -11,10 +11,12 @@ import type { ResolvedStoreOptions } from '../store-options.js';
 import { loadSegments } from './load-segments.js';
 import { SegmentKeeper } from './segment-keeper.js';
 import type { SpaceCounts } from './segment-records.js';
+import type { SegmentsAhead } from './segments-ahead.js';
 
 export interface StoreParts {
   readonly database: StoreDatabase;
   readonly options: ResolvedStoreOptions;
+  readonly ahead: SegmentsAhead;
   readonly committer: Committer;
   readonly spaces: SpaceTable;
   readonly indexes: StoreIndexes;
@@ -29,16 +31,14 @@ export interface StoreParts {
 /** Restores the spaces that have a segment. Undefined for a database without segments. */
 export function openSegments(store: StoreParts): SegmentKeeper | undefined {
   const { database, options, committer, spaces, digests, expiryTimes } = store;
-  const { ram, recallThreads, onSegmentProblem: onProblem = () => undefined } = options;
+  const { ram, onSegmentProblem: onProblem = () => undefined } = options;
   if (database.segments === undefined) return undefined;
   const loaded = loadSegments({
     database,
     spaces,
     digests,
     expiryTimes,
-    roomBytes: (ram?.limitBytes ?? Infinity) / 2,
-    isShared: (memories) =>
-      recallThreads !== undefined && recallThreads.count > 0 && memories >= recallThreads.memoriesMin,
+    ahead: store.ahead,
     onLoaded: (bytes) => store.indexes.added(bytes),
     onUnusable: (space, reason) => onProblem(space, `it cannot be used: ${reason}`),
   });

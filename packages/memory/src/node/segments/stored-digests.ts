@@ -1,34 +1,58 @@
 import type { SpaceId } from '@engram/kernel';
 import type { EntryVisitor } from '../page-check.js';
-import { fingerprintOfEntry, plus } from '../record-digests.js';
+import { fingerprintOfEntry, keySeedOf, plus } from '../record-digests.js';
 
 /**
  * Sums up the memories and tombstones of each space while the pages of the file are checked. A segment is used only if its
  * digest is this sum, so it cannot hide that a record was lost or exchanged, and replicas still find the difference.
  */
 export class StoredDigests {
-  readonly #sums = new Map<string, { digest: number }>();
-  #space = '';
-  #sum = { digest: 0 };
+  readonly #sums = new Map<string, SpaceSum>();
 
-  readonly visit: EntryVisitor = (table, page, from, to, checksum) => {
-    if (table !== 'memories' && table !== 'tombstones') return;
-    if (!this.#isOfSpace(page, from)) {
-      const [space = ''] = page.toString('latin1', from, to).split('\0');
-      [this.#space, this.#sum] = [space, this.#sums.get(space) ?? { digest: 0 }];
-      this.#sums.set(space, this.#sum);
-    }
-    const fingerprint = fingerprintOfEntry(page, from, to, table === 'memories' ? checksum : undefined);
-    this.#sum.digest = plus(this.#sum.digest, fingerprint);
-  };
+  readonly visitorOf = (table: string): EntryVisitor | undefined =>
+    table === 'memories' || table === 'tombstones' ? new TableSums(this.#sums, table === 'tombstones') : undefined;
 
   of(space: SpaceId): number {
     return this.#sums.get(space)?.digest ?? 0;
   }
+}
 
-  #isOfSpace(page: Buffer, from: number): boolean {
-    const space = this.#space;
-    for (let at = 0; at < space.length; at++) if (page[from + at] !== space.charCodeAt(at)) return false;
-    return page[from + space.length] === 0;
+interface SpaceSum {
+  readonly space: string;
+  readonly seed: number;
+  digest: number;
+}
+
+/** A key is the space, a zero byte and the id. */
+class TableSums implements EntryVisitor {
+  readonly #sums: Map<string, SpaceSum>;
+  readonly #isOfTombstones: boolean;
+  #last: SpaceSum | undefined;
+
+  constructor(sums: Map<string, SpaceSum>, isOfTombstones: boolean) {
+    this.#sums = sums;
+    this.#isOfTombstones = isOfTombstones;
   }
+
+  visit(view: DataView, from: number, to: number, checksum: number): void {
+    const last = this.#last;
+    const sum = last !== undefined && hasSpace(view, from, to, last.space) ? last : this.#sumAt(view, from, to);
+    const idFrom = from + sum.space.length + 1;
+    sum.digest = plus(sum.digest, fingerprintOfEntry(sum.seed, view, idFrom, to, checksum, this.#isOfTombstones));
+  }
+
+  #sumAt(view: DataView, from: number, to: number): SpaceSum {
+    const [space = ''] = Buffer.from(view.buffer, view.byteOffset + from, to - from)
+      .toString('latin1')
+      .split('\0');
+    this.#last = this.#sums.get(space) ?? { space, seed: keySeedOf(space), digest: 0 };
+    this.#sums.set(space, this.#last);
+    return this.#last;
+  }
+}
+
+function hasSpace(view: DataView, from: number, to: number, space: string): boolean {
+  if (from + space.length >= to) return false;
+  for (let at = 0; at < space.length; at++) if (view.getUint8(from + at) !== space.charCodeAt(at)) return false;
+  return view.getUint8(from + space.length) === 0;
 }
