@@ -61,7 +61,8 @@ export function* recallSpaces(
     const isLate = !inTime();
     const isSearched = !isLate && (fits || words.text !== undefined);
     const found = yield isSearched ? { space, index, cue: fits ? cue : words } : undefined;
-    if (found !== undefined) for (const hit of found.hits) hits.push({ ...hit, space });
+    // In Node.js 20, a literal that begins with a spread and adds a key gets a hidden class of its own each time.
+    if (found !== undefined) for (const hit of found.hits) hits.push({ space, ...hit });
     else if (isLate || isSearched) missed.push(space);
     // With very many spaces, drop all but the best hits so far.
     if (hits.length > 8 * options.limit) hits = best(hits, options.limit);

@@ -128,7 +128,7 @@ export class StoreRecalls {
       const scored = shown ? undefined : source.scored.take(space, hit.id);
       if (scored && bytes + scored.recordBytes <= source.recallBytesMax) {
         bytes += scored.recordBytes;
-        yield { ...hit, memory: scored.memory };
+        yield { memory: scored.memory, ...hit };
         continue;
       }
       const record = shown ?? source.record(space, hit.id);
@@ -139,7 +139,7 @@ export class StoreRecalls {
       }
       bytes += record.bytes.byteLength;
       const memory = source.decode(space, hit.id, record.bytes);
-      if (memory !== undefined) yield { ...hit, memory };
+      if (memory !== undefined) yield { memory, ...hit };
     }
     source.scored.clear();
   }

@@ -393,9 +393,9 @@ export class Engine {
     // Recalls arrive from clients and from other nodes, many at a time.
     if (!this.#isSimulated) await turnForShortWork();
     this.unconfirmed.refresh(request.spaces !== '*' && request.spaces.length === 1 ? request.spaces[0] : undefined);
-    const { timeoutMs = this.recallTimeoutMs } = request;
+    const { timeoutMs = this.recallTimeoutMs, ...asked } = request;
     const answer = await this.repairs.wholeRecall(timeoutMs, (leftMs) =>
-      gatherRecall(this.#store, { ...request, timeoutMs: leftMs }, this.catalog.pace(), () => nowMs(this.#time)),
+      gatherRecall(this.#store, { timeoutMs: leftMs, ...asked }, this.catalog.pace(), () => nowMs(this.#time)),
     );
     if (request.patterns !== true) return answer;
     // The work goes on after the time limit, and the next recall uses it.
