@@ -8,6 +8,7 @@ import { admitsAll } from './filters.js';
 import { Found, VectorCodes } from './vector-codes.js';
 import { dot } from './vector-page.js';
 import { rotated } from './vector-rotation.js';
+import { VectorScan } from './vector-scan.js';
 import { normalised } from './vectors.js';
 
 const dimensions = fc.oneof(fc.integer({ min: 32, max: 400 }), fc.constantFrom(32, 384, 388, 1_000, 4_096));
@@ -78,4 +79,35 @@ test('an estimate by levels is close to the cosine, and exact for the vector its
     }),
     { numRuns: 20 },
   );
+});
+
+test.each([0, 3])('signs miss a near vector as seldom as the margin says, with a common direction of %d', (common) => {
+  const random = Random.fromSeed('margin');
+  const noise = () => Float32Array.from({ length: 384 }, () => random.float() - 0.5);
+  const [shared, ...topics] = Array.from({ length: 101 }, noise);
+  const near = (topic: Float32Array) => normalised(noise().map((own, i) => own + topic[i]! + common * shared![i]!));
+  const vectors = Array.from({ length: 2_000 }, (_, at) => near(topics[at % 100]!));
+  const codes = new VectorCodes(384);
+  for (const [ordinal, vector] of vectors.entries()) codes.add(ordinal, vector, random.below(columnEnd));
+  const found = topics.flatMap((topic, at) => {
+    const cue = near(topic);
+    return [at, at + 100].filter((ordinal) => {
+      const scan = new VectorScan(codes, cue, admitsAll);
+      while (scan.widen(dot(vectors[ordinal]!, 0, cue), 1));
+      return scan.candidates.slots.subarray(0, scan.candidates.count).includes(ordinal);
+    });
+  });
+  // 84 % of a normal distribution are less than one deviation too low.
+  expect(found.length / 200).toBeGreaterThan(0.8);
+});
+
+test('a cue whose rotated components are all equal finds its vector', () => {
+  const axes = Array.from({ length: 32 }, (_, axis) => Float32Array.from({ length: 32 }, (_, i) => +(i === axis)));
+  const cue = normalised(Float32Array.from(axes, (axis) => rotated(axis).reduce((sum, value) => sum + value)));
+  const codes = new VectorCodes(32);
+  for (const [ordinal, vector] of [cue, ...vectorsOf('equal', 32, 1_000)].entries())
+    codes.add(ordinal, vector, columnEnd - 1 - 32 * ordinal);
+  const scan = new VectorScan(codes, cue, admitsAll);
+  while (scan.widen(1, 2));
+  expect(scan.candidates.slots.subarray(0, scan.candidates.count)).toContain(0);
 });

@@ -8,8 +8,8 @@ const sampleMin = 384;
 /** The error of an estimate by signs and by levels, as a standard deviation, for one component and a cosine of 0. */
 const signError = 0.88;
 const levelError = 0.108;
-/** Errors are summed in whole steps of this size, so that the sums do not depend on the order of the memories. */
-const errorStep = 2 ** -14;
+/** Cosines are summed in whole steps of this size, so that the sums do not depend on the order of the memories. */
+const cosineStep = 2 ** -14;
 
 /**
  * The search for the vectors that are nearest to a cue, among those that pass a filter. It needs only their codes. The
@@ -28,7 +28,7 @@ export class VectorScan {
   readonly candidates = candidates;
   readonly #codes: VectorCodes;
   readonly #admits: Filter;
-  readonly #cosinePerSum: number;
+  #cosinePerSum: number;
   /** The expected cosine of a vector whose sum of signs is 0. */
   #cosineAtZero = 0;
   #sampleError = 0;
@@ -89,23 +89,35 @@ export class VectorScan {
     return Math.sqrt(Math.max(0.01, 1 - Math.max(0, cosine) ** 2) / this.#codes.width);
   }
 
+  /**
+   * Fits the sums of signs in the sample to its cosines. If all vectors share a direction, many signs are the same for all of them,
+   * and the sum grows more slowly with the cosine than it does for evenly spread vectors.
+   */
   #measureSigns(): void {
     const codes = this.#codes;
     const { count, slots, cosines } = sample;
     codes.sumSigns();
-    let [most, sum, squares, steps, stepSquares] = [0, 0, 0, 0, 0];
+    let [most, sum, squares, steps, stepSquares, products] = [0, 0, 0, 0, 0, 0];
     for (let i = 0; i < count; i++) {
       const signSum = codes.signSum(slots[i]!);
-      const step = Math.floor((cosines[i]! - signSum * this.#cosinePerSum) / errorStep);
+      const step = Math.floor(cosines[i]! / cosineStep);
       most = Math.max(most, signSum);
       sum += signSum;
       squares += signSum * signSum;
       steps += step;
       stepSquares += step * step;
+      products += step * signSum;
     }
-    this.#cosineAtZero = (steps / count) * errorStep;
-    this.#sampleError = deviationOf(count, steps, stepSquares) * errorStep;
-    this.#bandWidth = Math.ceil(deviationOf(count, sum, squares) / 2) + 1;
+    const [meanSum, meanStep] = [sum / count, steps / count];
+    const ofSums = squares / count - meanSum ** 2;
+    const ofCosines = (stepSquares / count - meanStep ** 2) * cosineStep ** 2;
+    const covariance = (products / count - meanSum * meanStep) * cosineStep;
+    // Signs that say nothing about the cosine get an error that makes candidates of nearly all vectors.
+    const slope = covariance > 0 ? Math.max(this.#cosinePerSum, ofCosines / covariance) : 2;
+    this.#cosinePerSum = slope;
+    this.#cosineAtZero = meanStep * cosineStep - meanSum * slope;
+    this.#sampleError = Math.sqrt(Math.max(0, ofCosines - 2 * slope * covariance + slope ** 2 * ofSums));
+    this.#bandWidth = Math.ceil(Math.sqrt(Math.max(0, ofSums)) / 2) + 1;
     this.#nextLow = most;
   }
 }
@@ -113,7 +125,3 @@ export class VectorScan {
 /** All scans share them. */
 const sample = new Found();
 const candidates = new Found();
-
-function deviationOf(count: number, sum: number, squares: number): number {
-  return Math.sqrt(Math.max(0, squares / count - (sum / count) ** 2));
-}
