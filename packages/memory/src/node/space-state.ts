@@ -205,6 +205,17 @@ export class SpaceState {
     this.#unshown = memories + 1 - this.#index.size;
   }
 
+  /** Indexes the texts that wait for their batch. */
+  readTexts(): void {
+    const { table } = this.#index;
+    try {
+      if (table?.isReleased === false) table.asApplied.readTexts();
+    } catch (error) {
+      if (!isOutOfMemory(error)) throw error;
+      this.dropIndex();
+    }
+  }
+
   #addToIndex(memory: Memory): void {
     const searchable = this.#searchable(memory);
     this.#index.add(searchable);

@@ -1,0 +1,46 @@
+import { after, type Clock } from '@engram/kernel';
+import type { TextReader } from '../core/index.js';
+
+const stepMs = 50;
+/** All spaces have had their turn after about this many steps. */
+const stepsPerRound = 20;
+
+/**
+ * Indexes the new texts of spaces in small steps between requests. A space that waited for a full batch would index it during a
+ * write, on all replicas at once, and spaces that grow at the same rate would all do so at the same time.
+ */
+export class BackgroundIndexing {
+  readonly #clock: Clock;
+  /** In the order in which they began to wait. */
+  readonly #waiting = new Set<TextReader>();
+  #cancelStep: (() => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The space has got a text. */
+  add(space: TextReader): void {
+    this.#waiting.add(space);
+    this.#scheduleStep();
+  }
+
+  close(): void {
+    this.#cancelStep?.();
+    this.#waiting.clear();
+  }
+
+  #scheduleStep(): void {
+    this.#cancelStep ??= after(this.#clock, stepMs, () => this.#step());
+  }
+
+  #step(): void {
+    this.#cancelStep = undefined;
+    let left = Math.max(1, Math.round(this.#waiting.size / stepsPerRound));
+    for (const space of this.#waiting) {
+      if (left-- === 0) return this.#scheduleStep();
+      this.#waiting.delete(space);
+      space.readTexts();
+    }
+  }
+}
