@@ -108,7 +108,7 @@ export function admitBodies(
   });
   server.addHook('onRequest', (request, reply, done) => {
     const { raw, headers, routeOptions } = request;
-    if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return done();
+    if (!hasBody(headers)) return done();
     // A stream holds one line at a time, whatever its length. Only the request timeout applies to it.
     const endless = isStream(request);
     // A body that is announced as too large is refused later by the body limit, with a better message.
@@ -148,4 +148,8 @@ export function kindOf(operation: OperationName | undefined): 'store' | 'other' 
 
 function isStream({ headers }: FastifyRequest): boolean {
   return headers['content-type']?.startsWith('application/x-ndjson') === true;
+}
+
+export function hasBody(headers: FastifyRequest['headers']): boolean {
+  return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
 }

@@ -31,6 +31,7 @@ export function lingerOnClose(request: IncomingMessage, response: ServerResponse
     request.once('end', () => socket.destroy());
     request.on('error', () => socket.destroy());
     socket.once('close', () => clearTimeout(cut));
-    request.resume();
+    // A pipe that nobody reads any more would pause the request again.
+    request.unpipe().resume();
   };
 }

@@ -30,7 +30,7 @@ import { givenRequestId, requestIdHeader } from '@engram/rpc/headers';
 import { Admission } from './admission.js';
 import { boundAnswers } from './answers.js';
 import { authorize } from './authorize.js';
-import { admitBodies, readBodies } from './bodies.js';
+import { admitBodies, hasBody, readBodies } from './bodies.js';
 import { callerOf } from './caller.js';
 import type { HttpEngine, HttpServer, PrintableValue, RouteContext } from './context.js';
 import { answerClientError, errorResponse, toEngramError } from './errors.js';
@@ -240,7 +240,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     // The rest of an unread body must not be parsed as the next request, so the connection closes after the client
     // has read the answer. The framework closes the connection after every bad body, which is unnecessary when the
     // body was read completely.
-    if (request.raw.complete) void reply.removeHeader('connection');
+    if (request.raw.complete || !hasBody(request.headers)) void reply.removeHeader('connection');
     else lingerOnClose(request.raw, reply.raw);
     void reply
       .code(status)

@@ -195,6 +195,25 @@ test('a refused client can finish sending without a connection reset', async () 
   expect(failed).toEqual([]);
 });
 
+test('a client that reads only after it has sent all of a large body gets the error', async () => {
+  const bytes = 12 * 2 ** 20;
+  const socket = connect(port, '127.0.0.1').pause();
+  socket.write(
+    `POST /api/v1/memory HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: ${bytes}\r\n\r\n`,
+  );
+  socket.on('error', () => undefined);
+  expect(await new Promise((resolve) => socket.write(Buffer.alloc(bytes, 0x20), resolve))).toBeFalsy();
+  expect((await socket.toArray()).join('')).toContain('payload_too_large');
+});
+
+test.each(['/api/v1/recall?limit=x', '/nothing'])('a refused GET %s keeps its connection', async (path) => {
+  const socket = connect(port, '127.0.0.1');
+  socket.write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`);
+  expect(String(await new Promise((resolve) => socket.once('data', resolve)))).toMatch(/^HTTP\/1.1 40[04]/);
+  socket.write('GET /livez HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
+  expect((await socket.toArray()).join('')).toContain('HTTP/1.1 200');
+});
+
 test('an upload to a route that does not exist is answered without reading it', async () => {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const outgoing = request(
