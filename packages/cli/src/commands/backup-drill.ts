@@ -8,6 +8,7 @@ import type { BackupFiles, RestorePlan } from '@engram/backup/copies';
 import { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';
 import { everyMemory } from './every-memory.js';
+import { counted } from './missing.js';
 import type { RemoteOptions } from './remote.js';
 import { planOf, restorePlan } from './restore.js';
 import { readableDuration } from './tables.js';
@@ -57,7 +58,7 @@ export async function drill(cli: Cli, files: BackupFiles | undefined, options: D
               forgotten,
               restore_ms: restoredMs,
             })
-          : `${plan.backup} can be restored: ${memories} memories and ${forgotten} forgotten ids as of ${plan.shows}, in ${readableDuration(restoredMs)}`,
+          : `${plan.backup} can be restored: ${counted(memories, 'memory', 'memories')} and ${counted(forgotten, 'forgotten id')} as of ${plan.shows}, in ${readableDuration(restoredMs)}`,
       );
     } finally {
       client.close();

@@ -6,6 +6,7 @@ import type { ApiClient } from './api-client.js';
 import type { DrillOptions } from './backup-drill.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
+import { counted } from './missing.js';
 import { readCount, readDuration, withClient, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { oneLine, readableBytes, renderTable } from './tables.js';
 import { verifyWithProgress } from './backup-verify.js';
@@ -232,7 +233,7 @@ async function verifyFiles(cli: Cli, files: BackupFiles, { json }: RemoteOptions
     cli.stdout,
     json === true
       ? jsonText({ snapshot_id: manifest.id, status: 'intact', taken_at: manifest.taken_at, ...operations })
-      : `${manifest.id} is intact: ${operations.stored} memories and ${operations.forgotten} forgotten ids, as of ${manifest.taken_at}`,
+      : `${manifest.id} is intact: ${counted(operations.stored, 'memory', 'memories')} and ${counted(operations.forgotten, 'forgotten id')}, as of ${manifest.taken_at}`,
   );
 }
 
