@@ -113,8 +113,8 @@ export class EngramClient {
   async remember(content: string, details: MemoryDetails & AtLevel & WithinTime = {}): Promise<StoredMemory> {
     const { ack: _ack, timeoutMs = this.#timeoutMs, signal: _signal, ...given } = details;
     if (!(timeoutMs >= 0 && timeoutMs < 2 ** 31)) throw timeoutError(timeoutMs);
-    const draft = this.#complete({ ...given, content });
-    return this.#stores.store(draft.space, draftFields(draft), given.id !== undefined, { ...details, timeoutMs });
+    const draft = this.#complete(Object.assign(given, { content }));
+    return this.#stores.store(draft.space, draftFields(draft), given.id !== undefined, timeoutMs, details);
   }
 
   /**
@@ -293,7 +293,7 @@ export class EngramClient {
   }
 
   #complete({ space = this.#space, id = nextId(), ...draft }: Draft): Draft & { readonly space: string } {
-    return { ...draft, space, id };
+    return Object.assign(draft, { space, id });
   }
 
   /** Returns the body, or the error that says that there is no such memory or space. */

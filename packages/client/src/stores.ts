@@ -79,7 +79,8 @@ export class Stores {
     space: string,
     fields: object,
     isIdGiven: boolean,
-    { ack, timeoutMs, signal }: AtLevel & WithinTime & { readonly timeoutMs: number },
+    timeoutMs: number,
+    { ack, signal }: AtLevel & WithinTime,
   ): Promise<StoredMemory> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -215,7 +216,8 @@ export class Stores {
     else if (result?.outcome === 'stored' || (result?.outcome === 'already_stored' && !store.isIdGiven)) {
       const draft = JSON.parse(store.json) as Partial<WireStored>;
       const defaults = { tags: [], confidence: defaultConfidence, when: result.stored_at };
-      store.end(storedOf({ ...defaults, ...draft, ...result } as WireStored));
+      // In Node.js 20, a spread that adds fields takes longer than all the rest of a call.
+      store.end(storedOf(Object.assign(defaults, draft, result) as WireStored));
     }
     // Only a request of its own returns the memory that another call has stored, or an error that does not speak of the batch.
     else this.#sendAlone(store);

@@ -53,8 +53,16 @@ export interface WireError {
   readonly request_id?: string;
 }
 
-export function memoryOf({ memory_space, when, stored_at, ...memory }: WireMemory): Memory {
-  const { id, content, tags, confidence, metadata } = memory;
+export function memoryOf({
+  id,
+  memory_space,
+  content,
+  tags,
+  confidence,
+  when,
+  stored_at,
+  metadata,
+}: WireMemory): Memory {
   return {
     id,
     space: memory_space,
@@ -67,8 +75,9 @@ export function memoryOf({ memory_space, when, stored_at, ...memory }: WireMemor
   };
 }
 
-export function storedOf({ searchable_characters: searchableCharacters, ...memory }: WireStored): StoredMemory {
-  return { ...memoryOf(memory), ...(searchableCharacters !== undefined && { searchableCharacters }) };
+export function storedOf(stored: WireStored): StoredMemory {
+  const { searchable_characters: searchableCharacters } = stored;
+  return searchableCharacters === undefined ? memoryOf(stored) : { ...memoryOf(stored), searchableCharacters };
 }
 
 export function answerOf({ memories, confidence, partial, missing, rerank_skipped }: WireAnswer): RecallAnswer {
@@ -92,7 +101,11 @@ export function answerOf({ memories, confidence, partial, missing, rerank_skippe
 
 /** Fields that are undefined are left out by `JSON.stringify`. */
 export function draftFields({ space, whenMs, embedding, ...draft }: Draft): object {
-  return { ...draft, memory_space: space, when: timestamp('whenMs', whenMs), embedding: numbers(embedding) };
+  return Object.assign(draft, {
+    memory_space: space,
+    when: timestamp('whenMs', whenMs),
+    embedding: numbers(embedding),
+  });
 }
 
 export function cueFields({ afterMs, beforeMs, embedding, ...cue }: Cue): object {
