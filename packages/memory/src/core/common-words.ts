@@ -1,27 +1,21 @@
-import { lengthFactor } from './bm25.js';
+import { lengthFactor, lengthsOf } from './bm25.js';
 import { rangeSize, type CountColumn } from './count-column.js';
-import { bitOf, type CueWord } from './cue-words.js';
 import type { CueDates } from './date-match.js';
-import type { Evidence } from './evidence.js';
 import { grown } from './growable.js';
-import type { Bar, LateMatches } from './late-matches.js';
+import type { Bar } from './late-matches.js';
 import type { MemoryTable } from './memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
-import { ordinalIn, packPosting } from './postings.js';
-import { estimateRanges } from './range-estimates.js';
+import { estimateRanges, type WeighedCounts } from './range-estimates.js';
 import { noRange, rangeClasses, RangeOrder } from './range-order.js';
 
-/**
- * Whether different counts of a word always differ in weight by more than rounding, which the bounds of a
- * `CountColumn` require. True for any useful tuning.
- */
-export function canBound({ k1, b }: ResolvedRecallTuning): boolean {
-  return k1 >= 0.01 && b <= 0.99;
+/** A term of the cue that has a column. */
+export interface CommonTerm extends WeighedCounts {
+  readonly column: CountColumn;
 }
 
 /**
- * The memories that match a cue only by common words (Turtle & Flood 1995; with bounds for ranges: Ding & Suel 2011). One
- * that also has a rare word of the cue is always read.
+ * Finds the memories that match a cue well by its common words alone (Turtle & Flood 1995; with bounds for ranges: Ding &
+ * Suel 2011).
  *
  * - A search skips a range of memories if an upper bound for their match is below the worst of the best found so far.
  *   The first bound is an estimate of the best match in the range, a little too high (`range-estimates.ts`). A date in
@@ -30,67 +24,41 @@ export function canBound({ k1, b }: ResolvedRecallTuning): boolean {
  *   second one, from the `CountColumn`, is only used if many matches seem equal. It is calculated like a match, with the same operations in the same order, from
  *   weights that are at least as high. Rounding never reverses an order, so no match is above it.
  */
-export class CommonWords implements LateMatches {
+export class CommonWords {
   readonly #table: MemoryTable;
   readonly #tuning: ResolvedRecallTuning;
   readonly #dates: CueDates;
-  readonly #evidence: Evidence;
-  /** Those of all words, in their order. */
-  readonly #sources: readonly Source[];
-  /** No match is above this. */
-  readonly #most: number;
-  #isSearchable: boolean;
+  /** In the order in which a match adds them. */
+  readonly #terms: readonly CommonTerm[];
+  /** They add no more than this to any match. */
+  readonly most: number;
   #rangeBounds: Float64Array | undefined;
   #tieBounds: Float64Array | undefined;
   #closeCalls = 0;
 
-  /** If `words` is empty, `postingsOf` returns all postings, and there is nothing left to search or read. */
-  constructor(
-    table: MemoryTable,
-    tuning: ResolvedRecallTuning,
-    words: readonly CueWord[],
-    dates: CueDates,
-    evidence: Evidence,
-  ) {
+  constructor(table: MemoryTable, tuning: ResolvedRecallTuning, terms: readonly CommonTerm[], dates: CueDates) {
     this.#table = table;
     this.#tuning = tuning;
     this.#dates = dates;
-    this.#evidence = evidence;
-    this.#sources = words.flatMap((word, at) => sourcesOf(table, word, at));
-    this.#isSearchable = this.#sources.length > 0;
-    this.#most = this.#sources.reduce((sum, { share }) => sum + share, 0);
-    if (this.#isSearchable) this.#admitOthers(words);
+    this.#terms = terms;
+    this.most = terms.reduce((sum, { share }) => sum + share, 0);
   }
 
-  /** The postings to read at first. For a common term, only those of memories that also have a rare one. */
-  postingsOf(term: number): Uint32Array {
-    const { postings } = this.#table;
-    const column = this.#sources.length === 0 ? undefined : postings.column(term);
-    if (column === undefined) return postings.of(term);
-    const { count: lastRow, ordinals } = this.#evidence;
-    const { counts } = column;
-    const into = (selected = grown(selected, lastRow));
-    let next = 0;
-    // Each is written and only some are kept, because the processor cannot foresee which.
-    for (let row = 1; row <= lastRow; row++) {
-      const ordinal = ordinals[row]!;
-      const count = ordinal < counts.length ? counts[ordinal]! : 0;
-      into[next] = packPosting(ordinal, count);
-      next += (count + 255) >> 8;
+  /** Adds to each of `count` bounds what the common words can add to the match of that memory. */
+  addBounds(count: number, ordinals: Uint32Array, lengths: Float64Array, to: Float64Array): void {
+    for (const { counts, share } of this.#terms) {
+      for (let at = 0; at < count; at++) {
+        const occurrences = ordinals[at]! < counts.length ? counts[ordinals[at]!]! : 0;
+        to[at]! += (share * occurrences) / (occurrences + lengths[at]!);
+      }
     }
-    return into.subarray(0, next);
   }
 
-  /** For a filter that only these memories can pass: reads them all, so that there is nothing left to search. */
-  readOnly(postings: Uint32Array): void {
-    for (const posting of postings) this.read(ordinalIn(posting));
-    this.#isSearchable = false;
-  }
-
-  search(bar: Bar, visit: (row: number) => void): void {
+  /** Visits every memory whose common words can reach the bar. `visit` may raise the bar. */
+  search(bar: Bar, visit: (ordinal: number) => void): void {
     const timeMax = this.#dates.ranges.length === 0 ? 0 : this.#tuning.timeWeight;
     // Common words have small shares, so memories with a rare word are often out of reach.
-    if (!this.#isSearchable || this.#most + timeMax < bar.least) return;
+    if (this.#terms.length === 0 || this.most + timeMax < bar.least) return;
     const rangeBounds = (this.#rangeBounds ??= this.#findBounds());
     const { first, next } = order;
     const ties = new Ties(this.#table);
@@ -112,7 +80,7 @@ export class CommonWords implements LateMatches {
     }
   }
 
-  #searchRange(range: number, timeMax: number, bar: Bar, visit: (row: number) => void): void {
+  #searchRange(range: number, timeMax: number, bar: Bar, visit: (ordinal: number) => void): void {
     const from = range * rangeSize;
     const to = Math.min(from + rangeSize, this.#table.ordinalsEnd);
     this.#findBoundsIn(from, to);
@@ -120,55 +88,19 @@ export class CommonWords implements LateMatches {
       const bound = bounds[ordinal - from]!;
       if (bound === 0 || bound + timeMax < bar.least) continue;
       if (bar.prior(ordinal) * (bound + this.#tuning.timeWeight * this.#dates.fit(ordinal)) < bar.least) continue;
-      const row = this.read(ordinal);
-      if (row !== 0) visit(row);
-    }
-  }
-
-  read(ordinal: number): number {
-    const evidence = this.#evidence;
-    if (this.#sources.length === 0 || evidence.knows(ordinal) || !evidence.mayAdmit(ordinal)) return 0;
-    const length = this.#lengthFactor(this.#table.wordCount(ordinal));
-    let match = 0;
-    let matched = -1;
-    let row = 0;
-    for (const { word, counts, share, relatedWeight } of this.#sources) {
-      if (ordinal >= counts.length || counts[ordinal] === 0 || matched === word) continue;
-      matched = word;
-      row ||= evidence.admit(ordinal);
-      if (relatedWeight === undefined) evidence.words[row]! |= bitOf(word);
-      else evidence.noteRelated(row, word, relatedWeight);
-      const count = relatedWeight === undefined ? counts[ordinal]! : 1;
-      match += share * (count / (count + length));
-    }
-    if (row === 0) return 0;
-    evidence.lexical[row] = match;
-    evidence.time[row] = this.#dates.fit(ordinal);
-    evidence.score[row] = match + this.#tuning.timeWeight * evidence.time[row]!;
-    return row;
-  }
-
-  /** Makes every memory a candidate that has a rare word of the cue, or a rare related word. */
-  #admitOthers(words: readonly CueWord[]): void {
-    const { postings } = this.#table;
-    for (const term of words.flatMap((word) => [word.term, ...word.related.map((other) => other.term)])) {
-      if (term === undefined || postings.column(term) !== undefined) continue;
-      this.#evidence.admitAll(postings.of(term));
+      visit(ordinal);
     }
   }
 
   /** Finds an upper bound for each range, and puts the ranges in `order`. */
   #findBounds(): Float64Array {
-    const { k1, b } = this.#tuning;
-    const { ordinalsEnd, wordCounts, wordCountMean } = this.#table;
-    const rangesEnd = Math.ceil(ordinalsEnd / rangeSize);
+    const rangesEnd = Math.ceil(this.#table.ordinalsEnd / rangeSize);
     allRangeBounds = grown(allRangeBounds, rangesEnd);
     const rangeBounds = allRangeBounds.subarray(0, rangesEnd);
     for (let words = 0; words < factors.length; words++) factors[words] = this.#lengthFactor(words);
-    const lengths = { words: wordCounts, least: k1 * (1 - b), perWord: (k1 * b) / wordCountMean };
-    if (!estimateRanges(this.#sources, lengths, rangeBounds))
+    if (!estimateRanges(this.#terms, lengthsOf(this.#table, this.#tuning), rangeBounds))
       rangeBounds.set((this.#tieBounds = this.#findTieBounds()));
-    order.sort(rangeBounds, this.#most);
+    order.sort(rangeBounds, this.most);
     return rangeBounds;
   }
 
@@ -177,7 +109,7 @@ export class CommonWords implements LateMatches {
     const rangesEnd = Math.ceil(this.#table.ordinalsEnd / rangeSize);
     allTieBounds = grown(allTieBounds, rangesEnd);
     const tieBounds = allTieBounds.subarray(0, rangesEnd).fill(0);
-    for (const source of this.#sources) addTieBounds(source, tieBounds);
+    for (const term of this.#terms) addTieBounds(term, tieBounds);
     return tieBounds;
   }
 
@@ -188,7 +120,7 @@ export class CommonWords implements LateMatches {
       lengths[i] = words < factors.length ? factors[words]! : this.#lengthFactor(words);
       bounds[i] = 0;
     }
-    for (const { counts, share } of this.#sources) {
+    for (const { counts, share } of this.#terms) {
       if (from >= counts.length) continue;
       // Dividing 0 is faster than asking for it.
       for (let i = 0; i < to - from; i++) bounds[i]! += share * (counts[from + i]! / (counts[from + i]! + lengths[i]!));
@@ -223,29 +155,7 @@ class Ties {
   }
 }
 
-/** A common term that matches a word of the cue. */
-interface Source {
-  /** The place of the word in the cue. */
-  readonly word: number;
-  readonly column: CountColumn;
-  readonly counts: Uint8Array;
-  readonly share: number;
-  /** Undefined for the word itself. */
-  readonly relatedWeight: number | undefined;
-}
-
-/** The word itself before related ones: a memory counts for the first that it contains. */
-function sourcesOf(table: MemoryTable, word: CueWord, at: number): Source[] {
-  const source = (term: number, relatedWeight?: number): Source[] => {
-    const column = table.postings.column(term);
-    const share = word.share * (relatedWeight ?? 1);
-    return column === undefined ? [] : [{ word: at, column, counts: column.counts, share, relatedWeight }];
-  };
-  const own = word.term === undefined ? [] : source(word.term);
-  return [...own, ...word.related.flatMap(({ term, weight }) => source(term, weight))];
-}
-
-function addTieBounds({ column: { most, words }, share }: Source, to: Float64Array): void {
+function addTieBounds({ column: { most, words }, share }: CommonTerm, to: Float64Array): void {
   let before = -1;
   let weight = 0;
   for (let range = Math.min(to.length, most.length) - 1; range >= 0; range--) {
@@ -272,5 +182,3 @@ const order = new RangeOrder();
 /** For the memories of one range. */
 const bounds = new Float64Array(rangeSize);
 const lengths = new Float64Array(rangeSize);
-/** What `postingsOf` returned last. */
-let selected = new Uint32Array(64);

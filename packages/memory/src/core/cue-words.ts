@@ -149,9 +149,11 @@ function relatedTo(
     }
   }
 
+  const related: RelatedTerm[] = [];
+  weights.forEach((weight, term) => related.push({ term, weight }));
   let holders = ownHolders;
-  return Array.from(weights, ([term, weight]) => ({ term, weight }))
-    .sort((x, y) => y.weight - x.weight || (vocabulary.key(x.term) < vocabulary.key(y.term) ? -1 : 1))
+  return related
+    .sort((x, y) => y.weight - x.weight || vocabulary.compareWords(x.term, y.term))
     .slice(0, relatedLimits.termsMax)
     .filter(
       ({ term }, at) => (holders += postings.count(term)) <= relatedLimits.holdersMax || at < relatedLimits.always,

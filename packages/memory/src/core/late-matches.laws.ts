@@ -129,3 +129,18 @@ test('among many equal matches, the same ids win as in a recall that reads all',
     }),
   );
 });
+
+test('long posting lists, alone or beside columns, give the same result as a recall that reads all', () => {
+  for (const holdersMin of [Infinity, 2_000]) {
+    const table = new MemoryTable(undefined, holdersMin);
+    for (const [number, text] of fc.sample(sentence, { numRuns: 4_000, seed: 1 }).entries()) {
+      const fields = { whenMs: number * 60_000, tags: number % 3 === 0 ? ['home'] : [] };
+      table.add(memoryWith(`m${(number * 7) % 4_001}`, text, fields));
+    }
+    fc.assert(
+      fc.property(cue, options, tuning, (asked, wanted, tuned) => {
+        expect(recall(table, tuned, asked, wanted)).toEqual(recall(table, tuned, asked, wanted, true));
+      }),
+    );
+  }
+});

@@ -22,3 +22,6 @@ export interface LateMatches {
   /** Reads every memory that can reach the bar, and visits its row. `visit` may raise the bar. */
   search(bar: Bar, visit: (row: number) => void): void;
 }
+
+/** For a recall that has read all matches. */
+export const noLateMatches: LateMatches = { read: () => 0, search: () => undefined };

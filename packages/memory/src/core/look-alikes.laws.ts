@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { looksLike } from './look-alikes.js';
 import { Vocabulary } from './vocabulary.js';
 
 const term = fc.oneof(
@@ -29,5 +30,41 @@ test('a large vocabulary finds by its index what a small one finds by comparing 
       }
     }),
     { numRuns: 60 },
+  );
+});
+
+test('a search that is repeated while terms come and go finds what a comparison with all terms finds', () => {
+  const word = fc
+    .string({ unit: fc.constantFrom('a', 'b'), minLength: 1, maxLength: 4 })
+    .map((part) => `abab${part}abab`);
+  const changed = fc.oneof(
+    word,
+    fc.tuple(word, fc.constantFrom('c', 'd')).map(([text, letter]) => text + letter),
+    fc.tuple(word, fc.constantFrom('c', 'd')).map(([text, letter]) => letter + text),
+  );
+  fc.assert(
+    fc.property(word, fc.array(changed, { minLength: 100, maxLength: 150 }), (asked, changes) => {
+      const vocabulary = new Vocabulary();
+      const texts = new Set([asked]);
+      for (const text of [asked, ...Array.from({ length: 300 }, (_, at) => `${at}`)]) vocabulary.number('word', text);
+      for (const text of changes.filter((other) => other !== asked)) {
+        if (texts.delete(text)) vocabulary.release(vocabulary.find('word', text)!);
+        else if (texts.add(text)) vocabulary.number('word', text);
+        const found = Array.from(vocabulary.lookAlikes.of(asked, 'ending').keys(), (at) => vocabulary.key(at));
+        const alike = [...texts].filter((other) => other !== asked && looksLike(asked, other, 'ending'));
+        expect(found.sort()).toEqual(alike.sort());
+      }
+    }),
+    { numRuns: 20 },
+  );
+});
+
+test('words are compared like their keys', () => {
+  fc.assert(
+    fc.property(term, term, (a, b) => {
+      const vocabulary = new Vocabulary();
+      const order = vocabulary.compareWords(vocabulary.number('word', a)!, vocabulary.number('word', b)!);
+      expect(Math.sign(order)).toBe(a === b ? 0 : a < b ? -1 : 1);
+    }),
   );
 });

@@ -19,6 +19,18 @@ const abbreviationCloseness = 0.5;
 /** The end of a compound, or a word behind a particle, is less often the same word than a beginning is. */
 const endingShare = 0.8;
 
+/** A search that compares fewer terms is not worth remembering. */
+const rememberedFrom = 16;
+/** At most one result is remembered for so many terms. */
+const termsPerResult = 8;
+
+/** The result of a search. New terms go to the head of their groups, so it holds while these heads stay. */
+interface Remembered {
+  readonly found: ReadonlyMap<number, number>;
+  readonly firstOfBeginning: number;
+  readonly firstOfEnding: number;
+}
+
 interface Ends {
   readonly letters: number;
   readonly beginnings: TermChains;
@@ -36,6 +48,8 @@ export class LookAlikes implements ImagePart {
   readonly #byThree: Ends = { letters: 3, beginnings: new TermChains(), endings: new TermChains() };
   readonly #byFour: Ends = { letters: 4, beginnings: new TermChains(), endings: new TermChains() };
   #isIndexed = false;
+  /** By term, for the likeness `ending`, with which a recall searches for the words that the space has. */
+  #remembered: Map<number, Remembered> | undefined;
 
   /** @param kind That of the terms which are words. */
   constructor(terms: StringTable, kind: number) {
@@ -54,18 +68,40 @@ export class LookAlikes implements ImagePart {
 
   /** Must be called while the table has the term. */
   removed(term: number): void {
+    this.#remembered = undefined;
     if (this.#isIndexed) this.#eachGroupOf(this.#terms.text(term), (chains, key) => chains.remove(key, term));
   }
 
   /** The closeness of each such term, in (0,1]. */
-  of(word: string, likeness: Likeness): Map<number, number> {
+  of(word: string, likeness: Likeness): ReadonlyMap<number, number> {
     const found = new Map<number, number>();
     if (!isComparable(word)) return found;
+    const own = this.#terms.find(this.#kind, word);
+    if (own === undefined || likeness !== 'ending' || !this.#isIndexed || hasDigit(word)) {
+      this.#search(word, own, likeness, found);
+      return found;
+    }
+    const { letters, beginnings, endings } = leastShared(word) === 3 ? this.#byThree : this.#byFour;
+    if (word.length < letters) return found;
+    const firstOfBeginning = beginnings.first(beginningOf(word, letters));
+    const firstOfEnding = endings.first(endingOf(word, letters));
+    const known = this.#remembered?.get(own);
+    if (known?.firstOfBeginning === firstOfBeginning && known.firstOfEnding === firstOfEnding) return known.found;
+    if (this.#search(word, own, likeness, found) < rememberedFrom) return found;
+    if (this.#remembered === undefined || this.#remembered.size * termsPerResult >= this.#terms.size)
+      this.#remembered = new Map();
+    this.#remembered.set(own, { found, firstOfBeginning, firstOfEnding });
+    return found;
+  }
+
+  /** Returns how many terms it has compared. */
+  #search(word: string, own: number | undefined, likeness: Likeness, found: Map<number, number>): number {
     const terms = this.#terms;
     const isHash = hasDigit(word);
-    const own = terms.find(this.#kind, word);
+    let compared = 0;
     const compare = (term: number | undefined): void => {
       if (term === undefined || term === own) return;
+      compared++;
       const closeness = isHash
         ? hashCloseness(word, terms.text(term))
         : closenessOf(word, terms.letters(term), likeness);
@@ -75,17 +111,17 @@ export class LookAlikes implements ImagePart {
     };
     if (!this.#isIndexed) {
       this.#eachWord(compare);
-      return found;
+      return compared;
     }
     // Unless it is a typo, a look-alike shares `leastShared` letters at one end.
     const ends = isHash || likeness === 'typo' || leastShared(word) === 3 ? this.#byThree : this.#byFour;
-    if (word.length < ends.letters) return found;
+    if (word.length < ends.letters) return compared;
     const beginning = beginningOf(word, isHash ? hashCharacters : ends.letters);
     for (const term of ends.beginnings.group(beginning, sharersMax)) compare(term);
-    if (isHash || likeness === 'beginning') return found;
+    if (isHash || likeness === 'beginning') return compared;
     for (const term of ends.endings.group(endingOf(word, ends.letters), sharersMax)) compare(term);
     if (likeness === 'typo') for (const corrected of earlySlips(word)) compare(terms.find(this.#kind, corrected));
-    return found;
+    return compared;
   }
 
   get bytes(): number {
@@ -99,6 +135,7 @@ export class LookAlikes implements ImagePart {
 
   readFrom(image: ImageReader): void {
     this.#isIndexed = image.number() === 1;
+    this.#remembered = undefined;
     for (const chains of this.#chains) chains.readFrom(image);
   }
 

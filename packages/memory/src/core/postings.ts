@@ -145,7 +145,7 @@ export class Postings implements ImagePart {
     for (let at = 0; at < ordinals.length && this.column(term) !== undefined; at++) this.remove(term, ordinals[at]!);
     if (this.column(term) !== undefined) return;
     let gone = 0;
-    this.#eachRun(term, (words, from, to) => {
+    this.eachRun(term, (words, from, to) => {
       let found = 0;
       for (let i = from; i < to; i++) found += isGone[ordinalIn(words[i]!)]!;
       gone += found;
@@ -169,7 +169,7 @@ export class Postings implements ImagePart {
     let next = 0;
     const column = this.column(term!);
     if (column === undefined) {
-      this.#eachRun(term!, (words, from, to) => {
+      this.eachRun(term!, (words, from, to) => {
         for (let i = from; i < to; i++) copied[next++] = words[i]!;
       });
     } else {
@@ -262,7 +262,7 @@ export class Postings implements ImagePart {
   }
 
   /** Visits the postings of a list in runs: `words[from]` up to but not including `words[to]`. */
-  #eachRun(term: number, visit: (words: Uint32Array, from: number, to: number) => void): void {
+  eachRun(term: number, visit: (words: Uint32Array, from: number, to: number) => void): void {
     let left = this.count(term);
     let address = this.#heads[2 * term + 1] ?? 0;
     while (left > 0) {

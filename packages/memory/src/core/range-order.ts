@@ -7,7 +7,7 @@ export const rangeClasses = 256;
 export const noRange = -1;
 
 /**
- * Ranges in the order of their bounds, roughly: each range of a class has a higher bound than all of the next class.
+ * Ranges, or single memories, in the order of their bounds, roughly: each range of a class has a higher bound than all of the next class.
  * Sorting them exactly would take longer than the search that follows.
  */
 export class RangeOrder {

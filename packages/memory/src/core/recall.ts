@@ -1,7 +1,6 @@
 import { spread } from './activation.js';
 import { hasTerms } from './analysis.js';
 import { fittedTo, matchStopWords, matchWords } from './bm25.js';
-import { canBound, CommonWords } from './common-words.js';
 import { linkageOf } from './linkage.js';
 import { hitConfidence, resultConfidence } from './confidence.js';
 import {
@@ -14,13 +13,13 @@ import {
   type RecallResult,
   type ScoreParts,
 } from './cue.js';
-import { bitOf, cueWords, shortCueCharactersMax, type CueWord } from './cue-words.js';
+import { bitOf, cueWords, cueWordsMax, shortCueCharactersMax, type CueWord } from './cue-words.js';
 import { datesOf, matchDates } from './date-match.js';
 import { withAssociations } from './deprecated.js';
 import { vectorMatchesOf } from './estimated-matches.js';
 import { Evidence } from './evidence.js';
 import { filterOf, rarestTermOf, type Filter } from './filters.js';
-import type { Bar, LateMatches } from './late-matches.js';
+import { noLateMatches, type Bar, type LateMatches } from './late-matches.js';
 import type { MemoryTable } from './memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
 import { ordinalIn } from './postings.js';
@@ -28,6 +27,7 @@ import { noPrior } from './prior.js';
 import { TopK, type RanksBefore } from './ranking.js';
 import { recencyOf } from './recency.js';
 import { weightsOf, type Weights } from './weights.js';
+import { WordMatches } from './word-matches.js';
 
 /**
  * Recall: match the cue, activate the neighbours of the best matches, combine the evidence into one score, return the
@@ -52,7 +52,7 @@ import { weightsOf, type Weights } from './weights.js';
  * Text that consists only of stop words carries little information, so it is ignored if the cue has other parts;
  * alone, it is matched literally.
  *
- * Memories that match only common words, or only the vector, are read only if they can affect the result
+ * The matches of a cue of text, and memories that match only the vector of a cue, are read only if they can affect the result
  * (`late-matches.ts`). `readsAll` reads them all: the result is the same, as `late-matches.laws.ts` checks.
  */
 export function recall(
@@ -78,19 +78,19 @@ export function recall(
     const tuning = fittedTo(table, configured, isLong);
     const words = cueWords(table, tuning, text);
     const dates = datesOf(table, tuning, text);
-    const skips = table.postings.hasColumns && embedding === undefined && canBound(tuning) && !readsAll;
-    const common = new CommonWords(table, tuning, skips ? words : [], dates, evidence);
-
-    const shares =
-      words.length > 0 || hasTerms(text)
-        ? matchWords(table, tuning, words, evidence, (term) => common.postingsOf(term))
-        : matchStopWords(table, tuning, text, evidence);
-    const tagged = rarestTermOf(table, cue);
-    if (tagged !== undefined) common.readOnly(tagged);
+    const byWords =
+      embedding === undefined && !readsAll ? WordMatches.of(table, tuning, words, dates, evidence) : undefined;
+    let shares = words.slice(0, cueWordsMax).map(({ share }) => share);
+    if (words.length === 0 && !hasTerms(text)) shares = matchStopWords(table, tuning, text, evidence);
+    else if (byWords === undefined) matchWords(table, tuning, words, evidence);
+    else {
+      const tagged = rarestTermOf(table, cue);
+      if (tagged !== undefined) byWords.readOnly(tagged);
+    }
     const weights = weightsOf(table, tuning, cue);
     const late =
       embedding === undefined
-        ? common
+        ? (byWords ?? noLateMatches)
         : vectorMatchesOf({ table, embedding, admits, options, weights, dates, evidence });
     const read = (ordinal: number): number => late.read(ordinal);
     if (readsAll) for (let ordinal = 0; ordinal < table.ordinalsEnd; ordinal++) read(ordinal);

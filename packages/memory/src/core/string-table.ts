@@ -100,6 +100,19 @@ export class StringTable implements ImagePart {
     return String.fromCharCode(...codes);
   }
 
+  /** Below 0 if the text of the first precedes that of the second, and 0 if they are equal. */
+  compare(a: number, b: number): number {
+    const characters = this.#characters;
+    const startA = this.#starts[a]!;
+    const startB = this.#starts[b]!;
+    const shorter = Math.min(characters[startA - 1]!, characters[startB - 1]!);
+    for (let at = 0; at < shorter; at++) {
+      const difference = characters[startA + at]! - characters[startB + at]!;
+      if (difference !== 0) return difference;
+    }
+    return characters[startA - 1]! - characters[startB - 1]!;
+  }
+
   /** Valid until the next call. */
   letters(number: number): Letters {
     const letters = this.#letters;

@@ -52,10 +52,12 @@ test('the members before and after any position are all members together', () =>
 
 test('the members around a member are those next to it in order', () => {
   fc.assert(
-    fc.property(times, fc.nat(20), (members, reach) => {
+    fc.property(times, fc.nat(20), fc.nat(100_000), (members, reach, keptFrom) => {
       const timeline = new Timeline(ascending);
       for (const member of members) timeline.insert(member);
-      const sorted = [...members].sort(ascending);
+      const isKept = (member: number): boolean => member >= keptFrom || member % 4 === 0;
+      for (const member of members) if (!isKept(member)) timeline.remove(member);
+      const sorted = members.filter(isKept).sort(ascending);
       for (const [i, member] of sorted.entries()) {
         const first = Math.max(0, i - reach);
         deepStrictEqual(timeline.around(member, reach), {

@@ -23,9 +23,12 @@ export class Timeline implements ImagePart {
   /** Each block of `chunkMax` places holds one chunk. */
   #members = new Uint32Array(0);
   readonly #blocks = new FreeNumbers();
-  /** For the chunks in order: where they begin in `members`, and their lengths. */
+  /** For the chunks in order: where they begin in `members`. */
   #starts = new Uint32Array(0);
+  /** By block: the length of its chunk. */
   #lengths = new Uint16Array(0);
+  /** By ordinal: where it was put in `members`. Other memories may have shifted it since, within its block. */
+  #homes = new Uint32Array(0);
   #size = 0;
 
   constructor(order: TimeOrder) {
@@ -44,22 +47,24 @@ export class Timeline implements ImagePart {
     const last = this.last();
     const isLast = last === undefined || this.#order(last, ordinal) < 0;
     let { chunk, slot } = isLast ? this.#placeBehindLast() : this.placeOf(ordinal);
-    if (this.#lengths[chunk] === chunkMax) {
+    if (this.#length(chunk) === chunkMax) {
       this.#split(chunk);
       if (slot > chunkMax / 2) [chunk, slot] = [chunk + 1, slot - chunkMax / 2];
     }
     const start = this.#starts[chunk]!;
-    const end = start + this.#lengths[chunk]!++;
+    const end = start + this.#lengths[start / chunkMax]!++;
     this.#members = grown(this.#members, end + 1);
     if (!isLast) this.#members.copyWithin(start + slot + 1, start + slot, end);
     this.#members[start + slot] = ordinal;
+    this.#homes = grown(this.#homes, ordinal + 1);
+    this.#homes[ordinal] = start + slot;
     this.#size++;
   }
 
   /** A full last chunk stays full instead of being split in half. */
   #placeBehindLast(): Place {
-    if (this.#chunks === 0 || this.#lengths[this.#chunks - 1] === chunkMax) this.#addChunk(this.#chunks);
-    return { chunk: this.#chunks - 1, slot: this.#lengths[this.#chunks - 1]! };
+    if (this.#chunks === 0 || this.#length(this.#chunks - 1) === chunkMax) this.#addChunk(this.#chunks);
+    return { chunk: this.#chunks - 1, slot: this.#length(this.#chunks - 1) };
   }
 
   #split(chunk: number): void {
@@ -67,15 +72,17 @@ export class Timeline implements ImagePart {
     const [from, to] = [this.#starts[chunk]!, this.#starts[chunk + 1]!];
     this.#members = grown(this.#members, to + chunkMax);
     this.#members.copyWithin(to, from + chunkMax / 2, from + chunkMax);
-    this.#lengths[chunk] = this.#lengths[chunk + 1] = chunkMax / 2;
+    this.#lengths[from / chunkMax] = this.#lengths[to / chunkMax] = chunkMax / 2;
+    for (let at = to; at < to + chunkMax / 2; at++) this.#homes[this.#members[at]!] = at;
   }
 
   #addChunk(chunk: number): void {
     const chunks = this.#chunks;
     this.#starts = grown(this.#starts, chunks + 1).copyWithin(chunk + 1, chunk, chunks);
-    this.#lengths = grown(this.#lengths, chunks + 1).copyWithin(chunk + 1, chunk, chunks);
-    this.#starts[chunk] = this.#blocks.take() * chunkMax;
-    this.#lengths[chunk] = 0;
+    const block = this.#blocks.take();
+    this.#starts[chunk] = block * chunkMax;
+    this.#lengths = grown(this.#lengths, block + 1);
+    this.#lengths[block] = 0;
   }
 
   remove(ordinal: number): void {
@@ -83,12 +90,15 @@ export class Timeline implements ImagePart {
     const isThere = chunk < this.#chunks && this.#at(chunk, slot) === ordinal;
     assert(isThere, 'a memory is on the timeline until it is removed', { ordinal });
     const start = this.#starts[chunk]!;
-    this.#members.copyWithin(start + slot, start + slot + 1, start + this.#lengths[chunk]!--);
+    this.#members.copyWithin(start + slot, start + slot + 1, start + this.#lengths[start / chunkMax]!--);
     this.#size--;
-    if (this.#lengths[chunk] !== 0) return;
+    if (this.#length(chunk) !== 0) return;
     this.#starts.copyWithin(chunk, chunk + 1, this.#chunks);
-    this.#lengths.copyWithin(chunk, chunk + 1, this.#chunks);
     this.#blocks.giveBack(start / chunkMax);
+  }
+
+  #length(chunk: number): number {
+    return this.#lengths[this.#starts[chunk]! / chunkMax]!;
   }
 
   #at(chunk: number, slot: number): number {
@@ -105,17 +115,17 @@ export class Timeline implements ImagePart {
    * position after the last member if it is true for none.
    */
   firstWhere(reached: (ordinal: number) => boolean): Place {
-    const chunk = bisect(this.#chunks, (i) => reached(this.#at(i, this.#lengths[i]! - 1)));
+    const chunk = bisect(this.#chunks, (i) => reached(this.#at(i, this.#length(i) - 1)));
     return {
       chunk,
-      slot: chunk === this.#chunks ? 0 : bisect(this.#lengths[chunk]!, (i) => reached(this.#at(chunk, i))),
+      slot: chunk === this.#chunks ? 0 : bisect(this.#length(chunk), (i) => reached(this.#at(chunk, i))),
     };
   }
 
   /** The ordinals before a position, latest first. */
   *backwardFrom(place: Place): Generator<number, void> {
     for (let chunk = Math.min(place.chunk, this.#chunks - 1); chunk >= 0; chunk--) {
-      for (let slot = (chunk === place.chunk ? place.slot : this.#lengths[chunk]!) - 1; slot >= 0; slot--)
+      for (let slot = (chunk === place.chunk ? place.slot : this.#length(chunk)) - 1; slot >= 0; slot--)
         yield this.#at(chunk, slot);
     }
   }
@@ -123,22 +133,25 @@ export class Timeline implements ImagePart {
   /** The ordinals at and after a position, earliest first. */
   *forwardFrom(place: Place): Generator<number, void> {
     for (let chunk = place.chunk; chunk < this.#chunks; chunk++) {
-      for (let slot = chunk === place.chunk ? place.slot : 0; slot < this.#lengths[chunk]!; slot++)
+      for (let slot = chunk === place.chunk ? place.slot : 0; slot < this.#length(chunk); slot++)
         yield this.#at(chunk, slot);
     }
   }
 
-  /** The memory with up to `reach` neighbours on each side, ordered by time, and its index in that list. */
+  /** A member with up to `reach` neighbours on each side, ordered by time, and its index in that list. */
   around(ordinal: number, reach: number): { readonly ordinals: readonly number[]; readonly at: number } {
-    const place = this.placeOf(ordinal);
-    const first = place.slot - reach;
-    const end = place.slot + reach + 1;
+    const members = this.#members;
+    const home = this.#homes[ordinal]!;
+    const start = home - (home % chunkMax);
+    const end = start + this.#lengths[start / chunkMax]!;
+    const found = nearest(members, ordinal, Math.min(home, end - 1), start, end);
     const ordinals: number[] = [];
     // Nearly always, one chunk has them all.
-    if (place.chunk < this.#chunks && first >= 0 && end <= this.#lengths[place.chunk]!) {
-      for (let slot = first; slot < end; slot++) ordinals.push(this.#at(place.chunk, slot));
+    if (found - reach >= start && found + reach < end) {
+      for (let at = found - reach; at <= found + reach; at++) ordinals.push(members[at]!);
       return { ordinals, at: reach };
     }
+    const place = this.placeOf(ordinal);
     for (const before of this.backwardFrom(place)) if (ordinals.push(before) === reach) break;
     ordinals.reverse();
     const at = ordinals.length;
@@ -151,7 +164,7 @@ export class Timeline implements ImagePart {
   }
 
   last(): number | undefined {
-    return this.#size === 0 ? undefined : this.#at(this.#chunks - 1, this.#lengths[this.#chunks - 1]! - 1);
+    return this.#size === 0 ? undefined : this.#at(this.#chunks - 1, this.#length(this.#chunks - 1) - 1);
   }
 
   /** The position after the last member. */
@@ -160,13 +173,13 @@ export class Timeline implements ImagePart {
   }
 
   get bytes(): number {
-    return this.#members.byteLength + this.#starts.byteLength + this.#lengths.byteLength;
+    return this.#members.byteLength + this.#starts.byteLength + this.#lengths.byteLength + this.#homes.byteLength;
   }
 
   writeTo(image: ImageWriter): void {
     this.#blocks.writeTo(image);
     image.addNumbers(this.#size);
-    image.addArrays(this.#members, this.#starts, this.#lengths);
+    image.addArrays(this.#members, this.#starts, this.#lengths, this.#homes);
   }
 
   readFrom(image: ImageReader): void {
@@ -175,7 +188,17 @@ export class Timeline implements ImagePart {
     this.#members = image.array(this.#members);
     this.#starts = image.array(this.#starts);
     this.#lengths = image.array(this.#lengths);
+    this.#homes = image.array(this.#homes);
   }
+}
+
+/** Where a value is between `start` and `end`, searched in both directions from a guess. -1 if it is not there. */
+function nearest(values: Uint32Array, value: number, guess: number, start: number, end: number): number {
+  for (let up = guess, down = guess - 1; up < end || down >= start; up++, down--) {
+    if (up < end && values[up] === value) return up;
+    if (down >= start && values[down] === value) return down;
+  }
+  return -1;
 }
 
 /** The smallest index for which `reached` is true; `length` if it is true for none. */

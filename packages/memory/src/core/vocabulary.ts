@@ -79,6 +79,11 @@ export class Vocabulary implements ImagePart {
     return code === codes.word ? text : (code === codes.tag ? prefixes.tag : prefixes.field) + text;
   }
 
+  /** Orders two words like their keys, without creating strings. */
+  compareWords(a: number, b: number): number {
+    return this.#terms.compare(a, b);
+  }
+
   get bytes(): number {
     return this.#terms.bytes + this.lookAlikes.bytes;
   }
