@@ -35,7 +35,7 @@ export const Space = Type.String({
 });
 
 export const ErrorDetail = Type.Object({
-  code: Type.String({ description: 'Stable, in snake_case. Decide by this, not by the text.' }),
+  code: Type.String({ description: 'Stable, in snake_case. Branch on this, not on the message.' }),
   message: Type.String({ description: 'What happened, where and why.' }),
   hint: Type.String({ description: 'What to do next.' }),
   retryable: Type.Boolean({ description: 'Whether the same request may succeed later, unchanged.' }),
@@ -44,18 +44,18 @@ export const ErrorDetail = Type.Object({
   space: Type.Optional(Type.String()),
   epoch: Type.Optional(Type.Integer()),
   indeterminate: Type.Optional(Type.Boolean({ description: 'True when the write may still turn out to be durable.' })),
-  request_id: Type.String({ description: 'Leads to this request in the log of the server.' }),
+  request_id: Type.String({ description: 'Identifies this request in the server log.' }),
 });
 
 export const ErrorAnswer = Type.Object(
   { error: ErrorDetail },
-  { $id: 'Error', description: 'The one shape of every error.' },
+  { $id: 'Error', description: 'The body of every error response.' },
 );
 
 export const SessionToken = (description: string) =>
   Type.String({
     pattern: '^[A-Za-z0-9_-]+$',
-    description: `A session token. Sent back in the header \`X-Engram-Session\` it makes sure that whichever node answers a read has what was written, or refuses. Text of \`A-Z a-z 0-9 _ -\`; what is in it is the affair of the nodes. ${description} Absent on a node that runs alone.`,
+    description: `A session token. A read that sends it in the header \`X-Engram-Session\` sees the write on any node, or is refused. An opaque string of \`A-Z a-z 0-9 _ -\`. ${description} Absent on a node that runs alone.`,
   });
 
 export const limitOf = (byDefault: number) =>
@@ -82,7 +82,7 @@ export const SessionHeader = {
     Type.String({
       pattern: '^[A-Za-z0-9_-]+( *, *[A-Za-z0-9_-]+)*$',
       description:
-        'The session token that an answer to a write came with, or several joined by commas: a read is answered by a copy that has what they stand for, or refused with `copy_behind`; with a write, the token of its answer stands for all of them.',
+        'Session tokens from responses to writes, joined by commas. A read is served by a replica that has those writes, or refused with `copy_behind`. The response to a write has a token that covers them all.',
     }),
   ),
 };
@@ -92,7 +92,7 @@ export const tellsPartial = {
     [partialHeader]: {
       type: 'string',
       description:
-        'Why the answer may lack the latest writes: a copy gave it in the place of its primary. What was forgotten a moment ago may still be there. Absent when nothing is missing.',
+        'Why the response may be stale: a follower served it instead of the primary, so it may lack recent writes or show a memory that was just forgotten. Absent otherwise.',
     },
   },
 };
@@ -139,7 +139,7 @@ export const SpaceQuery = {
 };
 export const AckQuery = {
   ack: Type.Optional(
-    oneOf(ackLevels, 'How many copies must be durable before the answer. A single node has `local` only.'),
+    oneOf(ackLevels, 'How many replicas must be durable before the response. A single node has `local` only.'),
   ),
 };
 

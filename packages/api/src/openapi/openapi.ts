@@ -33,11 +33,11 @@ export function publishOpenApi(server: HttpServer, version: string): void {
       servers: [{ url: '/' }],
       tags: [
         { name: 'Memory', description: 'Store, read, list and forget.' },
-        { name: 'Recall', description: 'Find what answers a cue.' },
+        { name: 'Recall', description: 'Search memories by a cue.' },
         { name: 'Spaces', description: 'Memories live in spaces.' },
-        { name: 'Cluster', description: 'Which nodes there are, and which are alive.' },
-        { name: 'Keys', description: 'Who may do what.' },
-        { name: 'System', description: 'How the node is.' },
+        { name: 'Cluster', description: 'Nodes and their health.' },
+        { name: 'Keys', description: 'API keys and roles.' },
+        { name: 'System', description: 'Health and status of the node.' },
       ],
       components: {
         securitySchemes: {

@@ -102,7 +102,7 @@ function snapshotRoutes(server: HttpServer, context: RouteContext): void {
           summary: 'Remove a backup',
           description: 'One that is being made is stopped first.',
           params: schemas.BackupParams,
-          response: { 204: Type.Null({ description: 'It is gone.' }) },
+          response: { 204: Type.Null({ description: 'The backup is deleted.' }) },
         },
       },
       async (request, reply) => {

@@ -169,7 +169,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
           },
           response: {
             200: {
-              description: 'What became of each item.',
+              description: 'The result of each item.',
               ...tellsSessionAndPrimary,
               content: {
                 'application/json': { schema: Type.Array(ref(schemas.BatchResult)) },

@@ -3,20 +3,20 @@ import { Durability, Id, SearchableCharacters } from '../memories/schemas.js';
 import { ErrorDetail, oneOf, ref, SessionToken, Space, Time } from '../schemas.js';
 
 const batchFields = {
-  outcome: oneOf(['stored', 'already_stored', 'refused'], 'What became of the item.'),
+  outcome: oneOf(['stored', 'already_stored', 'refused'], 'The outcome of the item.'),
   id: Type.Optional(Id),
   memory_space: Type.Optional(Space),
-  stored_at: Type.Optional(Time('When the node took it in.')),
+  stored_at: Type.Optional(Time('When the node accepted it.')),
   durability: Type.Optional(ref(Durability)),
   searchable_characters: SearchableCharacters,
   error: Type.Optional(ErrorDetail),
 };
 
 export const BatchResult = Type.Object(
-  { index: Type.Integer({ minimum: 0, description: 'Place in the array, from 0.' }), ...batchFields },
+  { index: Type.Integer({ minimum: 0, description: 'Index in the array, from 0.' }), ...batchFields },
   {
     $id: 'BatchResult',
-    description: 'What became of one item of a batch: `error` when it was refused, the rest when it is stored.',
+    description: 'The result of one batch item: `error` if it was refused, the other fields if it is stored.',
   },
 );
 
@@ -31,7 +31,7 @@ export const LineResult = Type.Object(
       SessionToken('Some lines have one, the last among them; it stands for all lines up to there.'),
     ),
   },
-  { $id: 'LineResult', description: 'What became of one line of an NDJSON batch.' },
+  { $id: 'LineResult', description: 'The result of one line of an NDJSON batch.' },
 );
 
 export const batchSchemas = [BatchResult, LineResult] as const;

@@ -123,7 +123,7 @@ export function routes(
           tags,
           summary: 'Initialize the cluster',
           description:
-            'With this node as its first; the others join it. A node that belongs to a cluster already answers with that one and changes nothing, so it is safe to repeat on the same node. Never ask two nodes: they would form two clusters that refuse each other.',
+            'This node becomes the first member, and the others join it. A node that already belongs to a cluster returns it and changes nothing, so the request is safe to repeat on the same node. Never send it to two nodes: they would form two clusters that refuse each other.',
           response: { 200: ref(schemas.ClusterInitialized) },
         },
       },

@@ -10,7 +10,7 @@ export const Coordinator = Type.Object(
     }),
     problem: Type.Optional(Type.String({ description: 'Why the node cannot rely on it now. Absent if it can.' })),
   },
-  { description: 'Who keeps the map of the cluster. Absent on a node that runs alone.' },
+  { description: 'What stores the cluster map. Absent on a single node.' },
 );
 
 export const clusterHealthFields = {
@@ -27,13 +27,13 @@ export const clusterHealthFields = {
   waiting_for: Type.Optional(Type.String({ description: 'While forming: what it waits for.' })),
   status: oneOf(
     ['healthy', 'degraded', 'critical'],
-    'At least 80 % of the nodes alive, at least 50 %, fewer. `critical` also without a majority, `degraded` also while forming and with fewer copies than there should be.',
+    'At least 80 % of the nodes alive, at least 50 %, fewer. Also `critical` without a majority, and `degraded` while forming or under-replicated.',
   ),
   quorum: Type.Boolean({
-    description: 'Whether the node that answers reaches a majority of the cluster. Without it there are no writes.',
+    description: 'Whether the responding node reaches a majority of the cluster. Writes need one.',
   }),
   coordinator: Type.Optional(Coordinator),
-  under_replicated: Type.Integer({ description: 'Partitions with fewer copies than the cluster wants.' }),
+  under_replicated: Type.Integer({ description: 'Under-replicated partitions.' }),
   without_room: Type.Optional(
     Type.Array(Type.Object({ node: Type.String(), reason: Type.String() }), {
       description: 'Nodes that get no new replicas because their disk or RAM is full. Absent while all have room.',
@@ -52,12 +52,12 @@ export const clusterHealthFields = {
 
 export const ClusterSummary = Type.Object(clusterHealthFields, {
   $id: 'ClusterSummary',
-  description: 'How many nodes there are, and how many can be worked with.',
+  description: 'The number of nodes, and how many are available.',
 });
 
 const State = oneOf(
   ['alive', 'suspect', 'dead', 'left'],
-  '`suspect` has not answered lately; `dead` did not deny it in time; `left` said goodbye.',
+  '`suspect` has missed a probe; `dead` did not refute the suspicion in time; `left` stopped gracefully.',
 );
 
 export const ClusterNode = Type.Object(
@@ -70,7 +70,7 @@ export const ClusterNode = Type.Object(
         'What the map says of it; absent when the map has never had it, or is not known, and in events.',
       ),
     ),
-    self: Type.Boolean({ description: 'Whether it is the node that answers.' }),
+    self: Type.Boolean({ description: 'Whether it is the responding node.' }),
     minority_mode: Type.Optional(
       Type.Boolean({ description: 'True if an operator lets it take no writes itself; otherwise absent.' }),
     ),
@@ -93,9 +93,9 @@ export const ClusterNode = Type.Object(
         'Grows with every start of its process; 0 for one of the roster that was not seen since the node that answers started.',
     }),
     incarnation: Type.Integer({
-      description: 'Grows whenever it refutes a rumour or says something new about itself.',
+      description: 'Increases whenever it refutes a suspicion or changes its metadata.',
     }),
-    changed_at: Time('When the node that answers last learned something about it.'),
+    changed_at: Time('When the responding node last received an update about it.'),
   },
   { $id: 'ClusterNode', description: 'A node as another one sees it.' },
 );
@@ -105,12 +105,11 @@ export const ClusterNodeDetail = Type.Object(
     ...ClusterNode.properties,
     primaries: Type.Optional(Type.Integer({ description: 'Partitions that it leads.' })),
     copies: Type.Optional(
-      Type.Integer({ description: 'Partitions that it holds a copy of, those that it leads among them.' }),
+      Type.Integer({ description: 'Partitions of which it has a replica, including those that it leads.' }),
     ),
     primary_spaces: Type.Array(Type.String(), { description: 'Spaces that it leads; the first 1000.' }),
     partial: Type.Boolean({
-      description:
-        'Whether it may lead more spaces than these: there are more than 1000, or neither it nor a copy could be asked.',
+      description: 'Whether the list may be incomplete: there are more than 1000, or no replica could be reached.',
     }),
   },
   { $id: 'ClusterNodeDetail', description: 'A node as another one sees it, and what it holds.' },
@@ -153,7 +152,7 @@ export const ClusterHealth = Type.Object(
     ),
     nodes: Type.Array(ref(ClusterNode)),
   },
-  { $id: 'ClusterHealth', description: 'How the cluster is, as the node sees it.' },
+  { $id: 'ClusterHealth', description: 'The health of the cluster, as the node sees it.' },
 );
 
 export const ClusterEvent = Type.Object(
@@ -161,7 +160,7 @@ export const ClusterEvent = Type.Object(
     type: oneOf(clusterEventTypes, 'What happened.'),
     at: Time('By the clock of the node that answers.'),
     node: ref(ClusterNode),
-    detail: Type.Optional(Type.String({ description: 'For people.' })),
+    detail: Type.Optional(Type.String({ description: 'A human-readable description.' })),
   },
   {
     $id: 'ClusterEvent',
@@ -188,7 +187,7 @@ export const DiscoverySource = Type.Object(
       ['waiting', 'ok', 'failing'],
       '`failing`: the last look-up failed; what the source said before still counts.',
     ),
-    total: Type.Integer({ description: 'Endpoints in its last answer, this node included.' }),
+    total: Type.Integer({ description: 'Endpoints in its last result, including this node.' }),
     reachable: Type.Integer({ description: 'How many of them are members that are alive.' }),
     watching: Type.Boolean({ description: 'Whether changes are pushed to this node as they happen.' }),
     registered: Type.Boolean({ description: 'Whether this node can be found through it.' }),
@@ -196,7 +195,7 @@ export const DiscoverySource = Type.Object(
     next_refresh: Type.Optional(Time('When it is asked next.')),
     last_error: Type.Optional(Type.String()),
     consecutive_failures: Type.Integer(),
-    notes: Type.Array(Type.String(), { description: 'What is odd about the last answer.' }),
+    notes: Type.Array(Type.String(), { description: 'Warnings about the last result.' }),
   },
   { $id: 'DiscoverySource', description: 'A source of discovery, as this node sees it.' },
 );
@@ -211,13 +210,13 @@ export const DiscoveryHealth = Type.Object(
     complete: Type.Boolean({ description: 'Whether every source has answered at least once.' }),
     sources: Type.Array(ref(DiscoverySource)),
   },
-  { $id: 'DiscoveryHealth', description: 'Where first peers come from, and whether those places answer.' },
+  { $id: 'DiscoveryHealth', description: 'The discovery sources and their health.' },
 );
 
 export const ConfigValue = Type.Object(
   {
     key: Type.String(),
-    value: Type.Optional(Type.Any({ description: 'Absent when it is not set; `(secret)` for what nobody is shown.' })),
+    value: Type.Optional(Type.Any({ description: 'Absent if it is not set; `(secret)` for a secret.' })),
     written: Type.String({ description: 'As one would write it in the file.' }),
     source: Type.String({ description: 'Where it was set.' }),
   },

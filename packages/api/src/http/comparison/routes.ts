@@ -25,7 +25,7 @@ export function routes(server: HttpServer, { operator, placement, engine }: Rout
           operationId,
           tags,
           summary: 'Get the replica comparison status of this node',
-          description: 'It asks no other node. A node that runs alone has no copies to compare.',
+          description: 'It contacts no other node. A single node has no replicas to compare.',
           response: { 200: ref(schemas.NodeComparison) },
         },
       },
@@ -41,7 +41,7 @@ export function routes(server: HttpServer, { operator, placement, engine }: Rout
           tags,
           summary: 'Check whether all replicas have converged',
           description:
-            'Copies are compared by themselves every few seconds after a write, and after a node was away. Under a constant load some are always waiting for it.',
+            'Replicas are compared automatically every few seconds after a write, and after a node was down. Under constant load, some always await comparison.',
           response: { 200: ref(schemas.Convergence) },
         },
       },
@@ -56,8 +56,7 @@ export function routes(server: HttpServer, { operator, placement, engine }: Rout
           operationId,
           tags,
           summary: 'List diverged replicas',
-          description:
-            'They are repaired by themselves. Those that stay in this list need somebody to look at the disks.',
+          description: 'They are repaired automatically. If one stays in this list, check the disks.',
           response: { 200: ref(schemas.Divergence) },
         },
       },

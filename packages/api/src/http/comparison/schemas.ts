@@ -7,29 +7,36 @@ const Node = Type.String({ description: 'A node id.' });
 export const NodeComparison = Type.Object(
   {
     node: Node,
-    equal: Type.Integer({ description: 'How often a copy was found equal since this node started.' }),
+    equal: Type.Integer({ description: 'Comparisons that found a replica equal since this node started.' }),
     repaired: Type.Integer({ description: 'Records that were repaired since then.' }),
-    different: Type.Integer({ description: 'Copies that differ at present.' }),
-    waiting: Type.Integer({ description: 'Copies that are yet to be compared.' }),
+    different: Type.Integer({ description: 'Replicas that have diverged.' }),
+    waiting: Type.Integer({ description: 'Replicas that await comparison.' }),
     failing: Type.Array(Node, {
       description: 'Nodes that are alive and did not answer the last comparison. The log says why.',
     }),
   },
-  { $id: 'NodeComparison', description: 'What a node found in the copies of the partitions that it leads.' },
+  {
+    $id: 'NodeComparison',
+    description: "The results of a node's replica comparisons for the partitions that it leads.",
+  },
 );
 
 export const Convergence = Type.Object(
   {
-    converged: Type.Boolean({ description: 'Whether every copy in the cluster was compared and found equal.' }),
-    divergence_count: Type.Integer({ description: 'Copies that differ from their primary. They are being repaired.' }),
-    waiting: Type.Integer({ description: 'Copies that are yet to be compared, for example since a node was away.' }),
+    converged: Type.Boolean({ description: 'Whether every replica in the cluster was compared and found equal.' }),
+    divergence_count: Type.Integer({
+      description: 'Replicas that differ from their primary. They are being repaired.',
+    }),
+    waiting: Type.Integer({ description: 'Replicas that await comparison, for example after a node was down.' }),
     nodes: Type.Array(ref(NodeComparison)),
     without_primary: Type.Integer({
-      description: 'Partitions that no node leads at the moment, so nobody compares their copies.',
+      description: 'Partitions without a primary, whose replicas are not compared.',
     }),
-    missing_nodes: Type.Array(Node, { description: 'Nodes that did not answer, so nothing is known of their copies.' }),
+    missing_nodes: Type.Array(Node, {
+      description: 'Nodes that did not respond, so the state of their replicas is unknown.',
+    }),
   },
-  { $id: 'Convergence', description: 'Whether all copies are equal.' },
+  { $id: 'Convergence', description: 'Whether all replicas are equal.' },
 );
 
 export const Divergence = Type.Array(
@@ -37,10 +44,10 @@ export const Divergence = Type.Array(
     partition: Type.Integer(),
     space_id: Type.Optional(Type.String({ description: 'Absent when the node that answers knows no space of it.' })),
     node_a: Type.String({ description: 'The primary.' }),
-    node_b: Type.String({ description: 'The node whose copy differs.' }),
+    node_b: Type.String({ description: 'The node whose replica differs.' }),
     divergence_type: Type.Literal('records'),
   }),
-  { $id: 'Divergence', description: 'The copies that differ from their primary, by space.' },
+  { $id: 'Divergence', description: 'The replicas that differ from their primary, by space.' },
 );
 
 export const comparisonSchemas = [NodeComparison, Convergence, Divergence] as const;

@@ -9,7 +9,7 @@ export const Conflict = Type.Object(
     id: Type.String(),
     kept: Type.Optional(ref(Memory)),
     others: Type.Array(ref(Memory), {
-      description: 'What else was stored under the id. Answered nowhere but here.',
+      description: 'The other memories stored under the id. No other route returns them.',
     }),
     decision: Type.Optional(
       Type.Object(
@@ -52,7 +52,7 @@ export const ConflictsResolved = Type.Object(
     remaining: Type.Integer({ description: 'Conflicts that are still open, in the space that the request named.' }),
     conflicts: Type.Array(ref(Conflict)),
   },
-  { $id: 'ConflictsResolved', description: 'What became of the conflicts.' },
+  { $id: 'ConflictsResolved', description: 'The result of resolving conflicts.' },
 );
 
 export const Conflicts = Type.Object(

@@ -119,7 +119,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'Accept the audit log of this node as it is',
         description: 'After you have looked at what `problem` says. Until then every check repeats it.',
-        response: { 204: Type.Null({ description: 'It counts as whole.' }) },
+        response: { 204: Type.Null({ description: 'The audit log counts as intact.' }) },
       },
     },
     async (request, reply) => {

@@ -25,7 +25,7 @@ export const KeyRequest = Type.Object(
       minLength: 1,
       maxLength: 64,
       pattern: '^[^\\p{C}]+$',
-      description: 'What people call it, without control characters. Shown in lists and errors.',
+      description: 'A display name, without control characters. Shown in lists and errors.',
     }),
     roles: Roles,
     spaces: Type.Optional(Spaces),
@@ -76,8 +76,8 @@ export const RotateRequest = Type.Object(
 export const Audit = Type.Object(
   {
     node: Type.String(),
-    total: Type.Integer({ description: 'How many entries the record has.' }),
-    problem: Type.Optional(Type.String({ description: 'What is wrong with the record. Absent when it is whole.' })),
+    total: Type.Integer({ description: 'The number of entries in the audit log.' }),
+    problem: Type.Optional(Type.String({ description: 'What is wrong with the audit log. Absent if it is intact.' })),
     entries: Type.Array(
       Type.Object({
         seq: Type.Integer(),

@@ -33,11 +33,11 @@ export const Durability = Type.Object(
     requested: oneOf(ackLevels, 'The level that was asked for.'),
     reached: oneOf(
       [...ackLevels, 'provisional'],
-      'The level that was reached when this was answered. `provisional`: the primary could not be reached, one copy has the write, and it is replicated once the nodes reach each other again.',
+      'The level reached at the time of the response. `provisional`: the primary was unreachable, so one node has the write and replicates it when the connection returns.',
     ),
     copies: Type.Integer({ minimum: 1, description: 'Nodes on which the write is durable.' }),
   },
-  { $id: 'Durability', description: 'How safe a write is. There is no silent downgrade.' },
+  { $id: 'Durability', description: 'The durability of a write. It is never lowered silently.' },
 );
 
 export const MemoryDraft = Type.Object(
@@ -63,7 +63,7 @@ export const MemoryDraft = Type.Object(
   },
   {
     $id: 'MemoryDraft',
-    description: 'A memory as a client offers it. Without an id the server makes a ULID.',
+    description: 'A memory to store. Without an id, the server generates a ULID.',
     ...closed,
   },
 );
@@ -75,14 +75,14 @@ export const memoryProperties = {
   tags: Type.Array(Type.String()),
   confidence: Unit('How sure the writer was.'),
   when: Time('When it happened.'),
-  stored_at: Time('When the node took it in.'),
+  stored_at: Time('When the node accepted it.'),
   metadata: Type.Optional(Metadata),
   embedding: Type.Optional(Type.Array(Type.Number(), { description: 'Only with `include=embedding`.' })),
 };
 
 export const Memory = Type.Object(memoryProperties, {
   $id: 'Memory',
-  description: 'A memory as it is kept. It never changes once stored.',
+  description: 'A stored memory. It is immutable.',
 });
 
 export const ListedMemory = Type.Object(
@@ -107,7 +107,7 @@ export const SearchableCharacters = Type.Optional(
 
 export const StoredMemory = Type.Object(
   { ...memoryProperties, durability: ref(Durability), searchable_characters: SearchableCharacters },
-  { $id: 'StoredMemory', description: 'A memory as it was stored, and how safely.' },
+  { $id: 'StoredMemory', description: 'The stored memory and its durability.' },
 );
 
 export const History = Type.Object(

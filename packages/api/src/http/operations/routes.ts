@@ -26,7 +26,7 @@ const errors = [
   'unavailable',
   'overloaded',
 ] as const;
-const anyNode = 'Any node may be asked; a majority of the voters agrees on it. Asked again it changes nothing more.';
+const anyNode = 'Any node accepts the request, and a majority of the voters must agree. It is idempotent.';
 
 export const permissions: RoutePermissions = {
   drainNode: 'operate',
@@ -100,7 +100,7 @@ function nodeOperations(server: HttpServer, context: RouteContext): void {
             ...(name === 'decommission' && {
               querystring: Type.Object({
                 force: Type.Optional(
-                  Type.Boolean({ description: 'Also when fewer nodes are left than there should be copies.' }),
+                  Type.Boolean({ description: 'Proceed even if fewer nodes than replicas would remain.' }),
                 ),
               }),
             }),
@@ -121,17 +121,17 @@ function nodeOperations(server: HttpServer, context: RouteContext): void {
   verb(
     'drain',
     'Drain a node of its primaries',
-    'Its copies stay. For an upgrade, or a look at the machine; it lasts over restarts, until the node is undrained.',
+    'Its replicas stay. Use it for upgrades and maintenance; it persists across restarts until the node is undrained.',
     (node) => ({ kind: 'drain', node }),
   );
-  verb('undrain', 'Cancel a drain', 'Also a decommission, while the node is in the roster.', (node) => ({
+  verb('undrain', 'Cancel a drain', 'Also cancels a decommission, while the node is in the roster.', (node) => ({
     kind: 'undrain',
     node,
   }));
   verb(
     'decommission',
     'Decommission a node',
-    'What it holds moves to the others first. Refused when too few nodes would be left for the copies that are wanted.',
+    'Its replicas move to other nodes first. Refused if too few nodes would remain for the replication factor.',
     (node, force) => ({ kind: 'decommission', node, force }),
   );
 
@@ -163,12 +163,12 @@ function nodeOperations(server: HttpServer, context: RouteContext): void {
           operationId,
           tags,
           summary: 'Stop a node',
-          description: 'Only the node itself stops; another one says where that is reached.',
+          description: 'Only the node itself can be stopped; any other node returns its address.',
           params: NodeParams,
           response: {
             202: Type.Object(
               { status: Type.Literal('shutting_down'), node: Type.String() },
-              { description: 'It will stop.' },
+              { description: 'The node is stopping.' },
             ),
           },
         },
@@ -210,7 +210,7 @@ function moveOperations(server: HttpServer, context: RouteContext): void {
           tags,
           summary: 'Rebalance replicas and primaries now',
           description:
-            'It happens by itself some seconds after nodes came or went; this does not wait. With `dry_run` it says what would be moved, and nothing is. Asked while it goes on, it changes nothing.',
+            'Rebalancing starts automatically a few seconds after nodes join or leave; this starts it now. `dry_run` returns the plan and moves nothing. It has no effect while a rebalance is running.',
           querystring: Type.Object({ dry_run: Type.Optional(Type.Boolean()) }),
           response: { 200: ref(schemas.RebalancePlan), 202: ref(schemas.RebalanceStarted) },
         },
@@ -255,7 +255,7 @@ function moveOperations(server: HttpServer, context: RouteContext): void {
           tags,
           summary: 'Retry pending replica moves',
           description:
-            'Nothing is forgotten: what is not where it belongs is planned anew every second. This does not wait for calm.',
+            'Pending moves are planned again every second. This request does not wait for membership to settle.',
           response: { 202: ref(schemas.RebalanceStatus) },
         },
       },
@@ -283,7 +283,7 @@ function moveOperations(server: HttpServer, context: RouteContext): void {
             operationId,
             tags,
             summary: name === 'pause' ? 'Pause replica moves' : 'Resume replica moves',
-            description: `For the whole cluster, over restarts. What is under way arrives; draining goes on, decommissioning waits. ${anyNode}`,
+            description: `For the whole cluster, across restarts. Moves in progress finish; draining continues, decommissioning waits. ${anyNode}`,
             response: { 202: ref(schemas.MovesPaused) },
           },
         },
@@ -323,7 +323,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
           tags,
           summary: 'Promote a replica of a space to primary',
           description:
-            'The present primary hands over, and nothing acknowledged is lost: when the named copy is behind, one that is not leads instead. A primary that is gone is replaced without being asked for. Balance may move it again.',
+            'The current primary hands over, and no acknowledged write is lost: if the named replica is behind, an up-to-date one is promoted instead. A dead primary is replaced automatically. Rebalancing may move the primary again.',
           params: SpaceParams,
           body: ref(schemas.PromoteReplica),
           response: { 202: ref(schemas.PromotionStarted) },
@@ -363,7 +363,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
           tags,
           summary: 'Restore missing replicas now',
           description:
-            'It happens by itself some seconds after a node is gone for good or another has come; this does not wait. A copy that is only behind catches up by itself.',
+            'Repair starts automatically a few seconds after a node is lost for good or a new one joins; this starts it now. A replica that only lags catches up by itself.',
           response: { 202: ref(schemas.RepairStarted) },
         },
       },
@@ -399,7 +399,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
           operationId: `set${operationId[0]!.toUpperCase()}${operationId.slice(1)}`,
           tags,
           summary: 'Change the replication settings',
-          description: `Copies are added or dropped as the factor says, without a pause in service. ${anyNode}`,
+          description: `Replicas are added or removed to match the factor, without downtime. ${anyNode}`,
           body: ref(schemas.ReplicationConfigPatch),
           response: { 200: ref(schemas.ReplicationConfig) },
         },

@@ -6,7 +6,7 @@ import { oneOf } from '../schemas.js';
 
 const strategies = ['random', 'rack_aware', 'zone_aware'] as const;
 const Node = Type.String({ description: 'A node id.' });
-const BlockedBy = Type.Array(Type.String(), { description: 'What keeps it from going on, in sentences.' });
+const BlockedBy = Type.Array(Type.String(), { description: 'What blocks it.' });
 const Seconds = (description: string) => Type.Optional(Type.Number({ minimum: 0, description }));
 
 export const NodeDuties = Type.Object(
@@ -14,19 +14,19 @@ export const NodeDuties = Type.Object(
     node: Node,
     status: oneOf(
       ['active', 'draining', 'drained', 'done'],
-      '`draining`: it leads partitions still, may have provisional writes, or, to be decommissioned, holds copies. `drained`: it leads none. `done`: it was decommissioned and has left the roster.',
+      '`draining`: it still leads partitions, may have provisional writes, or, during a decommission, has replicas. `drained`: it leads none. `done`: it was decommissioned and has left the roster.',
     ),
     state: oneOf(['active', 'draining', 'decommissioning', 'removed'], 'What the map says of it.'),
     primaries: Type.Integer({ description: 'Partitions that it leads.' }),
-    copies: Type.Integer({ description: 'Partitions that it holds a copy of, those that it leads among them.' }),
-    votes: Type.Boolean({ description: 'Whether it is one of those who agree on the map.' }),
+    copies: Type.Integer({ description: 'Partitions of which it has a replica, including those that it leads.' }),
+    votes: Type.Boolean({ description: 'Whether it is a voter.' }),
     in_flight_operations: Type.Optional(
-      Type.Integer({ description: 'Writes that it has taken and not answered. Only when the node itself is asked.' }),
+      Type.Integer({ description: 'Writes in flight. Only in a response of the node itself.' }),
     ),
     entries_set_aside: Type.Optional(
       Type.Integer({
         description:
-          'Entries that only it has and offers to the primaries of today; it stays in the roster until there are none. Only when the node itself is asked.',
+          'Entries that only it has and offers to the current primaries; it stays in the roster until there are none. Only in a response of the node itself.',
       }),
     ),
     provisional_writes: Type.Optional(
@@ -36,12 +36,12 @@ export const NodeDuties = Type.Object(
     ),
     moved: Type.Integer({
       description:
-        'Copies and primaries that have moved in the whole cluster since these moves began, as the node that answers saw it.',
+        'Replicas and primaries moved in the whole cluster since this rebalance began, as seen by the responding node.',
     }),
     eta_seconds: Seconds('At the present rate; absent when nothing moves.'),
     blocked_by: BlockedBy,
   },
-  { $id: 'NodeDuties', description: 'What a node has still to do with the cluster.' },
+  { $id: 'NodeDuties', description: 'The progress of draining or decommissioning a node.' },
 );
 
 const Move = Type.Object({ partition: Type.Integer(), from: Type.Optional(Node), to: Node });
@@ -50,46 +50,46 @@ export const RebalanceStatus = Type.Object(
   {
     state: oneOf(
       ['complete', 'in_progress', 'paused', 'stuck'],
-      '`stuck`: something is in the way, the node is without a majority, or copies are being filled and for a minute none was done.',
+      '`stuck`: something blocks it, the node has no majority, or no replica move has finished for a minute.',
     ),
     partitions_moved: Type.Integer({
-      description: 'Copies and primaries that have moved since these moves began, as the node that answers saw it.',
+      description: 'Replicas and primaries moved since this rebalance began, as seen by the responding node.',
     }),
-    partitions_remaining: Type.Integer({ description: 'Copies and primaries that are to move still.' }),
-    under_way: Type.Integer({ description: 'Copies that are being filled.' }),
+    partitions_remaining: Type.Integer({ description: 'Replicas and primaries that have yet to move.' }),
+    under_way: Type.Integer({ description: 'Replica moves in progress.' }),
     recent_failures: Type.Integer({
-      description: 'Copies that were given up on the way since these moves began; they are planned anew.',
+      description: 'Replica moves that were abandoned since this rebalance began; they are planned again.',
     }),
     moves_per_second: Type.Optional(Type.Number()),
     eta_seconds: Seconds('At the present rate; absent when nothing moves.'),
-    imbalance: Type.Number({ description: 'Of copies, now: the largest share over the fair one, less 1.' }),
+    imbalance: Type.Number({ description: 'How far the fullest node is above its fair share of replicas.' }),
     imbalance_planned: Type.Number({ description: 'The same once everything has moved.' }),
-    imbalance_floor: Type.Number({ description: 'What no plan can go below: partitions are whole.' }),
+    imbalance_floor: Type.Number({ description: 'The lowest possible imbalance, since partitions cannot be split.' }),
     blocked_by: BlockedBy,
   },
-  { $id: 'RebalanceStatus', description: 'How far copies and primaries are from where they belong.' },
+  { $id: 'RebalanceStatus', description: 'The progress of rebalancing.' },
 );
 
 export const RebalanceStarted = Type.Object(
   {
     status: oneOf(['rebalancing', 'complete'], '`complete`: everything is where it belongs.'),
-    already_running: Type.Boolean({ description: 'Copies were being filled when it was asked for.' }),
-    moves: Type.Integer({ description: 'Copies and primaries that are to move.' }),
+    already_running: Type.Boolean({ description: 'Whether replica moves were already in progress.' }),
+    moves: Type.Integer({ description: 'Replicas and primaries to move.' }),
     estimated_duration_seconds: Type.Number({
       description: 'As many moves at once as are allowed, one second each; large partitions take longer.',
     }),
   },
-  { $id: 'RebalanceStarted', description: 'What moves from here on.' },
+  { $id: 'RebalanceStarted', description: 'The planned rebalance.' },
 );
 
 export const RebalancePlan = Type.Object(
   {
     status: Type.Literal('dry_run'),
     copies: Type.Array(Move, {
-      description: 'Copies that would travel; without `from` one would be added. The first 1000.',
+      description: 'Replicas that would move; without `from`, one would be added. The first 1000.',
     }),
     primaries: Type.Array(Move, {
-      description: 'Primaries that would change, without data travelling. The first 1000.',
+      description: 'Primaries that would change without moving data. The first 1000.',
     }),
     copies_total: Type.Integer(),
     primaries_total: Type.Integer(),
@@ -97,7 +97,7 @@ export const RebalancePlan = Type.Object(
     imbalance_planned: Type.Number(),
     imbalance_floor: Type.Number(),
     under_replicated: Type.Integer({
-      description: 'Partitions that would still have fewer copies than wanted, because there are too few nodes.',
+      description: 'Partitions that would stay under-replicated, because there are too few nodes.',
     }),
   },
   { $id: 'RebalancePlan', description: 'What would be moved. Nothing was changed.' },
@@ -105,10 +105,10 @@ export const RebalancePlan = Type.Object(
 
 export const MovesPaused = Type.Object(
   {
-    status: oneOf(['paused', 'resumed'], 'Whether anything is sent on its way.'),
-    changed: Type.Boolean({ description: 'False when it was so already.' }),
+    status: oneOf(['paused', 'resumed'], 'Whether new moves are started.'),
+    changed: Type.Boolean({ description: 'False if nothing changed.' }),
   },
-  { $id: 'MovesPaused', description: 'Whether moves go on, in the whole cluster.' },
+  { $id: 'MovesPaused', description: 'Whether rebalancing is paused in the whole cluster.' },
 );
 
 export const UpgradeFinalized = Type.Object(
@@ -119,17 +119,17 @@ export const UpgradeFinalized = Type.Object(
     ),
     format: Type.Integer({ description: 'The format that the cluster writes now.' }),
   },
-  { $id: 'UpgradeFinalized', description: 'What the nodes may write from here on.' },
+  { $id: 'UpgradeFinalized', description: 'The format that the nodes may write from now on.' },
 );
 
 export const RepairStarted = Type.Object(
   {
-    status: oneOf(['repairing', 'nothing_to_repair'], 'What is missing is filled from the primaries.'),
-    partitions_affected: Type.Integer({ description: 'Partitions with fewer copies than there should be.' }),
+    status: oneOf(['repairing', 'nothing_to_repair'], 'Missing replicas are copied from the primaries.'),
+    partitions_affected: Type.Integer({ description: 'Under-replicated partitions.' }),
     spaces_affected: Type.Integer({ description: 'Spaces in those partitions, as far as they can be seen.' }),
     blocked_by: BlockedBy,
   },
-  { $id: 'RepairStarted', description: 'What is missing, and what is in the way.' },
+  { $id: 'RepairStarted', description: 'The missing replicas, and what blocks their repair.' },
 );
 
 export const ReplicationConfig = Type.Object(
@@ -138,13 +138,13 @@ export const ReplicationConfig = Type.Object(
     copies: Type.Integer({ description: 'The same with the primary.' }),
     ack: oneOf(
       ['local', 'replica', 'quorum', 'all'],
-      'What a write waits for unless it or its space says otherwise, in the whole cluster.',
+      "The cluster's default ack level, for writes whose request and space name none.",
     ),
     partition_policy: oneOf(
       ['majority', 'available'],
-      'What happens when a majority of the copies cannot be reached, in the whole cluster. `available`: a copy takes over, or accepts writes provisionally.',
+      "The cluster's policy when a majority of the replicas is unreachable. `available`: a replica takes over, or accepts writes provisionally.",
     ),
-    strategy: oneOf(strategies, 'What copies are kept apart by, in the whole cluster.'),
+    strategy: oneOf(strategies, 'The failure domain that separates replicas, in the whole cluster.'),
     batch_size: Type.Integer({
       description: 'Entries in one message to a replica: of this node, until it is started again.',
     }),
@@ -157,7 +157,7 @@ export const ReplicationConfigPatch = Type.Object(
     factor: Type.Optional(Type.Integer({ minimum: 0, maximum: followersMax })),
     ack: Type.Optional(oneOf(['local', 'replica', 'quorum', 'all'], 'For the whole cluster.')),
     partition_policy: Type.Optional(oneOf(['majority', 'available'], 'For the whole cluster.')),
-    strategy: Type.Optional(oneOf(strategies, 'For the whole cluster. Copies move until they stand so.')),
+    strategy: Type.Optional(oneOf(strategies, 'For the whole cluster. Replicas move until they comply.')),
     batch_size: Type.Optional(
       Type.Integer({
         minimum: 1,
@@ -170,18 +170,16 @@ export const ReplicationConfigPatch = Type.Object(
     $id: 'ReplicationConfigPatch',
     additionalProperties: false,
     minProperties: 1,
-    description: 'What is to be different; the rest stays.',
+    description: 'The settings to change. Omitted ones keep their values.',
   },
 );
 
 export const PromoteReplica = Type.Object(
   {
-    node: Type.Optional(
-      Type.String({ description: 'The replica to lead; without it the one that has come furthest.' }),
-    ),
-    new_replica_node: Type.Optional(Type.String({ description: 'The same under its other name.' })),
+    node: Type.Optional(Type.String({ description: 'The replica to promote; by default the most up-to-date one.' })),
+    new_replica_node: Type.Optional(Type.String({ description: 'An alias of the same field.' })),
   },
-  { $id: 'PromoteReplica', additionalProperties: false, description: 'Which copy is to lead.' },
+  { $id: 'PromoteReplica', additionalProperties: false, description: 'The replica to promote.' },
 );
 
 export const PromotionStarted = Type.Object(
@@ -191,7 +189,7 @@ export const PromotionStarted = Type.Object(
     partition: Type.Integer({ description: 'All spaces of this partition change their primary together.' }),
     primary_node: Type.String({ description: 'At the time of asking.' }),
   },
-  { $id: 'PromotionStarted', description: 'What was asked of the present primary.' },
+  { $id: 'PromotionStarted', description: 'The handover that was requested from the current primary.' },
 );
 
 export const operationSchemas = [

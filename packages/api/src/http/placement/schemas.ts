@@ -25,13 +25,15 @@ export const PlacedSpaces = Type.Object(
 export const Partition = Type.Object(
   {
     id: Type.Integer(),
-    epoch: Type.Integer({ description: 'Grows with every change of primary or copies.' }),
+    epoch: Type.Integer({ description: 'Increases with every change of primary or replicas.' }),
     primary: Node,
     replicas: Type.Array(Node),
-    provisional: Type.Boolean({ description: 'Promoted without a majority of copies, by the policy `available`.' }),
+    provisional: Type.Boolean({
+      description: 'Promoted without a majority of replicas, under the policy `available`.',
+    }),
     rebalancing: Type.Boolean(),
-    source_node: Type.Optional(Type.String({ description: 'While rebalancing: who gives its copy up.' })),
-    target_node: Type.Optional(Type.String({ description: 'While rebalancing: who is being filled.' })),
+    source_node: Type.Optional(Type.String({ description: 'While rebalancing: the node that gives up its replica.' })),
+    target_node: Type.Optional(Type.String({ description: 'While rebalancing: the node that receives the replica.' })),
   },
   { $id: 'Partition' },
 );
@@ -44,14 +46,14 @@ export const Partitions = Type.Array(ref(Partition), {
 export const Balance = Type.Object(
   {
     max_imbalance: Type.Number({
-      description: 'The largest share of copies on a node over the fair one, less 1: 0.2 is a fifth too much.',
+      description: 'How far the fullest node is above its fair share of replicas: 0.2 is 20 %.',
     }),
     imbalance: Type.Number({ description: 'The same.' }),
-    primary_imbalance: Type.Number({ description: 'The same of primaries.' }),
-    under_replicated: Type.Integer({ description: 'Partitions with fewer copies than the cluster wants.' }),
+    primary_imbalance: Type.Number({ description: 'The same for primaries.' }),
+    under_replicated: Type.Integer({ description: 'Under-replicated partitions.' }),
     nodes: Type.Array(Type.Object({ node: Node, copies: Type.Integer(), primaries: Type.Integer() })),
   },
-  { $id: 'Balance', description: 'How evenly copies and primaries are spread.' },
+  { $id: 'Balance', description: 'How evenly replicas and primaries are spread.' },
 );
 
 export const ReplicationPeer = Type.Object(
@@ -79,24 +81,24 @@ export const ReplicationStatus = Type.Object(
     ),
     epoch: Type.Integer({ description: 'Of the map.' }),
     voters: Type.Array(Node, { description: 'Nodes that vote on the map. None if an engine such as etcd keeps it.' }),
-    steward: Type.Optional(Type.String({ description: 'Who sees to the map at the moment.' })),
-    factor: Type.Integer({ description: 'Replicas besides the primary that the cluster wants.' }),
+    steward: Type.Optional(Type.String({ description: 'The node that currently maintains the map.' })),
+    factor: Type.Integer({ description: 'The target number of replicas besides the primary.' }),
     copies: Type.Integer({ description: 'The same with the primary.' }),
     partitions: Type.Integer(),
     leading: Type.Integer({ description: 'Partitions that this node leads.' }),
-    following: Type.Integer({ description: 'Partitions that it holds a copy of.' }),
+    following: Type.Integer({ description: 'Partitions of which it has a replica.' }),
     under_replicated: Type.Array(Type.Integer(), {
-      description: 'Partitions with fewer copies than the cluster wants.',
+      description: 'Under-replicated partitions.',
     }),
     unshipped_entries: Type.Integer({
-      description: 'Entries that this node has as a primary and a majority of copies has not.',
+      description: 'Entries that this node has as a primary and a majority of replicas lacks.',
     }),
     entries_set_aside: Type.Integer({
-      description: 'Entries of an earlier reign that are being offered to the present primary.',
+      description: 'Entries of an earlier epoch that are being offered to the current primary.',
     }),
     replicas: Type.Array(ref(ReplicationPeer)),
   },
-  { $id: 'ReplicationStatus', description: 'How replication is, as this node sees it.' },
+  { $id: 'ReplicationStatus', description: 'The replication status, as this node sees it.' },
 );
 
 export const placementSchemas = [

@@ -28,7 +28,7 @@ export const Purge = Type.Object(
       Type.Object({
         node: Type.String(),
         state: Type.Enum(['purged', 'working', 'waiting', 'blocked', 'missing', 'outdated'], { type: 'string' }),
-        reason: Type.Optional(Type.String({ description: 'What holds the node up.' })),
+        reason: Type.Optional(Type.String({ description: 'What blocks the node.' })),
       }),
     ),
   },

@@ -75,7 +75,7 @@ export const RecallBody = Type.Object(
     min_confidence: Type.Optional(MinConfidence),
     timeout_ms: Type.Optional(TimeoutMs),
     consistency: Type.Optional(
-      oneOf(['primary', 'any', 'linearizable'], 'Which copies may answer. A single node has one copy.'),
+      oneOf(['primary', 'any', 'linearizable'], 'Which replicas may respond. A single node has one replica.'),
     ),
     explain: Type.Optional(
       Type.Boolean({
@@ -109,7 +109,7 @@ export const RecallAnswer = Type.Object(
     memories: Type.Array(
       Type.Object({
         ...memoryProperties,
-        confidence: Unit('How far to rely on this hit.'),
+        confidence: Unit('The confidence of this hit.'),
         stated_confidence: Unit('How sure the writer was.'),
         score: Unit('How well the memory answers the cue.'),
         context: Type.Optional(
@@ -129,7 +129,7 @@ export const RecallAnswer = Type.Object(
       { description: 'By score, then confidence, descending.' },
     ),
     confidence: Unit('That of the best hit, lowered by the penalty.'),
-    partial: Type.Boolean({ description: 'Whether something could not be asked.' }),
+    partial: Type.Boolean({ description: 'Whether a part could not be searched.' }),
     missing: Type.Array(
       Type.Object({
         partition: Type.Integer(),
@@ -137,7 +137,7 @@ export const RecallAnswer = Type.Object(
         node: Type.Optional(Type.String()),
         reason: Type.String(),
       }),
-      { description: 'What could not be asked.' },
+      { description: 'The parts that could not be searched.' },
     ),
     penalty: Unit('By how much the confidence was lowered for what is missing.'),
     coverage: Unit('The share of the memories that was searched, as far as this node knows how many there are.'),
@@ -180,7 +180,7 @@ export const RecallAnswer = Type.Object(
       ),
     ),
   },
-  { $id: 'RecallAnswer', description: 'The memories found, how far to rely on them, and what could not be seen.' },
+  { $id: 'RecallAnswer', description: 'The hits, their confidence, and what could not be searched.' },
 );
 
 export const RecallQuery = Type.Object(
@@ -222,7 +222,7 @@ export const RecallGetQuery = Type.Object(
     min_confidence: Type.Optional(MinConfidence),
     timeout_ms: Type.Optional(TimeoutMs),
     consistency: Type.Optional(
-      oneOf(['primary', 'any', 'linearizable'], 'Which copies may answer. A single node has one copy.'),
+      oneOf(['primary', 'any', 'linearizable'], 'Which replicas may respond. A single node has one replica.'),
     ),
   },
   closed,

@@ -19,7 +19,7 @@ export function routes(server: HttpServer, { engine, primaries }: RouteContext):
       ),
       links: Type.Record(Type.String(), Type.String()),
     },
-    { description: 'What answers here, and where to go on.' },
+    { description: 'The name and version of the server, and its main routes.' },
   );
   server.get(
     '/',

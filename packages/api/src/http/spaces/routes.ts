@@ -33,7 +33,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'List the spaces',
         description:
-          'Those of the whole cluster, whichever node is asked. When nodes cannot be reached and nobody else has a copy, the answer is `partial` and says in `missing` what it lacks.',
+          'The spaces of the whole cluster, from any node. If no replica of a partition can be reached, the response is `partial`, and `missing` lists what it lacks.',
         querystring: schemas.SpacesQuery,
         response: { 200: ref(schemas.SpacesAnswer) },
       },

@@ -17,7 +17,10 @@ export const patternProperties = {
 export const SpacePolicy = Type.Object(
   {
     ack: Type.Optional(
-      oneOf(ackLevels, 'How many copies must be durable before a store is answered. A single node has `local` only.'),
+      oneOf(
+        ackLevels,
+        'How many replicas must be durable before a store is acknowledged. A single node has `local` only.',
+      ),
     ),
     partition_policy: Type.Optional(
       oneOf(
@@ -33,7 +36,7 @@ export const SpacePolicy = Type.Object(
       }),
     ),
   },
-  { $id: 'SpacePolicy', description: 'How a space is kept. What is not given is as the node has it.', ...closed },
+  { $id: 'SpacePolicy', description: "The policy of a space. Omitted fields take the node's defaults.", ...closed },
 );
 
 const spaceFields = {
@@ -48,7 +51,7 @@ const spaceFields = {
 };
 export const SpaceAnswer = Type.Object(spaceFields, {
   $id: 'Space',
-  description: 'A space: how much is in it, how it is kept, and where.',
+  description: 'The size, policy and primary of a space.',
 });
 export const SpaceSet = Type.Object(
   { ...spaceFields, durability: ref(Durability) },
@@ -98,7 +101,7 @@ export const missingSpaces = {
       node: Type.Optional(Type.String({ description: 'Their primary.' })),
       reason: Type.String(),
     }),
-    { description: 'What could not be asked; empty when the list is whole.' },
+    { description: 'The parts that could not be read. Empty if the list is complete.' },
   ),
 };
 

@@ -11,7 +11,7 @@ export const PartitionSplit = Type.Object(
     node: Type.String({ description: 'The node that answers, and whose view this is.' }),
     partitioned: Type.Boolean({
       description:
-        'Whether it does not hear from all nodes of its cluster, except those that said goodbye. A node that has crashed looks the same from here.',
+        'Whether some nodes of its cluster are unreachable, apart from those that left gracefully. A crashed node looks the same.',
     }),
     is_majority: Type.Boolean({
       description: 'Whether a majority of the voters answers it, or the engine that keeps the map.',
@@ -25,7 +25,7 @@ export const PartitionSplit = Type.Object(
       description:
         'Whether an operator has turned minority mode on. The node then takes no writes itself, but forwards them.',
     }),
-    unheard_nodes: Type.Array(Node, { description: 'Nodes that it does not hear from.' }),
+    unheard_nodes: Type.Array(Node, { description: 'Unreachable nodes.' }),
     provisional_writes: Type.Integer({
       description: 'Writes that this node accepted without their primary, and has yet to hand over.',
     }),
@@ -33,14 +33,14 @@ export const PartitionSplit = Type.Object(
       Type.Object({
         partition: Type.Integer(),
         spaces: Type.Array(Type.String(), {
-          description: 'The first 10 of its spaces, as far as this node has copies of them.',
+          description: 'The first 10 of its spaces, as far as this node has replicas of them.',
         }),
         primary: Type.String({ description: 'The primary, as far as this node knows.' }),
         mode: oneOf(modes, 'What happens to writes to its spaces.'),
         reason: Type.Optional(
           oneOf(
             ['no_majority', 'not_leading', 'no_quorum', 'primary_unheard'],
-            '`not_leading`: this node is its primary, and may not act as one now. `no_quorum`: it is, and does not hear from enough of the other copies.',
+            '`not_leading`: this node is its primary, but may not act as one now. `no_quorum`: it is the primary, and reaches too few of the other replicas.',
           ),
         ),
       }),
@@ -52,8 +52,8 @@ export const PartitionSplit = Type.Object(
 );
 
 export const MinorityMode = Type.Object(
-  { enabled: Type.Optional(Type.Boolean({ description: 'Whether the mode is to be on.', default: true })) },
-  { $id: 'MinorityMode', additionalProperties: false, description: 'What is to be the mode of this node.' },
+  { enabled: Type.Optional(Type.Boolean({ description: 'Whether to enable the mode.', default: true })) },
+  { $id: 'MinorityMode', additionalProperties: false, description: 'The minority mode to set on this node.' },
 );
 
 export const splitSchemas = [PartitionSplit, MinorityMode] as const;

@@ -29,7 +29,7 @@ export function routes(
         operationId: 'livez',
         tags,
         summary: 'Check liveness',
-        response: { 200: Type.Object({ alive: Type.Boolean() }, { description: 'It runs.' }) },
+        response: { 200: Type.Object({ alive: Type.Boolean() }, { description: 'The process is running.' }) },
       },
     },
     () => ({ alive: true }),
@@ -137,12 +137,11 @@ export function routes(
         operationId: 'shutdown',
         tags,
         summary: 'Stop the node',
-        description:
-          'Answers first; then requests under way are finished, the store is made durable and the process ends.',
+        description: 'Responds first. The node then finishes the requests in flight, syncs its store and exits.',
         response: {
           202: Type.Object(
             { status: Type.Literal('shutting_down'), node: Type.String() },
-            { description: 'It will stop.' },
+            { description: 'The node is stopping.' },
           ),
         },
       },

@@ -7,7 +7,7 @@ export const Health = Type.Object(
   {
     status: oneOf(
       ['healthy', 'degraded', 'no_quorum', 'failed'],
-      '`failed` acknowledges no writes until a restart; `no_quorum` none until it reaches a majority of its cluster again; `degraded` lacks something that `reasons` names: disk space, a cluster to belong to, copies.',
+      '`failed` acknowledges no writes until a restart, `no_quorum` none until it reaches a majority again. `degraded` lacks something that `reasons` names: disk space, a cluster, or replicas.',
     ),
     node: Type.String(),
     version: Type.String(),
@@ -15,11 +15,11 @@ export const Health = Type.Object(
     reasons: Type.Array(Type.String(), { description: 'Why the node is not healthy.' }),
     warnings: Type.Array(Type.String(), {
       description:
-        'What an operator should look at although the node works: settings that open it to strangers, certificates that expire or were not taken, and models that are not ready.',
+        'Problems that do not affect health: insecure settings, expiring or rejected certificates, and models that are not ready.',
     }),
     cluster: Type.Optional(ref(ClusterSummary)),
   },
-  { $id: 'Health', description: 'How the node is, and why.' },
+  { $id: 'Health', description: 'The health of the node, with reasons.' },
 );
 
 export const Readiness = Type.Object(
@@ -40,15 +40,15 @@ export const SystemStatus = Type.Object(
     warnings: Type.Array(Type.String(), { description: 'As in the health report.' }),
     durability: Type.Object(
       {
-        ack: oneOf(ackLevels, 'What a write waits for whose request and space name no level.'),
+        ack: oneOf(ackLevels, 'The ack level of a write if neither its request nor its space names one.'),
         copies: Type.Integer({
-          description: 'Copies of the partition that has the fewest; 0 while the node has no cluster to write to.',
+          description: 'The lowest replica count of any partition; 0 while the node has no cluster to write to.',
         }),
         copies_wanted: Type.Integer({
           description: 'The primary and as many replicas as the replication factor says.',
         }),
       },
-      { description: 'How safe writes are here.' },
+      { description: 'The durability of writes on this node.' },
     ),
     started_at: Time('When this process began to serve.'),
     uptime_ms: Type.Integer(),
