@@ -1,4 +1,5 @@
-import { blockSize, fastKernels, plainKernels, type CodeKernels } from './code-kernels.js';
+import { blockSize, type CodeKernels } from './code-kernels.js';
+import { kernelsOf, newKernels } from './code-memory.js';
 import { componentScale, planesOf, type CodedCue } from './coded-cue.js';
 
 /** The distance of the 16 levels, in standard deviations of a component: the best for a normal distribution (Max 1960). */
@@ -36,16 +37,21 @@ export class CodePage {
   #componentSum = 0;
   #heavyPlanes = 0;
 
-  /** @param places A multiple of `blockSize`. @param isFast A test can ask for the kernels in JavaScript. */
-  constructor(places: number, width: number, isFast = true) {
+  /**
+   * @param places A multiple of `blockSize`.
+   * @param isFast A test can ask for the kernels in JavaScript.
+   * @param codes Of a page with the same places and width. They are copied unless they are in a memory of kernels.
+   */
+  constructor(places: number, width: number, isFast = true, codes: Uint8Array = new Uint8Array(0)) {
     const codeBytes = places * codeBytesOf(width) + width * planeGapBytes;
     const bytes = codeBytes + 10 * places + 4 * planesOf(width) + 2 * width + 4;
     this.#width = width;
     this.#planeBytes = places / 8 + planeGapBytes;
-    this.#kernels = (isFast ? fastKernels(bytes) : undefined) ?? plainKernels(new ArrayBuffer(bytes));
+    this.#kernels = kernelsOf(codes) ?? newKernels(bytes, isFast);
     const { memory } = this.#kernels;
     const after = (view: ArrayBufferView): number => view.byteOffset + view.byteLength;
     this.#codes = new Uint8Array(memory, 0, codeBytes);
+    if (codes.buffer !== memory) this.#codes.set(codes);
     this.#factors = new Float32Array(memory, 0, places);
     this.#lots = new Uint16Array(memory, after(this.#factors), places);
     this.#signs = new Uint16Array(memory, after(this.#lots), (this.#planeBytes * width) / 2);

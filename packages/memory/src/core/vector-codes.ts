@@ -29,8 +29,7 @@ export class VectorCodes implements ImagePart {
   readonly width: number;
   readonly #pageSlots: number;
   readonly #isFast: boolean;
-  /** The codes from an image stay as they are until they are used, so a thread that only reads texts copies none. */
-  #pages: (CodePage | Uint8Array)[] = [];
+  #pages: CodePage[] = [];
   /** Per ordinal: its slot plus one, so that 0 means none. */
   #slotPlusOne = new Uint32Array(0);
   #ordinals = new Uint32Array(0);
@@ -127,9 +126,7 @@ export class VectorCodes implements ImagePart {
 
   writeTo(image: ImageWriter): void {
     image.addNumbers(this.#size, this.#pages.length);
-    const pages = this.#pages.map((page, at) =>
-      page instanceof CodePage ? page.codes(this.#usedAt(at * this.#pageSlots)) : page,
-    );
+    const pages = this.#pages.map((page, at) => page.codes(this.#usedAt(at * this.#pageSlots)));
     image.addArrays(this.#slotPlusOne, this.#ordinals, ...pages);
   }
 
@@ -137,7 +134,7 @@ export class VectorCodes implements ImagePart {
     this.#size = image.number();
     this.#slotPlusOne = image.array(this.#slotPlusOne);
     this.#ordinals = image.array(this.#ordinals);
-    this.#pages = Array.from({ length: image.number() }, () => image.array(new Uint8Array(0)));
+    this.#pages = Array.from({ length: image.number() }, () => this.#newPage(image.array(new Uint8Array(0))));
   }
 
   #usedAt(first: number): number {
@@ -145,15 +142,10 @@ export class VectorCodes implements ImagePart {
   }
 
   #pageOf(slot: number): CodePage {
-    const number = slot >>> (31 - Math.clz32(this.#pageSlots));
-    const held = this.#pages[number]!;
-    if (held instanceof CodePage) return held;
-    const page = this.#newPage();
-    page.codes(this.#pageSlots).set(held);
-    return (this.#pages[number] = page);
+    return this.#pages[slot >>> (31 - Math.clz32(this.#pageSlots))]!;
   }
 
-  #newPage(): CodePage {
-    return new CodePage(this.#pageSlots, this.width, this.#isFast);
+  #newPage(codes?: Uint8Array): CodePage {
+    return new CodePage(this.#pageSlots, this.width, this.#isFast, codes);
   }
 }

@@ -4,6 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type { MemoryId } from '@engram/kernel';
+import { kernelsOf, newKernels } from '../../core/code-memory.js';
 import { zeros, type Column, type ColumnType } from '../../core/growable.js';
 import type { TableImage } from '../../core/table-image.js';
 import type { Decoding, ReadInto } from './segment-files.js';
@@ -23,7 +24,8 @@ export interface Segment {
 
 interface Header extends Pick<Segment, 'unsettled' | 'embedded'> {
   readonly numbers: readonly number[];
-  readonly arrays: readonly (readonly [type: number, length: number, bytesInFile: number])[];
+  /** `kernelBytes` is the size of the memory that a page of codes begins, and 0 for any other array. */
+  readonly arrays: readonly (readonly [type: number, length: number, bytesInFile: number, kernelBytes: number])[];
 }
 
 const types: readonly ColumnType<Column>[] = [
@@ -54,9 +56,10 @@ export class SegmentEncoder {
 
   constructor({ image, unsettled, embedded, expiryTimes }: Segment) {
     const parts = image.arrays.map((array) => withoutLastZeros(bytesOf(array)));
-    const arrays = image.arrays.map(
-      (array, at) => [types.indexOf(array.constructor as ColumnType<Column>), array.length, parts[at]!.length] as const,
-    );
+    const arrays = image.arrays.map((array, at) => {
+      const type = types.indexOf(array.constructor as ColumnType<Column>);
+      return [type, array.length, parts[at]!.length, kernelsOf(array)?.memory.byteLength ?? 0] as const;
+    });
     this.#header = framed({ numbers: image.numbers, arrays, unsettled, embedded } satisfies Header);
     this.#expiryTimes = expiryTimes;
     this.#rest = parts.reverse();
@@ -129,7 +132,9 @@ export function beginDecoding(readInto: ReadInto, expectedChecksum: number, shar
   };
 
   const { numbers, unsettled, embedded, ...header } = readJson() as Header;
-  const arrays = header.arrays.map(([type, length]) => zeros(types[type]!, length, shared));
+  const arrays = header.arrays.map(([type, length, , kernelBytes]) =>
+    kernelBytes > 0 ? new Uint8Array(newKernels(kernelBytes).memory, 0, length) : zeros(types[type]!, length, shared),
+  );
   const targets = header.arrays.flatMap(([, , bytes], at) =>
     bytes > 0 ? [bytesOf(arrays[at]!).subarray(0, bytes)] : [],
   );
