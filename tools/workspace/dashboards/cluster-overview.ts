@@ -38,7 +38,7 @@ export const clusterOverview: Dashboard = {
         {
           title: 'Copies missing',
           description:
-            'Partitions that lack a copy. Copies are made again five minutes after a node was lost. Runbook: change-a-cluster.md',
+            'Partitions that lack a replica. Replicas are replaced five minutes after a node is lost. Runbook: change-a-cluster.md',
           kind: 'value',
           unit: 'none',
           queries: [{ expr: 'max(engram_cluster_under_replicated_partitions)' }],
@@ -46,7 +46,7 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Copies that differ',
-          description: 'They are repaired by themselves within a minute. Runbook: copies-differ.md',
+          description: 'They are repaired automatically within a minute. Runbook: copies-differ.md',
           kind: 'value',
           unit: 'none',
           queries: [{ expr: 'sum(engram_cluster_divergence_count)' }],
@@ -54,7 +54,7 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Imbalance',
-          description: 'How far the fullest node is above its fair share of copies. Runbook: change-a-cluster.md',
+          description: 'How far the fullest node is above its fair share of replicas. Runbook: change-a-cluster.md',
           kind: 'value',
           unit: 'percentunit',
           queries: [{ expr: 'max(engram_cluster_imbalance_ratio)' }],
@@ -62,7 +62,7 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Availability, 3 d',
-          description: 'Share of operations without an error of a node. The objective is 99.9 %.',
+          description: 'Share of operations without a server error. The objective is 99.9 %.',
           kind: 'value',
           unit: 'percentunit',
           queries: [
@@ -88,7 +88,7 @@ export const clusterOverview: Dashboard = {
       panels: [
         {
           title: 'Operations per second',
-          description: 'Answered requests of all clients, also those with an error.',
+          description: 'Client operations on all nodes, including failures.',
           kind: 'lines',
           unit: 'ops',
           queries: [
@@ -128,7 +128,7 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Errors per second',
-          description: 'By code, including mistakes of the callers. Runbook: failing-requests.md',
+          description: 'By code, including client errors. Runbook: failing-requests.md',
           kind: 'lines',
           unit: 'ops',
           queries: [
@@ -141,7 +141,7 @@ export const clusterOverview: Dashboard = {
         },
         {
           title: 'Use of the error budget, one hour',
-          description: 'At 1 the budget of 30 days lasts 30 days. At 14.4 it lasts two, and somebody is called.',
+          description: 'At 1 the budget of 30 days lasts 30 days. At 14.4 it lasts two, and an alert pages.',
           kind: 'lines',
           unit: 'none',
           queries: [{ expr: 'engram:operation_failures:ratio_rate1h / 0.001', legend: '{{instance}}' }],
@@ -199,7 +199,7 @@ export const clusterOverview: Dashboard = {
       panels: [
         {
           title: 'Processors',
-          description: 'Processors in use. A node needs one for requests, and parts of others for the disk.',
+          description: 'CPU cores in use. A node needs one for requests, and parts of others for the disk.',
           kind: 'lines',
           unit: 'none',
           queries: [
