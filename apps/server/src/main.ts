@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
 import { fileURLToPath } from 'node:url';
 import { exitCodes, Interrupted, runCli, type Cli } from '@engram/cli/commands';
-import { keepHeapSteady } from './steady-heap.js';
+import { keepHeapSteady, type Ram } from './steady-heap.js';
 
 export { withDefaultFlags } from './steady-heap.js';
 
@@ -15,7 +15,7 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
-const onServing = (ramLimitBytes: number) => argv[0] === 'start' && keepHeapSteady(argv, ramLimitBytes);
+const onServing = (ram: Ram) => argv[0] === 'start' && keepHeapSteady(argv, ram);
 const interruption = new AbortController();
 const cli: Cli = {
   stdin: process.stdin,

@@ -26,7 +26,7 @@ export type { RunningServer };
 interface StartOptions {
   /** How often certificates and keys are read again. @default some seconds */
   readonly reloadEveryMs?: number;
-  readonly onServing?: (ramLimitBytes: number) => void;
+  readonly onServing?: (ram: ReturnType<typeof machineRam>) => void;
 }
 
 /** How long a node that stops waits for the collector of its traces. */
@@ -122,15 +122,11 @@ export function startServer(
       { node: nodeId, http: httpAddress, grpc: grpc.address, data: dataDirectory, version },
       replicated ? 'the node is serving requests; /readyz reports when it accepts writes' : 'the node is ready',
     );
-    const { address: swimAddress } = membership;
-    void membership.join({
-      http: callable(httpAddress, swimAddress),
-      grpc: callable(grpc.address, swimAddress),
-      version,
-    });
+    const advertised = (address: string) => callable(address, membership.address);
+    void membership.join({ http: advertised(httpAddress), grpc: advertised(grpc.address), version });
     await keys?.publish(localAccess(config, httpAddress));
 
-    onServing?.(host.ram.limitBytes);
+    onServing?.(host.ram);
 
     // Stop. A backup tells the other nodes that it ends, so it ends while they can be reached.
     const servers = { closeHttp: (ms: number) => closeHttp(http, ms), closeGrpc: (ms: number) => grpc.close(ms) };
@@ -146,7 +142,7 @@ export function startServer(
       grpcAddress: grpc.address,
       close,
       closed,
-      ...(swimAddress !== undefined && { swimAddress }),
+      ...(membership.address !== undefined && { swimAddress: membership.address }),
       isHttps: certificates.clients !== undefined,
       wantsKeys: keys?.access.isOptional === false,
       purgeIfOwed: () => engine.purge.runIfOwed(),

@@ -22,7 +22,7 @@ async function flagsUnchanged(...nodeFlags: string[]): Promise<Record<string, bo
     import * as heap from '${new URL('steady-heap.ts', import.meta.url)}';
     const [first, seen] = [tag(), {}];
     heap.postponeMemoryReducer(['start']);
-    heap.keepHeapSteady(['start'], Infinity);
+    heap.keepHeapSteady(['start'], { limitBytes: Infinity, collectGarbage: () => console.error('collected') });
     seen.starting = tag() === first;
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     seen.running = tag() === first;
@@ -31,6 +31,7 @@ async function flagsUnchanged(...nodeFlags: string[]): Promise<Record<string, bo
   const args = [...nodeFlags, ...fromSource, '--input-type=module', '--eval', script];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
   expect(stderr).not.toMatch(/flag/);
+  expect(stderr.match(/collected/g)).toHaveLength(1);
   return JSON.parse(stdout);
 }
 

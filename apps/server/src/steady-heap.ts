@@ -1,6 +1,8 @@
 /** V8's settings for a process that is only a node. A program that embeds a node decides about its heap itself. */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
+export type Ram = { readonly limitBytes: number; collectGarbage(): void };
+
 const MiB = 2 ** 20;
 const given = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`.replaceAll('_', '-');
 const isNode20 = process.versions.node.startsWith('20.');
@@ -24,8 +26,8 @@ export function growthPercent(heapBytes: number, roomBytes: number): number {
  * V8 lets the heap of a lightly loaded process grow by only a tenth, so it collects all of it every few seconds, and each
  * time discards compiled code. The flags are set a second later, because they also disable the cached code of Node.js itself.
  */
-export function keepHeapSteady(argv: readonly string[], ramLimitBytes: number): void {
-  const roomBytes = Math.min((restsMostly(argv) ? 48 : 192) * MiB, ramLimitBytes / 8);
+export function keepHeapSteady(argv: readonly string[], ram: Ram): void {
+  const roomBytes = Math.min((restsMostly(argv) ? 48 : 192) * MiB, ram.limitBytes / 8);
   const steady = { ...defaults, maps: '--retain-maps-for-n-gc=1000', code: '--no-flush-bytecode' };
   // The memory reducer discards the optimised code of a resting node.
   const reducer = !isNode20 && !restsMostly(argv) && { reducer: '--memory-reducer-gc-count=0' };
@@ -33,6 +35,8 @@ export function keepHeapSteady(argv: readonly string[], ramLimitBytes: number): 
     const growth = `--heap-growing-percent=${growthPercent(getHeapStatistics().used_heap_size, roomBytes)}`;
     if (growth !== current['growth']) use({ ...steady, ...reducer, growth });
   }, 1_000).unref();
+  // A start leaves large buffers behind, such as the newest file of the log, and the next full collection may be hours away.
+  setTimeout(() => ram.collectGarbage(), 1_000).unref();
 }
 
 /** V8 rejects cached code that was saved under other flags than those of the process that reads it. */
