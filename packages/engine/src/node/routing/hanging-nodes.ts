@@ -22,7 +22,9 @@ export class HangingNodes {
   }
 
   /**
-   * Returns the answer of a node. While the node hangs, `other` asks another one as well, and the first answer counts.
+   * Returns the answer of a node. While the node hangs, `other` asks another one as well. That answer is only second
+   * best, so the node gets as long again as it took: a read that is slow there is slow on the node too, and if this process has
+   * computed it, it has received nothing meanwhile.
    *
    * @throws what `answer` was rejected with, if `other` does not answer either
    */
@@ -31,7 +33,7 @@ export class HangingNodes {
     waiting.requests += 1;
     this.#waiting.set(node, waiting);
     return new Promise((resolve, reject) => {
-      let otherAnswer: Promise<void> | undefined;
+      let otherAnswer: Promise<Result> | undefined;
       let isOver = false;
       let cancel = (): void => undefined;
       const check = (): void => {
@@ -39,8 +41,16 @@ export class HangingNodes {
         if (isOver) return;
         // If this process was paused itself, the answer may have arrived in the meantime.
         if (leftMs > 0) cancel = after(this.#clock, leftMs, () => this.#clock.soon(check));
-        else otherAnswer = other().then(resolve);
-        otherAnswer?.catch(() => undefined);
+        else askOther();
+      };
+      const askOther = (): void => {
+        const askedAt = this.#clock.now();
+        const resolveLater = (result: Result): void => {
+          const graceMs = Math.min(silentMs, msBetween(askedAt, this.#clock.now()));
+          if (!isOver) cancel = after(this.#clock, graceMs, () => this.#clock.soon(() => resolve(result)));
+        };
+        otherAnswer = other();
+        otherAnswer.then(resolveLater, () => undefined);
       };
       const end = (hasAnswered: boolean): void => {
         isOver = true;
@@ -58,7 +68,7 @@ export class HangingNodes {
         (error: unknown) => {
           end(!mayAskAnother(error));
           if (otherAnswer === undefined) reject(error);
-          else otherAnswer.catch(() => reject(error));
+          else otherAnswer.then(resolve, () => reject(error));
         },
       );
     });
