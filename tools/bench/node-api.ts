@@ -62,8 +62,10 @@ export async function recallOnce(url: string, space: string, text: string): Prom
     body: JSON.stringify({ cue: { text }, spaces: [space], limit: 10, timeout_ms: 60_000 }),
   });
   const response = await body.text();
-  if (statusCode !== 200 || !response.includes('"score"') || response.includes('"partial":true'))
+  if (statusCode !== 200 || !response.includes('"score"'))
     throw new Error(`a recall in ${space} was answered ${statusCode}: ${response.slice(0, 500)}`);
+  const { partial, missing } = JSON.parse(response) as { partial: boolean; missing?: unknown };
+  if (partial) throw new Error(`a recall in ${space} was partial: ${JSON.stringify(missing)}`);
 }
 
 /** Tries to store one memory. */

@@ -87,6 +87,7 @@ async function recallAfterFailover(world: BenchContext): Promise<Rows> {
         () => true,
         (error: unknown) => {
           if (performance.now() - killedAt > FAILOVER_LIMIT_MS) throw error;
+          world.progress(`failover, repeating the recall: ${(error as Error).message}`);
           return pause(20, false);
         },
       );
