@@ -3,7 +3,7 @@ import { isShared, zeros } from './growable.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 const pageBits = 16;
-const pageWordsMax = 1 << pageBits;
+export const pageWordsMax = 1 << pageBits;
 const pageMask = pageWordsMax - 1;
 /** Enough for one or two short memories: a node can have a hundred thousand spaces, most of them tiny. */
 const firstPageWords = 64;

@@ -6,6 +6,7 @@ import { crc32 } from 'node:zlib';
 import type { MemoryId } from '@engram/kernel';
 import { kernelsOf, newKernels } from '../../core/code-memory.js';
 import { zeros, type Column, type ColumnType } from '../../core/growable.js';
+import { pageWordsMax } from '../../core/slices.js';
 import type { TableImage } from '../../core/table-image.js';
 import type { Decoding, ReadInto } from './segment-files.js';
 
@@ -118,10 +119,11 @@ export class SegmentEncoder {
  */
 export function beginDecoding(readInto: ReadInto, expectedChecksum: number, shared: boolean): Decoding<Segment> {
   let checksum = 0;
+  const filled = (bytes: Uint8Array): void => void (checksum = continued(checksum, bytes));
   const read = (length: number): Uint8Array => {
     const bytes = new Uint8Array(length);
     readInto(bytes);
-    checksum = continued(checksum, bytes);
+    filled(bytes);
     return bytes;
   };
   const readJson = (): unknown => {
@@ -132,21 +134,34 @@ export function beginDecoding(readInto: ReadInto, expectedChecksum: number, shar
   };
 
   const { numbers, unsettled, embedded, ...header } = readJson() as Header;
-  const arrays = header.arrays.map(([type, length, , kernelBytes]) =>
-    kernelBytes > 0 ? new Uint8Array(newKernels(kernelBytes).memory, 0, length) : zeros(types[type]!, length, shared),
-  );
+  const arrays = emptyArrays(header.arrays, shared);
   const targets = header.arrays.flatMap(([, , bytes], at) =>
     bytes > 0 ? [bytesOf(arrays[at]!).subarray(0, bytes)] : [],
   );
   const finish = (): Segment => {
-    for (const target of targets) checksum = continued(checksum, target);
     const expiryTimes: ExpiryTime[] = [];
     for (let page = readJson() as ExpiryTime[]; page.length > 0; page = readJson() as ExpiryTime[])
       expiryTimes.push(...page);
     if (checksum !== expectedChecksum) throw new Error('it does not match its checksum');
     return { image: { numbers, arrays }, unsettled, embedded, expiryTimes };
   };
-  return { targets, finish };
+  return { targets, filled, finish };
+}
+
+/**
+ * The allocator clears a small array by writing to it, on this thread. So the pages of `Slices`, which are most of a large table, share
+ * one buffer. Other arrays may be replaced by longer ones, and would then stay in it.
+ */
+function emptyArrays(shapes: Header['arrays'], shared: boolean): Column[] {
+  const isPage = ([type, length]: Header['arrays'][number]): boolean =>
+    types[type] === Uint32Array && length === pageWordsMax;
+  const pages = zeros(Uint32Array, shapes.filter(isPage).length * pageWordsMax, shared);
+  let end = 0;
+  return shapes.map((shape) => {
+    const [type, length, , kernelBytes] = shape;
+    if (kernelBytes > 0) return new Uint8Array(newKernels(kernelBytes).memory, 0, length);
+    return isPage(shape) ? pages.subarray(end, (end += pageWordsMax)) : zeros(types[type]!, length, shared);
+  });
 }
 
 /** zlib starts again for a buffer without memory. */

@@ -7,9 +7,12 @@ import { removePath } from '@engram/kernel/node';
 /** Fills the target with the next bytes of a file. Throws if the file ends before that. */
 export type ReadInto = (target: Uint8Array) => void;
 
-/** A file of which the header is read. `finish` reads the rest, once the targets are filled with the next bytes. */
+/** A file of which the header is read. The next bytes belong into the targets. */
 export interface Decoding<Result> {
   readonly targets: readonly Uint8Array[];
+  /** Must be called for each target, in order. */
+  filled(target: Uint8Array): void;
+  /** Reads the rest. */
   finish(): Result;
 }
 
@@ -30,6 +33,7 @@ export interface SegmentFiles {
 
 /** A cache must not take the room that the log and the store need next. */
 const reserveBytes = 256 * 2 ** 20;
+const batchBytes = 16 * 2 ** 20;
 
 /** The files are not synced: that would delay the syncs of the log, and a checksum finds those that a power failure has cut. */
 export function segmentFilesIn(directory: string): SegmentFiles {
@@ -57,48 +61,83 @@ export function segmentFilesIn(directory: string): SegmentFiles {
       }
     },
     read(file, decode) {
-      const fd = openSync(pathOf(file), 'r');
+      const reader = new FileReader(pathOf(file));
       try {
-        return decode(readerOf(fd, pathOf(file)));
+        return decode(reader.readInto);
       } finally {
-        closeSync(fd);
+        reader.close();
       }
     },
     remove: (file) => removePath(pathOf(file), { force: true }),
   };
 }
 
-/** Fills the targets in one job of the thread pool, which begins before this returns and needs no turn of the event loop. */
+/** Fills the targets on the thread pool. All reads begin before this returns, and need no turn of the event loop. */
 export async function readInBackground<Result>(
   directory: string,
   file: number,
   begin: (readInto: ReadInto) => Decoding<Result>,
 ): Promise<Result> {
-  const path = pathIn(directory, file);
-  const fd = openSync(path, 'r');
+  const reader = new FileReader(pathIn(directory, file));
+  let reads: Promise<readonly Uint8Array[]>[] = [];
   try {
-    const readInto = readerOf(fd, path);
-    const { targets, finish } = begin(readInto);
-    let { bytesRead } = await promisify(readv)(fd, targets);
-    // One call reads 2 GiB at most.
-    for (const target of targets) {
-      readInto(target.subarray(bytesRead));
-      bytesRead = Math.max(0, bytesRead - target.length);
-    }
+    const { targets, filled, finish } = begin(reader.readInto);
+    reads = batchesOf(targets).map((batch) => reader.readLater(batch));
+    for (const read of reads) read.catch(() => undefined);
+    for (const read of reads) for (const target of await read) filled(target);
     return finish();
   } finally {
-    closeSync(fd);
+    await Promise.allSettled(reads);
+    reader.close();
   }
 }
 
 const pathIn = (directory: string, file: number): string => join(directory, `${file}.segment`);
 
-function readerOf(fd: number, path: string): ReadInto {
-  return (target) => {
+/** Small enough that the first can be summed while the others are read. One call takes 1 024 buffers at most. */
+function batchesOf(targets: readonly Uint8Array[]): Uint8Array[][] {
+  const batches: Uint8Array[][] = [];
+  let bytes = Infinity;
+  for (const target of targets) {
+    if (bytes + target.length > batchBytes || batches.at(-1)!.length === 1_024) {
+      batches.push([]);
+      bytes = 0;
+    }
+    batches.at(-1)!.push(target);
+    bytes += target.length;
+  }
+  return batches;
+}
+
+class FileReader {
+  readonly #path: string;
+  readonly #fd: number;
+  #position = 0;
+
+  constructor(path: string) {
+    this.#path = path;
+    this.#fd = openSync(path, 'r');
+  }
+
+  readonly readInto: ReadInto = (target) => {
     for (let at = 0; at < target.length; ) {
-      const read = readSync(fd, target, at, Math.min(target.length - at, 2 ** 30), null);
-      if (read === 0) throw new Error(`${path} is cut short`);
+      const read = readSync(this.#fd, target, at, Math.min(target.length - at, 2 ** 30), this.#position);
+      if (read === 0) throw new Error(`${this.#path} is cut short`);
       at += read;
+      this.#position += read;
     }
   };
+
+  /** Passes over the bytes at once. */
+  async readLater(targets: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+    const bytes = targets.reduce((sum, { length }) => sum + length, 0);
+    this.#position += bytes;
+    const { bytesRead } = await promisify(readv)(this.#fd, targets, this.#position - bytes);
+    if (bytesRead < bytes) throw new Error(`${this.#path} was not read in full`);
+    return targets;
+  }
+
+  close(): void {
+    closeSync(this.#fd);
+  }
 }

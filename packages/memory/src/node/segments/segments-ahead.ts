@@ -37,8 +37,11 @@ export class SegmentsAhead {
     const segment = this.#read.get(nameOf(head));
     if (this.#read.delete(nameOf(head))) return segment!;
     return files.read(head.file, (readInto) => {
-      const { targets, finish } = this.#decoding(head, readInto);
-      for (const target of targets) readInto(target);
+      const { targets, filled, finish } = this.#decoding(head, readInto);
+      for (const target of targets) {
+        readInto(target);
+        filled(target);
+      }
       return finish();
     });
   }
