@@ -5,6 +5,10 @@ import { wasmFunctions } from './web-assembly.js';
 /** No run of a posting list is longer. */
 export const runMax = 4_096;
 
+/** The memory begins with `run` and `chosen`. */
+const chosenAt = 4 * (runMax + 1);
+const lastEntriesAt = 2 * chosenAt;
+
 /** The columns of `ListedPostings`, which describes them, in one memory. */
 export class ListKernels {
   readonly lastEntries: Int32Array;
@@ -16,18 +20,20 @@ export class ListKernels {
   readonly chosen: Int32Array;
   /** A run of postings on its way into the module. */
   readonly #run: Uint32Array;
+  readonly #postingsAt: number;
   readonly #fast: ReturnType<typeof instantiate>;
 
   /** Pages that are never used take no physical memory. */
   constructor(ordinals: number, entries: number, usesWebAssembly = true) {
-    const bytes = 4 * (2 * (runMax + 1) + ordinals + 4 * entries);
+    const bytes = lastEntriesAt + 4 * (ordinals + 4 * entries);
     this.#fast = usesWebAssembly ? instantiate(bytes) : undefined;
     const memory = this.#fast?.memory ?? new ArrayBuffer(bytes);
     const behind = ({ byteOffset, byteLength }: Int32Array | Uint32Array): number => byteOffset + byteLength;
     this.#run = new Uint32Array(memory, 0, runMax + 1);
-    this.chosen = new Int32Array(memory, behind(this.#run), runMax + 1);
-    this.lastEntries = new Int32Array(memory, behind(this.chosen), ordinals);
+    this.chosen = new Int32Array(memory, chosenAt, runMax + 1);
+    this.lastEntries = new Int32Array(memory, lastEntriesAt, ordinals);
     this.postings = new Uint32Array(memory, behind(this.lastEntries), entries);
+    this.#postingsAt = this.postings.byteOffset;
     this.previous = new Int32Array(memory, behind(this.postings), entries);
     this.sums = new Int32Array(memory, behind(this.previous), entries);
     this.lists = new Uint16Array(memory, behind(this.sums), entries);
@@ -40,8 +46,16 @@ export class ListKernels {
       // V8 copies shared memory byte by byte, unless both sides are equally far from a multiple of 8.
       const shift = (run.byteOffset / 4 + from) & 1;
       this.#run.set(run.subarray(from, to), shift);
-      const columns = [lastEntries.byteOffset, postings.byteOffset, postings.byteLength] as const;
-      return this.#fast.link(4 * shift, 4 * (shift + to - from), entry, base, weight, ...columns);
+      return this.#fast.link(
+        4 * shift,
+        4 * (shift + to - from),
+        entry,
+        base,
+        weight,
+        lastEntriesAt,
+        this.#postingsAt,
+        4 * postings.length,
+      );
     }
     for (let at = from; at < to; at++, entry++) {
       const posting = run[at]!;
@@ -57,7 +71,7 @@ export class ListKernels {
   choose(from: number, to: number, least: number): number {
     const { sums, chosen } = this;
     if (this.#fast !== undefined && from < to) {
-      this.#fast.choose(from, to, least, sums.byteOffset, chosen.byteOffset, chosen.byteOffset + 4 * runMax);
+      this.#fast.choose(from, to, least, this.#postingsAt + 8 * sums.length, chosenAt, chosenAt + 4 * runMax);
       return chosen[runMax]!;
     }
     let count = 0;

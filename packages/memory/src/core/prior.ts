@@ -23,6 +23,7 @@ export function priorOf(table: MemoryTable, tuning: ResolvedRecallTuning, text: 
   const question = asks ? tuning.questionShare : 1;
   const undated = asks ? 1 - (1 - tuning.undatedShare) * table.conversationShare : 1;
   const hasNamedTag = namedTagsOf(table, text);
+  if (!asks && hasNamedTag === undefined) return noPrior;
   return (ordinal) => {
     const kind = table.traits(ordinal);
     return (
@@ -34,9 +35,11 @@ export function priorOf(table: MemoryTable, tuning: ResolvedRecallTuning, text: 
 }
 
 const writtenWord = /[\p{L}\p{N}\p{M}_-]+/gu;
-const writtenWords = withLastResult((text) => [
-  ...new Set(text.match(writtenWord)?.flatMap((word) => [word, word.toLowerCase()])),
-]);
+const writtenWords = withLastResult((text) => {
+  const words = new Set<string>();
+  for (const word of text.match(writtenWord) ?? []) words.add(word).add(word.toLowerCase());
+  return [...words];
+});
 
 /**
  * Whether a memory has a tag that the text names, as written or in lower case; undefined if the text names no tag.
