@@ -4,7 +4,8 @@ import { CLEAN_SHUTDOWN_FILE, type CleanShutdownMarker } from './clean-shutdown-
 import { lsn, plus, segmentFileName, type Lsn } from './lsn.js';
 import type { SegmentSummary } from './retention.js';
 import { decodeSegmentHeader, type SegmentHeader } from './segment-header.js';
-import { scanSegment, type SegmentScan } from './segment-scan.js';
+import { scanFrom, scanSegment, type SegmentScan } from './segment-scan.js';
+import type { ScanPosition } from './sound-prefix.js';
 
 /** Damage that no crash can explain. Recovery stops at the first damage and changes nothing. */
 export interface LogDamage {
@@ -109,6 +110,8 @@ export class LogRecovery {
   /**
    * Adds a finished segment of which only the header was read. Its frames are taken to end with `lastLsn`, as the header of the next
    * segment states, and are verified by whoever reads them.
+   *
+   * @internal
    */
   unreadSegment(nameLsn: Lsn, head: Uint8Array, lastLsn: Lsn, fileBytes: number): boolean {
     return this.#add(nameLsn, head, ({ firstLsn, hlcHighWater }) => ({
@@ -120,6 +123,18 @@ export class LogRecovery {
       soundBytes: fileBytes,
       continued: true,
     }));
+  }
+
+  /**
+   * Adds a segment whose frames before `start` were not read.
+   *
+   * @internal
+   */
+  segmentFrom(nameLsn: Lsn, bytes: Uint8Array, start: ScanPosition): boolean {
+    return this.#add(nameLsn, bytes, (header) => {
+      const hlcHighWater = start.hlcHighWater > header.hlcHighWater ? start.hlcHighWater : header.hlcHighWater;
+      return scanFrom(bytes, header, { ...start, hlcHighWater }, this.#checksum);
+    });
   }
 
   #add(nameLsn: Lsn, bytes: Uint8Array, scan: (header: SegmentHeader) => SegmentScan): boolean {

@@ -2,8 +2,8 @@ import type { Hlc } from '@engram/kernel';
 import type { Checksum } from './checksum.js';
 import { lsn, plus, type Lsn } from './lsn.js';
 import { FrameReader, type FrameFault } from './record.js';
-import { frameSeed, SEGMENT_HEADER_BYTES, type SegmentHeader } from './segment-header.js';
-import { skipSoundFrames } from './sound-prefix.js';
+import { decodeSegmentHeader, frameSeed, SEGMENT_HEADER_BYTES, type SegmentHeader } from './segment-header.js';
+import { skipSoundFrames, type ScanPosition } from './sound-prefix.js';
 
 /** The valid content of one segment, up to the first byte that is not the expected frame. */
 export interface SegmentScan {
@@ -45,9 +45,34 @@ export interface SegmentFault {
 
 /** Scans a segment with a valid header. Pure, never throws. */
 export function scanSegment(bytes: Uint8Array, header: SegmentHeader, checksum: Checksum): SegmentScan {
+  const start = { at: SEGMENT_HEADER_BYTES, nextLsn: header.firstLsn, hlcHighWater: header.hlcHighWater };
+  return scanFrom(bytes, header, start, checksum);
+}
+
+/** The first valid entry at or after an offset that begins a group. Undefined if there is none, or if the header is invalid. */
+export function firstGroupFrom(
+  bytes: Uint8Array,
+  offset: number,
+  checksum: Checksum,
+): Omit<ScanPosition, 'hlcHighWater'> | undefined {
+  const decoded = decodeSegmentHeader(bytes, checksum);
+  if (decoded.kind === 'invalid') return undefined;
+  const reader = new FrameReader(bytes, frameSeed(decoded.header.logId, decoded.header.firstLsn, checksum), checksum);
+  for (let found = reader.search(offset); found; found = reader.search(found.at + found.frame.bytes))
+    if (found.frame.kind === 'entry' && found.frame.lsn === found.frame.groupFirst)
+      return { at: found.at, nextLsn: found.frame.lsn };
+  return undefined;
+}
+
+/** @param start The first frame, or an entry that begins a group. The frames before it count as valid. */
+export function scanFrom(
+  bytes: Uint8Array,
+  header: SegmentHeader,
+  start: ScanPosition,
+  checksum: Checksum,
+): SegmentScan {
   const seed = frameSeed(header.logId, header.firstLsn, checksum);
   const reader = new FrameReader(bytes, seed, checksum);
-  const start = { at: SEGMENT_HEADER_BYTES, nextLsn: header.firstLsn, hlcHighWater: header.hlcHighWater };
   let { at, nextLsn, hlcHighWater } = skipSoundFrames(bytes, start, seed, checksum);
   let proven = header.firstLsn - 1;
   let unprovenOffset = at;

@@ -2,7 +2,6 @@ import type { Hlc } from '@engram/kernel';
 import type { Checksum } from './checksum.js';
 import { lsn, type Lsn } from './lsn.js';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, getUint53, KIND_ENTRY, KIND_SYNC_MARKER } from './record.js';
-import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 
 /** A place in a segment before which all frames are valid and in sequence. */
 export interface ScanPosition {
@@ -63,12 +62,16 @@ export function skipSoundFrames(
   return sound;
 }
 
-/** The offsets of entries, at least `gapBytes` apart, in a segment whose frames are all valid. */
-export function placesIn(bytes: Uint8Array, gapBytes: number): { readonly lsn: Lsn; readonly offset: number }[] {
+/** The offsets of entries, at least `gapBytes` apart, in a segment whose frames are valid from an offset on. */
+export function placesIn(
+  bytes: Uint8Array,
+  from: number,
+  gapBytes: number,
+): { readonly lsn: Lsn; readonly offset: number }[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const places = [];
-  let wanted = gapBytes;
-  for (let at = SEGMENT_HEADER_BYTES; at < bytes.length; at += FRAME_HEADER_BYTES + bodyBytesAt(view, at)) {
+  let wanted = from;
+  for (let at = from; at < bytes.length; at += FRAME_HEADER_BYTES + bodyBytesAt(view, at)) {
     if (at < wanted || view.getUint8(at + 6) !== KIND_ENTRY) continue;
     places.push({ lsn: lsn(getUint53(view, at + 16)), offset: at });
     wanted = at + gapBytes;

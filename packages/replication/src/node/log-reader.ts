@@ -47,9 +47,9 @@ export class KnownPlaces {
     );
   }
 
-  /** Notes the offsets in a segment that recovery has verified, so that the replay of its last entries reads only those. */
-  noteAll(segment: SegmentSummary, bytes: Uint8Array): void {
-    for (const place of placesIn(bytes.subarray(0, segment.bytes), CHUNK_BYTES / 8))
+  /** Notes the offsets that recovery has verified in a segment, so that the replay of its last entries reads only those. */
+  noteAll(segment: SegmentSummary, bytes: Uint8Array, from: number): void {
+    for (const place of placesIn(bytes.subarray(0, segment.bytes), from, CHUNK_BYTES / 8))
       this.note(segment, place.lsn, place.offset);
   }
 

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { EngramError, type Random } from '@engram/kernel';
+import { EngramError, type Hlc, type Random } from '@engram/kernel';
 import {
   CLEAN_SHUTDOWN_FILE,
   encodeSegmentHeader,
@@ -33,7 +33,7 @@ export async function prepareDirectory(
   directory: string,
   random: Random,
   knownDurableLsn: Lsn | undefined,
-  skipsApplied: boolean,
+  skipsApplied: { readonly hlcHighWater: Hlc } | undefined,
 ): Promise<OpenedLog> {
   await attempt(`creating ${directory}`, fileSystem.makeDirectory(directory));
   const listed = await listLogDirectory(fileSystem, directory);
@@ -48,7 +48,7 @@ export async function prepareDirectory(
   if (recovered.kind === 'damaged') throw damagedError(directory, recovered.damage);
   const places = new KnownPlaces();
   const newest = recovered.segments.at(-1);
-  if (newest) places.noteAll(newest, newestBytes);
+  if (newest) places.noteAll(newest, newestBytes, found.newestFrom);
   return attempt(
     `preparing ${directory}`,
     (async () => {

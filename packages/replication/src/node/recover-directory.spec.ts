@@ -1,5 +1,6 @@
-import { appendFile, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { appendFile, cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { hlcOf, hlcZero } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
 import { faultyFileSystem } from '../../test/faulty-file-system.js';
 import { entryOf } from '../../test/log-fixtures.js';
@@ -38,7 +39,7 @@ async function flip(file: string, at: number): Promise<void> {
   await writeFile(file, bytes);
 }
 
-const skipping = { skipsApplied: true, knownDurableLsn: 29 };
+const skipping = { skipsApplied: { hlcHighWater: hlcZero }, knownDurableLsn: 29 };
 
 test('a log that skips applied segments is the same as one that reads them, also with preallocated space', async () => {
   const { directory, files } = await filled();
@@ -76,6 +77,51 @@ test.each<[string, (files: string[]) => Promise<void>, number]>([
   await damage(files);
 
   await expect(opened(directory, { ...skipping, knownDurableLsn })).rejects.toMatchObject({ code: 'log_damaged' });
+});
+
+/** A log as a kill leaves it: one segment of 8 MB with the entries 1 to 400, in groups of ten. The first is stamped last. */
+async function large(): Promise<{ directory: string; file: string }> {
+  const [directory, original] = [await temporaryDirectory(), await temporaryDirectory()];
+  const log = await opened(original, { sealAfterMs: 3_600_000 });
+  const longEntry = (number: number) => ({
+    ...entryOf(number),
+    ...(number === 1 && { hlc: latest }),
+    payload: new Uint8Array(20_000),
+  });
+  for (let first = 1; first < 400; first += 10)
+    await log.append(Array.from({ length: 10 }, (_, at) => longEntry(first + at)));
+  await cp(original, directory, { recursive: true });
+  return { directory, file: join(directory, '00000000000000000001.wal') };
+}
+
+const latest = hlcOf(2 ** 45, 0);
+
+test('the applied beginning of the newest segment is skipped, and its end recovered as ever', async () => {
+  const { directory, file } = await large();
+  const copy = await temporaryDirectory();
+  await flip(file, 8_000_000);
+  await cp(directory, copy, { recursive: true });
+  const whole = await opened(copy);
+
+  const log = await opened(directory, { skipsApplied: { hlcHighWater: latest }, knownDurableLsn: 380 });
+
+  expect(whole.recovery).toMatchObject({ tornTail: {}, hlcHighWater: latest });
+  expect(log.recovery).toEqual({
+    ...whole.recovery,
+    unverifiedLsn: expect.toSatisfy((last) => last > 300 && last < 380),
+  });
+  expect(await positionsIn(log)).toEqual(await positionsIn(whole));
+});
+
+test('damage in the newest segment is refused unless it is skipped, and then found when it is read', async () => {
+  const { directory, file } = await large();
+  await flip(file, 5_000_000);
+  await expect(opened(directory, { ...skipping, knownDurableLsn: 200 })).rejects.toMatchObject({ code: 'log_damaged' });
+
+  const log = await opened(directory, { ...skipping, knownDurableLsn: 380 });
+
+  expect(await positionsIn(log, 381)).toHaveLength(20);
+  await expect(positionsIn(log)).rejects.toMatchObject({ code: 'log_damaged' });
 });
 
 test('the last entries of a large segment are read without the others', async () => {

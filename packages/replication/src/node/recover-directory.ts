@@ -1,11 +1,14 @@
 import { join } from 'node:path';
+import type { Hlc } from '@engram/kernel';
 import {
   decodeSegmentHeader,
   LogRecovery,
+  lsn,
   SEGMENT_HEADER_BYTES,
   type Lsn,
   type RecoveryOutcome,
 } from '../core/index.js';
+import { firstGroupFrom } from '../core/segment-scan.js';
 import { withFile, type LogFileSystem } from './file-system.js';
 import { attempt, checksum, type LogDirectory } from './log-directory.js';
 import { readRange } from './log-reader.js';
@@ -14,9 +17,14 @@ export interface RecoveredDirectory {
   readonly outcome: RecoveryOutcome;
   /** Empty if there is no segment, or damage before the newest. */
   readonly newestBytes: Uint8Array;
-  /** The last entry of the segments that were skipped. */
+  /** The frames before this offset were skipped, and are zeros in `newestBytes`. */
+  readonly newestFrom: number;
+  /** The last entry that was skipped. */
   readonly unverifiedLsn: Lsn | undefined;
 }
+
+/** How much of the end of the newest segment is searched for an applied entry. It includes the preallocated space. */
+const endBytes = [2 * 2 ** 20, 8 * 2 ** 20];
 
 /**
  * Reads the segments one at a time and passes them to `LogRecovery`. Changes nothing.
@@ -28,39 +36,57 @@ export async function recoverDirectory(
   directory: string,
   { segments, cleanMark }: LogDirectory,
   knownDurableLsn: Lsn | undefined,
-  skipsApplied = false,
+  skipsApplied?: { readonly hlcHighWater: Hlc },
 ): Promise<RecoveredDirectory> {
   const recovery = new LogRecovery(checksum, { cleanMark, knownDurableLsn });
+  const [newest, applied] = [segments.length - 1, knownDurableLsn ?? 0];
   const pathOf = (at: number): string => join(directory, segments[at]!.file);
+  const sizeOf = (at: number): Promise<number> => attempt(`reading ${pathOf(at)}`, fileSystem.sizeOf!(pathOf(at)));
+  const rangeOf = async (at: number, offset: number, length: number): Promise<Uint8Array> =>
+    withFile(await attempt(`opening ${pathOf(at)}`, fileSystem.openForReading(pathOf(at))), (file) =>
+      readRange(file, offset, length, pathOf(at)),
+    );
   let newestBytes: Uint8Array = new Uint8Array();
+  let newestFrom = SEGMENT_HEADER_BYTES;
   let unverifiedLsn: Lsn | undefined;
 
-  /** Whatever is unusual is left to `read`, which knows what it means. */
-  const skip = async (at: number): Promise<boolean> => {
-    if (!skipsApplied || fileSystem.sizeOf === undefined || at === segments.length - 1) return false;
-    const next = decodeSegmentHeader(await headOf(fileSystem, pathOf(at + 1)), checksum);
+  // Both leave whatever is unusual to `read`, which knows what it means.
+  const skipWhole = async (at: number): Promise<boolean> => {
+    const next = decodeSegmentHeader(await rangeOf(at + 1, 0, SEGMENT_HEADER_BYTES), checksum);
     if (next.kind === 'invalid') return false;
     const [firstLsn, lastLsn] = [segments[at]!.lsn, next.header.precedingLsn];
-    if (lastLsn < firstLsn || lastLsn > (knownDurableLsn ?? 0)) return false;
-    const bytes = await attempt(`reading ${pathOf(at)}`, fileSystem.sizeOf(pathOf(at)));
+    if (lastLsn < firstLsn || lastLsn > applied) return false;
     unverifiedLsn = lastLsn;
-    recovery.unreadSegment(firstLsn, await headOf(fileSystem, pathOf(at)), lastLsn, bytes);
+    recovery.unreadSegment(firstLsn, await rangeOf(at, 0, SEGMENT_HEADER_BYTES), lastLsn, await sizeOf(at));
     return true;
+  };
+  const skipBeginning = async (hlcHighWater: Hlc): Promise<boolean> => {
+    const size = await sizeOf(newest);
+    for (const length of endBytes.filter((each) => 2 * each <= size)) {
+      // The system provides no memory for the part that stays empty.
+      const bytes = new Uint8Array(size);
+      bytes.set(await rangeOf(newest, 0, SEGMENT_HEADER_BYTES));
+      bytes.set(await rangeOf(newest, size - length, length), size - length);
+      const group = firstGroupFrom(bytes, size - length, checksum);
+      if (group === undefined || group.nextLsn > applied) continue;
+      [newestBytes, newestFrom, unverifiedLsn] = [bytes, group.at, lsn(group.nextLsn - 1)];
+      recovery.segmentFrom(segments[newest]!.lsn, bytes, { ...group, hlcHighWater });
+      return true;
+    }
+    return false;
   };
   // A function of its own: a variable of the loop would keep one segment in RAM while the next is read.
   const read = async (at: number): Promise<boolean> => {
     const bytes = await attempt(`reading ${pathOf(at)}`, fileSystem.readWhole(pathOf(at)));
-    if (at === segments.length - 1) newestBytes = bytes;
+    if (at === newest) newestBytes = bytes;
     return recovery.segment(segments[at]!.lsn, bytes);
   };
 
   let at = 0;
-  while (at < segments.length && (await skip(at))) at++;
-  while (at < segments.length && (await read(at))) at++;
-  return { outcome: recovery.finish(), newestBytes, unverifiedLsn };
-}
-
-async function headOf(fileSystem: LogFileSystem, path: string): Promise<Uint8Array> {
-  const opened = await attempt(`opening ${path}`, fileSystem.openForReading(path));
-  return withFile(opened, (file) => readRange(file, 0, SEGMENT_HEADER_BYTES, path));
+  if (skipsApplied !== undefined && fileSystem.sizeOf !== undefined) {
+    while (at < newest && (await skipWhole(at))) at++;
+    if (at === newest && (await skipBeginning(skipsApplied.hlcHighWater))) at++;
+  }
+  while (at <= newest && (await read(at))) at++;
+  return { outcome: recovery.finish(), newestBytes, newestFrom, unverifiedLsn };
 }

@@ -43,7 +43,7 @@ export class LogScrub {
         if (from < this.#log.status().firstLsn) continue;
         const upTo =
           error instanceof EngramError && error.code === 'log_damaged' ? error.details['lastLsn'] : undefined;
-        const text = `an old file of the log cannot be read; the store has its entries, but check the disk: ${(error as Error).message}`;
+        const text = `old entries of the log cannot be read; the store has them, but check the disk: ${(error as Error).message}`;
         this.#damage = { text, lastLsn: typeof upTo === 'number' ? upTo : lastLsn };
         logger?.error({}, text);
         from = Math.max(from, this.#damage.lastLsn) + 1;

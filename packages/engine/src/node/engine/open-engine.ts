@@ -1,4 +1,4 @@
-import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { EngramError, type Hlc, type MemoryId, type SpaceId } from '@engram/kernel';
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
 import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/node';
 import { openMemoryStore, type MemoryStore } from '@engram/memory';
@@ -61,7 +61,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     try {
       const log = await openWriteAheadLog({
         // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
-        skipsApplied: options.commitLog === undefined,
+        skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },
         ...options.wal,
         directory: directory.walPath,
         knownDurableLsn: store.applied.lsn,
