@@ -46,14 +46,14 @@ export async function bundleProgram(): Promise<void> {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   writeFileSync(outfile, code.replace(/[\u0080-\uffff]/g, escaped));
   writeFileSync('dist/third-party-licenses.txt', licensesOf(metafile));
-  await bundleRecallWorker();
+  await bundleWorkers();
 }
 
-/** `@engram/memory` looks for this file beside the module that it is in. */
-async function bundleRecallWorker(): Promise<void> {
+/** `@engram/memory` and the launcher look for these files beside the module that they are in. */
+async function bundleWorkers(): Promise<void> {
   await build({
-    entryPoints: ['../../packages/memory/src/recall-worker.ts'],
-    outfile: 'dist/recall-worker.js',
+    entryPoints: ['../../packages/memory/src/recall-worker.ts', '../../packages/memory/src/check-worker.ts'],
+    outdir: 'dist',
     bundle: true,
     format: 'esm',
     platform: 'node',

@@ -1,5 +1,11 @@
 import { library } from '../../tsup.library.mjs';
 
-const config = library(['src/index.ts', 'src/core/index.ts', 'src/choices.ts', 'src/testing/index.ts']);
+const config = library([
+  'src/index.ts',
+  'src/core/index.ts',
+  'src/choices.ts',
+  'src/testing/index.ts',
+  'src/node/check-ahead.ts',
+]);
 
 export default { ...config, entry: { ...config.entry, 'recall-worker': 'src/recall-worker.ts' } };

@@ -1,6 +1,7 @@
 /** Becomes `dist/main.js`. Runs `main.ts` from the bundle that `bundle-program.ts` makes, with cached code. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { headStart } from '@engram/cli/head-start';
 import { compileCached } from './code-cache.js';
 import type * as Main from './main.js';
 import { postponeMemoryReducer } from './steady-heap.js';
@@ -8,16 +9,15 @@ import { postponeMemoryReducer } from './steady-heap.js';
 /** A node has started by then, and V8 has not yet discarded the code that only the start needs. */
 const saveAfterMs = 10_000;
 
-const { NODE_DISABLE_COMPILE_CACHE, NODE_COMPILE_CACHE, NODE_OPTIONS, XDG_CACHE_HOME, LOCALAPPDATA, HOME } =
-  process.env;
+const { NODE_COMPILE_CACHE, NODE_OPTIONS, XDG_CACHE_HOME, LOCALAPPDATA, HOME } = process.env;
 const caches = NODE_COMPILE_CACHE || XDG_CACHE_HOME || LOCALAPPDATA || (HOME && join(HOME, '.cache'));
-const directory = caches && !NODE_DISABLE_COMPILE_CACHE ? join(caches, 'engram', 'code') : undefined;
+const directory = caches && !process.env['NODE_DISABLE_COMPILE_CACHE'] ? join(caches, 'engram', 'code') : undefined;
 
 const argv = process.argv.slice(2);
 postponeMemoryReducer(argv);
+headStart(argv, new URL('check-worker.js', import.meta.url));
 // These two run far more code than the other commands. V8 rejects code that was compiled with other flags.
-const command = argv[0] === 'start' || argv[0] === 'mcp' ? argv[0] : '';
-const variant = [command, NODE_OPTIONS, ...process.execArgv].join(' ');
+const variant = [['start', 'mcp'].find((name) => name === argv[0]), NODE_OPTIONS, ...process.execArgv].join(' ');
 const cached = compileCached(join(import.meta.dirname, 'program.cjs'), directory, variant);
 const program = { exports: {} as Partial<typeof Main> };
 const save = () => program.exports.withDefaultFlags?.(cached.save);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import { isDiskFull, isOutOfMemory, outOfMemory, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
+import { checkedAhead } from './check-ahead.js';
 import {
   checkCopy,
   checkRoomForCopy,
@@ -15,10 +16,11 @@ import {
   rawTables,
   removeCopy,
 } from './database-copy.js';
-import { damaged, rebuildHint } from './memory-fields.js';
+import { damaged } from './memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
 import { inspectDataFile } from './page-check.js';
 import { readTable } from './read-table.js';
+import { rebuildHint } from './rebuild-hint.js';
 import {
   appliedRecord,
   idempotencyRecord,
@@ -32,7 +34,7 @@ import {
 } from './record-codec.js';
 import { segmentFilesIn, type SegmentFiles } from './segments/segment-files.js';
 import { segmentKeyPrefix } from './segments/segment-records.js';
-import { StoredDigests } from './segments/stored-digests.js';
+import { checkedDigests } from './segments/stored-digests.js';
 import {
   allDeletions,
   nextDeletionStep,
@@ -68,7 +70,7 @@ const cleanKey = 'clean';
  */
 export class Database {
   readonly directory: string;
-  readonly #digests: StoredDigests;
+  readonly #digests: ReadonlyMap<string, number>;
   #root!: RootDatabase;
   #memories!: Table<Uint8Array, Key>;
   #unmapped!: UnmappedTable;
@@ -95,7 +97,7 @@ export class Database {
   /** A crash could still bring the old file back. */
   #isRenameUnsynced = false;
 
-  private constructor(directory: string, root: RootDatabase, digests: StoredDigests) {
+  private constructor(directory: string, root: RootDatabase, digests: ReadonlyMap<string, number> = new Map()) {
     this.#digests = digests;
     this.directory = directory;
     this.#attach(root);
@@ -126,10 +128,11 @@ export class Database {
       await mkdir(directory, { recursive: true });
       // lmdb creates files that every user can read, and the directory may already exist with open permissions.
       await chmod(directory, 0o700);
-      const digests = new StoredDigests();
       const hasSegments = segmentFilesOf(directory).list().length > 0;
       if (hasSegments) beforeCheck?.();
-      inspectDataFile(directory, hasSegments ? digests.visitorOf : undefined);
+      let digests = await checkedAhead(directory);
+      if (hasSegments) digests ??= checkedDigests(directory);
+      if (digests === undefined) inspectDataFile(directory);
       // Only a rewrite that was interrupted leaves it.
       await removeCopy(directory);
       root = openRoot(directory);
@@ -221,7 +224,7 @@ export class Database {
     const range = { start: segmentKeyPrefix, end: `${segmentKeyPrefix}${afterEveryId}` };
     return {
       files: segmentFilesOf(this.directory),
-      digestOf: (space) => this.#digests.of(space),
+      digestOf: (space) => this.#digests.get(space) ?? 0,
       records: () => this.#state.getRange(range).map(({ key, value }) => [key, value] as const),
     };
   }

@@ -2,6 +2,7 @@ import { EngramError } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/node';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr';
 import { memoryLimits, type JsonValue, type Memory } from '../core/index.js';
+import { rebuildHint } from './rebuild-hint.js';
 
 /**
  * The fields of a memory as a msgpack array, in a fixed order that both the log and the store use. Space and id are
@@ -100,13 +101,6 @@ function time(value: unknown, what: string): number {
   if (Math.abs(ms) > memoryLimits.timeMsMax) throw damaged(what, 'has a time that no date has');
   return ms;
 }
-
-/**
- * The log is truncated once the store has its entries. So the store can be rebuilt only while the log still has its
- * first entry.
- */
-export const rebuildHint =
-  'Keep a copy of the store directory, then restore a backup. Only while the log still begins at its first entry: remove the directory and start again to rebuild it.';
 
 export function damaged(what: string, complaint: string, cause?: unknown): EngramError {
   return new EngramError('store_damaged', `${what} ${complaint}`, {

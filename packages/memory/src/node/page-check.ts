@@ -13,7 +13,7 @@ import {
   type Meta,
   type Tree,
 } from './lmdb-pages.js';
-import { rebuildHint } from './memory-fields.js';
+import { rebuildHint } from './rebuild-hint.js';
 
 /**
  * Checks the pages of an lmdb file before lmdb opens it. lmdb maps the file and follows page numbers and offsets

@@ -9,7 +9,8 @@ import {
   type IdempotencyRecord,
   type SpaceRecord,
 } from '../node/record-codec.js';
-import { memoryFingerprint, plus, tombstoneFingerprint } from '../node/record-digests.js';
+import { plus } from '../node/fingerprint-sums.js';
+import { memoryFingerprint, tombstoneFingerprint } from '../node/record-digests.js';
 import { simulatedSegmentFiles } from './simulated-segment-files.js';
 
 /** The data on the simulated disk. It survives the processes that open it. */

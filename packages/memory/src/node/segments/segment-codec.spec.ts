@@ -21,8 +21,9 @@ test('pages of codes are used in the memory into which they were read, and can g
   let file = Buffer.concat(Array.from(encoder.chunks(Boolean), (chunk) => Buffer.from(chunk)));
   const readInto = (target: Uint8Array): void => void (file = file.subarray(file.copy(target)));
 
-  const { targets, finish } = beginDecoding(readInto, encoder.checksum, true);
+  const { targets, filled, finish } = beginDecoding(readInto, encoder.checksum, true);
   for (const target of targets) readInto(target);
+  for (const target of targets) filled(target);
   const { image } = finish();
   loaded.readFrom(new ImageReader(image));
   const added = vector();

@@ -1,20 +1,16 @@
-import type { SpaceId } from '@engram/kernel';
-import type { EntryVisitor } from '../page-check.js';
-import { fingerprintOfEntry, keySeedOf, plus } from '../record-digests.js';
+import { fingerprintOfEntry, keySeedOf, plus } from '../fingerprint-sums.js';
+import { inspectDataFile, type EntryVisitor } from '../page-check.js';
 
 /**
- * Sums up the memories and tombstones of each space while the pages of the file are checked. A segment is used only if its
+ * Checks the pages of the file, and meanwhile sums up the memories and tombstones of each space. A segment is used only if its
  * digest is this sum, so it cannot hide that a record was lost or exchanged, and replicas still find the difference.
  */
-export class StoredDigests {
-  readonly #sums = new Map<string, SpaceSum>();
-
-  readonly visitorOf = (table: string): EntryVisitor | undefined =>
-    table === 'memories' || table === 'tombstones' ? new TableSums(this.#sums, table === 'tombstones') : undefined;
-
-  of(space: SpaceId): number {
-    return this.#sums.get(space)?.digest ?? 0;
-  }
+export function checkedDigests(directory: string): ReadonlyMap<string, number> {
+  const sums = new Map<string, SpaceSum>();
+  inspectDataFile(directory, (table) =>
+    table === 'memories' || table === 'tombstones' ? new TableSums(sums, table === 'tombstones') : undefined,
+  );
+  return new Map(Array.from(sums, ([space, { digest }]) => [space, digest]));
 }
 
 interface SpaceSum {

@@ -1,0 +1,8 @@
+/** The entry of the thread that checks the pages of a store (`node/check-ahead.ts`). It throws for a damaged file. */
+import { parentPort, workerData } from 'node:worker_threads';
+import { stateOf, type PassedCheck } from './node/check-ahead.js';
+import { checkedDigests } from './node/segments/stored-digests.js';
+
+const directory = workerData as string;
+const state = stateOf(directory);
+parentPort!.postMessage({ state, digests: checkedDigests(directory) } satisfies PassedCheck);
