@@ -1,6 +1,6 @@
 import { blockSize, type CodeKernels } from './code-kernels.js';
 import { kernelsOf, newKernels } from './code-memory.js';
-import { componentScale, planesOf, type CodedCue } from './coded-cue.js';
+import { componentScale, type CodedCue, type SignPlan } from './coded-cue.js';
 
 /** The distance of the 16 levels, in standard deviations of a component: the best for a normal distribution (Max 1960). */
 const levelStep = 0.3352;
@@ -35,7 +35,8 @@ export class CodePage {
   readonly #placeCount: Uint32Array;
   readonly #places: Uint32Array;
   #componentSum = 0;
-  #heavyPlanes = 0;
+  /** The places whose lot is below `high`. All recalls ask for the same ones until the space changes. */
+  #drawn: { readonly high: number; readonly places: Uint32Array } | undefined;
 
   /**
    * @param places A multiple of `blockSize`.
@@ -44,7 +45,7 @@ export class CodePage {
    */
   constructor(places: number, width: number, isFast = true, codes: Uint8Array = new Uint8Array(0)) {
     const codeBytes = places * codeBytesOf(width) + width * planeGapBytes;
-    const bytes = codeBytes + 10 * places + 4 * planesOf(width) + 2 * width + 4;
+    const bytes = codeBytes + 10 * places + 6 * width + 4;
     this.#width = width;
     this.#planeBytes = places / 8 + planeGapBytes;
     this.#kernels = kernelsOf(codes) ?? newKernels(bytes, isFast);
@@ -58,7 +59,7 @@ export class CodePage {
     this.#levels = new Uint16Array(memory, after(this.#signs), (places * width) / 4);
     this.signSums = new Uint16Array(memory, codeBytes, places);
     this.#cue = new Int16Array(memory, after(this.signSums), width);
-    this.#plan = new Uint32Array(memory, after(this.#cue), planesOf(width));
+    this.#plan = new Uint32Array(memory, after(this.#cue), width);
     this.#levelSums = new Int32Array(memory, after(this.#plan), places);
     this.#placeCount = new Uint32Array(memory, after(this.#levelSums), 1);
     this.#places = new Uint32Array(memory, after(this.#placeCount), places);
@@ -90,6 +91,7 @@ export class CodePage {
     }
     this.#factors[place] = 1 / (product * componentScale);
     this.#lots[place] = lot;
+    this.#drawn = undefined;
   }
 
   /** Moves a code here, and leaves nothing of it where it was. If both places are the same, it is gone. */
@@ -107,26 +109,33 @@ export class CodePage {
     this.#factors[place] = from.#factors[fromPlace]!;
     this.#lots[place] = from.#lots[fromPlace]!;
     from.#factors[fromPlace] = from.#lots[fromPlace] = 0;
+    this.#drawn = from.#drawn = undefined;
   }
 
-  /** Sets the cue of the following calls. */
-  begin({ planes, heavyPlanes, components, componentSum }: CodedCue): void {
-    for (let i = 0; i < planes.length; i++) this.#plan[i] = this.#signs.byteOffset + planes[i]! * this.#planeBytes;
-    this.#heavyPlanes = heavyPlanes;
+  /** Sets the cue of `estimate`. */
+  begin({ components, componentSum }: CodedCue): void {
     this.#cue.set(components);
     this.#componentSum = componentSum;
   }
 
   /** Fills `signSums` for the first `used` places. */
-  sumSigns(used: number): void {
-    const { byteOffset: plan, byteLength: planBytes } = this.#plan;
+  sumSigns(used: number, { planes, heavyPlanes }: SignPlan): void {
+    const signs = this.#signs.byteOffset;
+    for (let i = 0; i < planes.length; i++) this.#plan[i] = signs + planes[i]! * this.#planeBytes;
+    const plan = this.#plan.byteOffset;
     const sums = this.signSums.fill(0, 0, inBlocks(used)).byteOffset;
-    this.#kernels.sumSigns(plan, plan + 4 * this.#heavyPlanes, plan + planBytes, sums, sums + 2 * inBlocks(used));
+    this.#kernels.sumSigns(plan, plan + 4 * heavyPlanes, plan + 4 * planes.length, sums, sums + 2 * inBlocks(used));
   }
 
   /** Those of the first `used` places whose value is in `[low, high)`, in order. Valid until the next call. */
   select(column: CodeColumn, used: number, low: number, high: number): Uint32Array {
-    const values = (column === 'lots' ? this.#lots : this.signSums).byteOffset;
+    if (column === 'signSums') return this.#select(this.signSums, used, low, high);
+    if (low > 0) return this.#select(this.#lots, used, low, high);
+    if (this.#drawn?.high !== high) this.#drawn = { high, places: this.#select(this.#lots, used, 0, high).slice() };
+    return this.#drawn.places;
+  }
+
+  #select({ byteOffset: values }: Uint16Array, used: number, low: number, high: number): Uint32Array {
     this.#kernels.select(values, values + 2 * inBlocks(used), low, high, this.#places.byteOffset);
     let count = this.#placeCount[0]!;
     while (count > 0 && this.#places[count - 1]! >= used) count--;

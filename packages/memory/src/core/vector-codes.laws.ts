@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fastKernels } from './code-kernels.js';
 import { columnEnd } from './code-page.js';
-import { codedCue } from './coded-cue.js';
+import { codedCue, signPlan } from './coded-cue.js';
 import { admitsAll } from './filters.js';
 import { Found, VectorCodes } from './vector-codes.js';
 import { dot } from './vector-page.js';
@@ -26,8 +26,9 @@ function vectorsOf(seed: string, dimension: number, count: number): Float32Array
 /** By ordinal, what the codes say about the cue. */
 function readingsOf(codes: VectorCodes, cue: Float32Array, lots = columnEnd) {
   const found = new Found();
-  codes.begin(codedCue(cue));
-  codes.sumSigns();
+  const coded = codedCue(cue);
+  codes.begin(coded);
+  codes.sumSigns(signPlan(coded, 1 / 2));
   codes.select('lots', 0, lots, admitsAll, found);
   codes.estimate(found, 0);
   return Array.from(found.slots.subarray(0, found.count), (slot, at) => ({
@@ -55,6 +56,8 @@ test('WebAssembly and JavaScript read the same, whatever the pages and the vecto
       const fast = new VectorCodes(dimension, { pageComponents: 1 });
       const plain = new VectorCodes(dimension, { isFast: false });
       for (const [ordinal, vector] of vectors.entries()) fast.add(ordinal, vector, 100 * ordinal);
+      // What a page remembers of a recall must not outlast a change.
+      readingsOf(fast, cue!, 20_000);
       for (const [ordinal, vector] of vectors.entries()) {
         if (ordinal % 3 === 1) fast.remove(ordinal);
         else plain.add(ordinal, vector, 100 * ordinal);
@@ -72,7 +75,10 @@ test('an estimate by levels is close to the cosine, and exact for the vector its
     fc.property(fc.string(), dimensions, (seed, dimension) => {
       const vectors = vectorsOf(seed, dimension, 20);
       const codes = new VectorCodes(dimension);
-      for (const [ordinal, vector] of vectors.entries()) codes.add(ordinal, vector, 0);
+      for (const [ordinal, vector] of vectors.entries()) {
+        codes.add(ordinal, vector, 0);
+        expect(readingsOf(codes, vector)).toHaveLength(ordinal + 1);
+      }
       const errors = readingsOf(codes, vectors[0]!).map(({ cosine }, at) => cosine - dot(vectors[at]!, 0, vectors[0]!));
       expect(errors[0]).toBeCloseTo(0, 3);
       expect(Math.hypot(...errors) / Math.sqrt(errors.length)).toBeLessThan(0.3 / Math.sqrt(dimension));

@@ -1,6 +1,6 @@
 import { blockSize } from './code-kernels.js';
 import { codeBytesOf, CodePage, type CodeColumn } from './code-page.js';
-import type { CodedCue } from './coded-cue.js';
+import type { CodedCue, SignPlan } from './coded-cue.js';
 import { admitsAll, type Filter } from './filters.js';
 import { grown } from './growable.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
@@ -87,14 +87,15 @@ export class VectorCodes implements ImagePart {
     if (this.#size <= (this.#pages.length - 1.25) * this.#pageSlots) this.#pages.pop();
   }
 
-  /** Sets the cue of `sumSigns` and `estimate`. */
+  /** Sets the cue of `estimate`. */
   begin(cue: CodedCue): void {
     for (let first = 0; first < this.#size; first += this.#pageSlots) this.#pageOf(first).begin(cue);
   }
 
-  /** Reads the signs of all vectors. */
-  sumSigns(): void {
-    for (let first = 0; first < this.#size; first += this.#pageSlots) this.#pageOf(first).sumSigns(this.#usedAt(first));
+  /** Reads signs of all vectors. */
+  sumSigns(plan: SignPlan): void {
+    for (let first = 0; first < this.#size; first += this.#pageSlots)
+      this.#pageOf(first).sumSigns(this.#usedAt(first), plan);
   }
 
   /** What `sumSigns` has found. */

@@ -1,19 +1,20 @@
 import { columnEnd } from './code-page.js';
-import { codedCue } from './coded-cue.js';
+import { codedCue, signPlan, type SignPlan } from './coded-cue.js';
 import type { Filter } from './filters.js';
 import { Found, type VectorCodes } from './vector-codes.js';
+import { scaleOfCosines } from './vector-match.js';
 
 /** The mean of so many cosines is off by about a twentieth of their deviation, and the deviation by 4 %. */
 const sampleMin = 384;
-/** The error of an estimate by signs and by levels, as a standard deviation, for one component and a cosine of 0. */
+/** The error of an estimate by half of the signs and by levels, as a standard deviation, for one component and a cosine of 0. */
 const signError = 0.88;
 const levelError = 0.108;
 /** Cosines are summed in whole steps of this size, so that the sums do not depend on the order of the memories. */
 const cosineStep = 2 ** -14;
 
 /**
- * The search for the vectors that are nearest to a cue, among those that pass a filter. It needs only their codes. The
- * signs of all vectors are read once. Then the memories become candidates in bands, from the best sum of signs down, and
+ * The search for the vectors that are nearest to a cue, among those that pass a filter. It needs only their codes. Some
+ * signs of each vector are read once. Then the memories become candidates in bands, from the best sum of signs down, and
  * get an estimate by their levels. How far the bands must go follows from the error of the signs, which is measured
  * on a sample. So a model whose cosines lie close together costs more time, and loses no more results.
  *
@@ -28,7 +29,7 @@ export class VectorScan {
   readonly candidates = candidates;
   readonly #codes: VectorCodes;
   readonly #admits: Filter;
-  #cosinePerSum: number;
+  #cosinePerSum = 1;
   /** The expected cosine of a vector whose sum of signs is 0. */
   #cosineAtZero = 0;
   #sampleError = 0;
@@ -43,7 +44,6 @@ export class VectorScan {
     const coded = codedCue(cue);
     this.#codes = codes;
     this.#admits = admits;
-    this.#cosinePerSum = coded.cosinePerSum;
     sample.count = candidates.count = 0;
     codes.begin(coded);
     let lots = 0;
@@ -55,7 +55,7 @@ export class VectorScan {
       [lots, end] = [end, 2 * end];
     }
     codes.estimate(sample, 0);
-    if (lots < columnEnd) this.#measureSigns();
+    if (lots < columnEnd) this.#measureSigns(signPlan(coded, shareOfSigns(sample, codes.width)));
     // So few pass the filter that the sample has them all.
     else [this.candidates, this.#reached] = [sample, 0];
   }
@@ -93,10 +93,10 @@ export class VectorScan {
    * Fits the sums of signs in the sample to its cosines. If all vectors share a direction, many signs are the same for all of them,
    * and the sum grows more slowly with the cosine than it does for evenly spread vectors.
    */
-  #measureSigns(): void {
+  #measureSigns(plan: SignPlan): void {
     const codes = this.#codes;
     const { count, slots, cosines } = sample;
-    codes.sumSigns();
+    codes.sumSigns(plan);
     let [most, sum, squares, steps, stepSquares, products] = [0, 0, 0, 0, 0, 0];
     for (let i = 0; i < count; i++) {
       const signSum = codes.signSum(slots[i]!);
@@ -113,13 +113,18 @@ export class VectorScan {
     const ofCosines = (stepSquares / count - meanStep ** 2) * cosineStep ** 2;
     const covariance = (products / count - meanSum * meanStep) * cosineStep;
     // Signs that say nothing about the cosine get an error that makes candidates of nearly all vectors.
-    const slope = covariance > 0 ? Math.max(this.#cosinePerSum, ofCosines / covariance) : 2;
+    const slope = covariance > 0 ? Math.max(plan.cosinePerSum, ofCosines / covariance) : 2;
     this.#cosinePerSum = slope;
     this.#cosineAtZero = meanStep * cosineStep - meanSum * slope;
     this.#sampleError = Math.sqrt(Math.max(0, ofCosines - 2 * slope * covariance + slope ** 2 * ofSums));
     this.#bandWidth = Math.ceil(Math.sqrt(Math.max(0, ofSums)) / 2) + 1;
     this.#nextLow = most;
   }
+}
+
+/** Fewer signs take less time to read, and add few candidates if the cosines lie further apart than those of random vectors. */
+function shareOfSigns({ cosines, count }: Found, width: number): number {
+  return scaleOfCosines(cosines, count).deviation > 1.2 / Math.sqrt(width) ? 1 / 3 : 1 / 2;
 }
 
 /** All scans share them. */
