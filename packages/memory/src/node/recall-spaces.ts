@@ -10,7 +10,10 @@ import {
 } from '../core/index.js';
 import type { LazyIndex } from '../core/lazy-index.js';
 
-export type SpaceHit = RecallHit & { readonly space: SpaceId };
+export interface SpaceHit {
+  readonly space: SpaceId;
+  readonly hit: RecallHit;
+}
 
 /** One space to search, and the part of the cue that fits it. */
 export interface Search {
@@ -61,8 +64,7 @@ export function* recallSpaces(
     const isLate = !inTime();
     const isSearched = !isLate && (fits || words.text !== undefined);
     const found = yield isSearched ? { space, index, cue: fits ? cue : words } : undefined;
-    // In Node.js 20, a literal that begins with a spread and adds a key gets a hidden class of its own each time.
-    if (found !== undefined) for (const hit of found.hits) hits.push({ space, ...hit });
+    if (found !== undefined) for (const hit of found.hits) hits.push({ space, hit });
     else if (isLate || isSearched) missed.push(space);
     // With very many spaces, drop all but the best hits so far.
     if (hits.length > 8 * options.limit) hits = best(hits, options.limit);
@@ -87,7 +89,7 @@ export function byScore(a: { readonly score: number; readonly confidence: number
 }
 
 function byRank(a: SpaceHit, b: SpaceHit): number {
-  return byScore(a, b) || compare(a.space, b.space) || compare(a.id, b.id);
+  return byScore(a.hit, b.hit) || compare(a.space, b.space) || compare(a.hit.id, b.hit.id);
 }
 
 function compare(a: string, b: string): number {

@@ -28,6 +28,7 @@ export interface RecallSource {
 /** Undefined for a space that could not be searched. */
 type Found = RecallResult | undefined;
 type Recalled = StoreRecall<Iterable<StoreHit>>;
+type TooLarge = Recalled['tooLarge'][number];
 
 /** The recalls of a store: at once, or on its threads. Both search alike, and read their hits alike. */
 export class StoreRecalls {
@@ -106,20 +107,20 @@ export class StoreRecalls {
       options,
       inTime,
     );
-    const tooLarge: SpaceHit[] = [];
+    const tooLarge: TooLarge[] = [];
     return {
       hits: this.#read(hits, tooLarge),
       tooLarge,
       missed: [...missed, ...unindexed],
-      confidence: hits.reduce((most, { confidence }) => Math.max(most, confidence), 0),
+      confidence: hits.reduce((most, { hit }) => Math.max(most, hit.confidence), 0),
     };
   }
 
   /** @param tooLarge Receives the hits that do not fit into the answer any more. Smaller ones behind them may. */
-  *#read(hits: readonly SpaceHit[], tooLarge: SpaceHit[]): Generator<StoreHit> {
+  *#read(hits: readonly SpaceHit[], tooLarge: TooLarge[]): Generator<StoreHit> {
     const source = this.#source;
     let bytes = 0;
-    for (const { space, ...hit } of hits) {
+    for (const { space, hit } of hits) {
       source.expectOpen();
       // The memory or its space may have been removed since it was found.
       const state = source.spaces.get(space);
@@ -139,6 +140,7 @@ export class StoreRecalls {
       }
       bytes += record.bytes.byteLength;
       const memory = source.decode(space, hit.id, record.bytes);
+      // In Node.js 20, a literal that begins with a spread and adds a key gets a hidden class of its own each time.
       if (memory !== undefined) yield { memory, ...hit };
     }
     source.scored.clear();
