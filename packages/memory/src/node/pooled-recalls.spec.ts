@@ -110,6 +110,17 @@ describe('in virtual time', () => {
     expect(seen.jobs).toBe(1);
   });
 
+  test('soon after recalls overlapped, the first of a turn goes to a thread too', async () => {
+    const { clock, seen, store, until } = await withThread({ sharesWork: true });
+    await until(Promise.all([1, 2, 3].map(() => recalled(store, { text: 'tea' }))));
+    expect(seen.jobs).toBe(2);
+    await until(recalled(store, { text: 'tea' }));
+    expect(seen.jobs).toBe(3);
+    clock.advance(1_000);
+    await until(recalled(store, { text: 'tea' }));
+    expect(seen.jobs).toBe(3);
+  });
+
   test('a client that stores a little between its recalls starts no thread', async () => {
     const { clock, seen, store } = await opened({ sharesWork: true });
     for (let n = 0; n < 4; n++, clock.advance(1_000)) {

@@ -22,6 +22,8 @@ export interface RecallThreads {
 
 /** With more than one write in this time, the main thread is kept free for them, for as long again. */
 const busyMs = 20;
+/** For so long after two recalls overlapped, one that finds the threads idle is probably the first of several. */
+const crowdedMs = 20;
 /** A thread takes about a sixth of this. */
 const ramOfThreadBytes = 256 * 2 ** 20;
 
@@ -38,6 +40,7 @@ export class PooledRecalls {
   /** The recall before this one. The first has none, so the replay of a start is not taken for writes. */
   #latest = { position: Infinity, atMs: 0 };
   #busyUntilMs = -Infinity;
+  #crowdedUntilMs = -Infinity;
   #hasTime = false;
 
   /** @param position Grows with every operation that the store applies. */
@@ -101,10 +104,11 @@ export class PooledRecalls {
     if (position - this.#latest.position > writesMax) this.#busyUntilMs = now + busyMs;
     this.#latest = { position, atMs: now };
     this.#hasTime = this.#threads.sharesWork && now >= this.#busyUntilMs;
+    if (!this.#pool.isIdle) this.#crowdedUntilMs = now + crowdedMs;
     if (this.#hasRecalledInTurn) return false;
     this.#hasRecalledInTurn = true;
     this.#clock.soon(() => (this.#hasRecalledInTurn = false));
-    return this.#hasTime && this.#pool.isIdle;
+    return this.#hasTime && now >= this.#crowdedUntilMs;
   }
 
   #start(events: RecallThreadEvents): RecallThread {

@@ -13,8 +13,11 @@ export const poolLimits = {
   waitingMax: 1_024,
   /** So many keep a thread busy while the main thread is. */
   jobsOfThreadMax: 16,
-  /** When each thread has so many, a main thread that has time answers one recall in each of its turns. */
-  jobsBeforeHelp: 4,
+  /**
+   * When each thread has so many, a main thread that has time answers one recall in each of its turns. With fewer, a thread
+   * runs out of jobs during such a turn.
+   */
+  jobsBeforeHelp: 8,
   /** Another thread is started when each has so many jobs. */
   jobsOfBusyThread: 2,
   garbageBytesMax: 32 * 2 ** 20,
