@@ -75,6 +75,7 @@ export async function* readLog(
   segments: () => readonly SegmentSummary[],
   from: Lsn,
   places = new KnownPlaces(),
+  buffer?: Uint8Array,
 ): AsyncGenerator<ReadEntry, void, undefined> {
   let next: number = from;
   for (;;) {
@@ -84,7 +85,7 @@ export async function* readLog(
     // read.
     const segment = segments().find((candidate) => candidate.lastLsn >= next);
     if (!segment) return;
-    for await (const read of readSegment(fileSystem, directory, { ...segment }, lsn(next), places)) {
+    for await (const read of readSegment(fileSystem, directory, { ...segment }, lsn(next), places, buffer)) {
       yield read;
       next = read.lsn + 1;
     }
@@ -98,6 +99,7 @@ async function* readSegment(
   segment: SegmentSummary,
   from: Lsn,
   places: KnownPlaces,
+  buffer: Uint8Array | undefined,
 ): AsyncGenerator<ReadEntry, void, undefined> {
   const name = segmentFileName(segment.firstLsn);
   const path = join(directory, name);
@@ -114,7 +116,7 @@ async function* readSegment(
     let chunkBytes = CHUNK_BYTES;
     while (offset < segment.bytes) {
       const asked = Math.min(chunkBytes, segment.bytes - offset);
-      const bytes = await readRange(file, offset, asked, path);
+      const bytes = await readRange(file, offset, asked, path, buffer);
       if (bytes.length < asked) throw damaged(offset + bytes.length, expected, 'the file became shorter');
       const frames = new FrameReader(bytes, seed, checksum);
       let at = 0;
@@ -157,8 +159,15 @@ async function openSegment(fileSystem: LogFileSystem, path: string, from: Lsn): 
   }
 }
 
-export async function readRange(file: LogFile, offset: number, length: number, path: string): Promise<Uint8Array> {
-  const bytes = new Uint8Array(length);
+/** @param buffer Receives the bytes if they fit. */
+export async function readRange(
+  file: LogFile,
+  offset: number,
+  length: number,
+  path: string,
+  buffer?: Uint8Array,
+): Promise<Uint8Array> {
+  const bytes = buffer && length <= buffer.length ? buffer.subarray(0, length) : new Uint8Array(length);
   let filled = 0;
   while (filled < length) {
     const more = await attempt(`reading ${path}`, file.read(bytes.subarray(filled), offset + filled));

@@ -146,6 +146,20 @@ describe('a log on real files', () => {
     ).toBe(true);
   });
 
+  test('reads into the buffer of a reader, unless a frame is larger', async () => {
+    const limits = { segmentBytesMax: 16_000_000, groupBytesMax: 8_000_000, entryBytesMax: 4_000_000 };
+    const log = await opened(await temporaryDirectory(), limits);
+    const sizes = [700_000, 700_000, 1_100_000, 10];
+    for (const [index, size] of sizes.entries()) await log.append([entryOf(index + 1, size)]);
+    const buffer = new Uint8Array(2 ** 20);
+    const isInBuffer = [];
+    for await (const { lsn: at, entry } of log.read(lsn(1), buffer)) {
+      expect(Buffer.compare(entry.payload, entryOf(at, sizes[at - 1]).payload)).toBe(0);
+      isInBuffer.push(entry.payload.buffer === buffer.buffer);
+    }
+    expect(isInBuffer).toEqual([true, true, false, true]);
+  });
+
   test('finishes accepted appends on close, closes once, and refuses later appends', async () => {
     const directory = await temporaryDirectory();
     const log = await opened(directory);

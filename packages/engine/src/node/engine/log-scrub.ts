@@ -54,7 +54,8 @@ export class LogScrub {
   /** Returns where to go on. It lets go of a file that was deleted, because a purge must free it. */
   async #verify(from: number, lastLsn: number): Promise<number> {
     let bytes = 0;
-    for await (const { lsn, entry } of this.#log.read(from as Lsn)) {
+    // Chunks of their own would outlive the pauses, and stay in RAM until a full collection.
+    for await (const { lsn, entry } of this.#log.read(from as Lsn, new Uint8Array(2 ** 20))) {
       if (lsn > lastLsn) break;
       if ((bytes += frameBytes + entry.payload.length) < stepBytes) continue;
       bytes = 0;
