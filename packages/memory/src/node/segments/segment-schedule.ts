@@ -1,5 +1,5 @@
 /**
- * When a segment is written again. That costs about 1 µs for each memory of the space, and a start pays about 10 µs for each
+ * When a segment is written again. That costs about 1 µs for each memory of the space, and a start pays about 50 µs for each
  * memory of the tail.
  */
 
