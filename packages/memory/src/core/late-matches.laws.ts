@@ -135,7 +135,9 @@ test('long posting lists, alone or beside columns, give the same result as a rec
     const table = new MemoryTable(undefined, holdersMin);
     for (const [number, text] of fc.sample(sentence, { numRuns: 4_000, seed: 1 }).entries()) {
       const fields = { whenMs: number * 60_000, tags: number % 3 === 0 ? ['home'] : [] };
-      table.add(memoryWith(`m${(number * 7) % 4_001}`, text, fields));
+      // Bounds are closest to the matches where no word is repeated.
+      const content = number % 100 === 0 ? text : [...new Set(text.split(' '))].join(' ');
+      table.add(memoryWith(`m${(number * 7) % 4_001}`, content, fields));
     }
     fc.assert(
       fc.property(cue, options, tuning, (asked, wanted, tuned) => {
