@@ -1,8 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-/** How long, and how many bytes, a refused client may continue to send before the connection is closed. */
+/** How long a refused client may continue to send before the connection is closed. */
 export const LINGER_MS = 2_000;
-const LINGER_BYTES = 16 * 1_048_576;
+/** Twice the default limit of a batch. */
+const LINGER_BYTES = 64 * 1_048_576;
 
 /**
  * Closes a connection whose request is not read to its end, in a way that lets the client read the answer.
