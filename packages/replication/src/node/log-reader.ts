@@ -144,7 +144,8 @@ async function* readSegment(
       offset += at;
       places.note(segment, expected, offset);
     }
-    if (expected <= segment.lastLsn) throw damaged(segment.bytes, expected, 'the segment ends early');
+    if (expected <= segment.lastLsn)
+      throw damaged(segment.bytes, expected, 'the segment ends early, or the next one is missing');
   } finally {
     await file.close();
   }

@@ -36,6 +36,7 @@ test('a node that runs alone serves with damaged old log files, and reports each
     .poll(() => errors, { timeout: 10_000 })
     .toEqual([second, third].map((name) => expect.stringContaining(name!)));
   expect(engine.warnings.texts()).toEqual([errors[1]]);
+  expect(errors[1]).toMatch(/at byte \d+ of .*No memory is lost.*Do not delete log files/);
   expect(engine.spaceDirectory.totals.memories).toBe(20);
   await engine.close();
 

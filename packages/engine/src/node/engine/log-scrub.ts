@@ -1,12 +1,15 @@
 import { EngramError, type Clock, type Log } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import type { Lsn, WriteAheadLog } from '@engram/replication';
+import type { LogDamage } from '@engram/replication/core';
 
 /** A step takes about a millisecond, and the 128 MiB that a log keeps take about half a minute. */
 const stepBytes = 2 ** 17;
 const pauseMs = 25;
 /** About what a frame adds to its payload. */
 const frameBytes = 100;
+const advice =
+  'No memory is lost, because the store has these entries. Check the disk. Do not delete log files: the node removes them as the log grows.';
 
 /** Verifies, once and in the background, the entries of the log that its opening has skipped. The store has them all. */
 export class LogScrub {
@@ -24,7 +27,7 @@ export class LogScrub {
     this.done = this.#run(log.recovery.unverifiedLsn ?? 0, logger);
   }
 
-  /** Holds until the damaged file is deleted. */
+  /** Holds until retention has removed the damaged file. */
   get warning(): string | undefined {
     return this.#damage && this.#damage.lastLsn >= this.#log.status().firstLsn ? this.#damage.text : undefined;
   }
@@ -41,10 +44,15 @@ export class LogScrub {
         if (from <= lastLsn) from = await this.#verify(from, lastLsn);
       } catch (error) {
         if (from < this.#log.status().firstLsn) continue;
-        const upTo =
-          error instanceof EngramError && error.code === 'log_damaged' ? error.details['lastLsn'] : undefined;
-        const text = `old entries of the log cannot be read; the store has them, but check the disk: ${(error as Error).message}`;
-        this.#damage = { text, lastLsn: typeof upTo === 'number' ? upTo : lastLsn };
+        const damage =
+          error instanceof EngramError && error.code === 'log_damaged'
+            ? (error.details as Partial<LogDamage>)
+            : undefined;
+        const where = damage
+          ? `at byte ${damage.offset} of ${damage.file}: ${damage.reason}`
+          : (error as Error).message;
+        const text = `an old part of the log cannot be read (${where}). ${advice}`;
+        this.#damage = { text, lastLsn: damage?.lastLsn ?? lastLsn };
         logger?.error({}, text);
         from = Math.max(from, this.#damage.lastLsn) + 1;
       }
