@@ -11,18 +11,18 @@ function begin(count) {
 }
 
 test('spaces that get texts at the same time index them a few at a time, the longest waiting first', () => {
-  const { clock, indexing, read, spaces } = begin(40);
+  const { clock, indexing, read, spaces } = begin(80);
   for (const space of [...spaces, ...spaces]) indexing.add(space);
   expect(read).toEqual([]);
   clock.advance(50);
   expect(read).toEqual([0, 1]);
-  clock.advance(5_000);
+  clock.advance(10_000);
   expect(read).toEqual(spaces.map((_, at) => at));
 });
 
-test('under steady writes, each space has its turn about once a second', () => {
+test('under steady writes, each space has its turn about every two seconds', () => {
   const { clock, indexing, read, spaces } = begin(400);
-  for (let step = 0; step < 40; step++) {
+  for (let step = 0; step < 80; step++) {
     for (const space of spaces) indexing.add(space);
     clock.advance(50);
   }

@@ -2,8 +2,8 @@ import { after, type Clock } from '@engram/kernel';
 import type { TextReader } from '../core/index.js';
 
 const stepMs = 50;
-/** All spaces have had their turn after about this many steps. */
-const stepsPerRound = 20;
+/** All spaces have had their turn after about this many steps. More texts of one space at a time cost less CPU time each. */
+const stepsPerRound = 40;
 
 /**
  * Indexes the new texts of spaces in small steps between requests. A space that waited for a full batch would index it during a
