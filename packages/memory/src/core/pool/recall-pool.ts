@@ -23,7 +23,8 @@ export const poolLimits = {
   garbageBytesMax: 32 * 2 ** 20,
   silentTicksMax: 8,
   startTicksMax: 240,
-  idleTicksMax: 120,
+  /** Five minutes, because a new thread needs thousands of recalls until its code is optimised. */
+  idleTicksMax: 1_200,
   /** No thread is started for so long after one could not be. */
   pauseTicks: 120,
 } as const;
