@@ -60,7 +60,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
     );
   withRemoteOptions(backup.command('verify'))
     .description('verify the checksums of all files of a backup')
-    .argument('[id]', 'a backup on the node that is asked (default: the latest complete one)')
+    .argument('[id]', 'a backup on the contacted node (default: the latest complete one)')
     .option(
       '--from <place>',
       'a copy instead, in a directory of this machine or at s3://bucket/prefix/ID; needs no node',
@@ -71,7 +71,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
     );
   withRemoteOptions(backup.command('export'))
     .description('copy a backup to a directory of this machine or to an S3-compatible store, and check the copy')
-    .argument('[id]', 'a backup on the node that is asked (default: the latest complete one)')
+    .argument('[id]', 'a backup on the contacted node (default: the latest complete one)')
     .requiredOption(
       '--destination <place>',
       'a directory, or s3://bucket/prefix; the copy gets the id as its name there',
@@ -93,7 +93,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
     .action((options: SyncOptions) => sync(cli, options));
   withRemoteOptions(backup.command('drill'))
     .description('restore a backup into new nodes on this machine, compare every memory, and remove the nodes again')
-    .argument('[id]', 'a backup on the node that is asked (default: the latest complete one)')
+    .argument('[id]', 'a backup on the contacted node (default: the latest complete one)')
     .option('--from <place>', 'a copy instead, as for `engram restore`; needs no node')
     .option('--key-file <file>', 'the key of an encrypted copy')
     .option('--to <moment>', 'a moment in the archive of the log, as for `engram restore`; needs --from')

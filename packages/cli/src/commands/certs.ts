@@ -73,7 +73,11 @@ export function certsCommand(program: Command, cli: Cli, exit: (code: number) =>
     .command('revoke')
     .description('put the certificates of nodes on the revocation list, so that other nodes refuse them')
     .argument('<dir>', 'directory that `engram certs create` has written')
-    .requiredOption('-n, --node <id>', 'node whose certificates end, the replaced ones too; may be repeated', collect)
+    .requiredOption(
+      '-n, --node <id>',
+      'node whose certificates to revoke, including replaced ones; may be repeated',
+      collect,
+    )
     .action(async (directory: string, { node }: { readonly node: readonly string[] }) => {
       const { revokeNodes } = await import('../certs/certificate-directory.js');
       const list = await revokeNodes(directory, node, Date.now());

@@ -27,10 +27,9 @@ const printedMax = 20;
 export function clusterOperations(cluster: Command, cli: Cli, exit: (code: number) => void): void {
   const waiting = (command: Command): Command =>
     withRemoteOptions(command).addOption(
-      new Option(
-        '--wait [duration]',
-        'stay until it is done, at most so long; exits 3 when it is not by then (default: 10m)',
-      ).argParser(readDuration),
+      new Option('--wait [duration]', 'wait this long for completion; exits 3 on timeout (default: 10m)').argParser(
+        readDuration,
+      ),
     );
   const nodeVerb = (name: 'drain' | 'undrain' | 'decommission', description: string): Command =>
     (name === 'undrain' ? withRemoteOptions(cluster.command(name)) : waiting(cluster.command(name)))
@@ -43,20 +42,20 @@ export function clusterOperations(cluster: Command, cli: Cli, exit: (code: numbe
   nodeVerb('undrain', 'cancel a drain or an unfinished decommission');
   nodeVerb('decommission', 'move all replicas away from a node, then remove it from the cluster').option(
     '--force',
-    'also when fewer nodes are left than there should be copies',
+    'proceed even if fewer nodes than replicas remain',
   );
   waiting(cluster.command('rebalance'))
     .description('rebalance replicas and primaries now, without waiting for the automatic round')
     .addOption(new Option('--dry-run', 'print what would be moved').conflicts(['status', 'pause', 'resume', 'wait']))
-    .addOption(new Option('--status', 'print how far it is').conflicts(['pause', 'resume', 'wait']))
-    .addOption(new Option('--pause', 'send no copy on its way any more').conflicts(['resume', 'wait']))
-    .addOption(new Option('--resume', 'let moves go on').conflicts('wait'))
+    .addOption(new Option('--status', 'print the progress').conflicts(['pause', 'resume', 'wait']))
+    .addOption(new Option('--pause', 'start no new replica moves').conflicts(['resume', 'wait']))
+    .addOption(new Option('--resume', 'resume replica moves').conflicts('wait'))
     .action((options: RebalanceOptions) =>
       withClient(cli, options, async (client) => exit(await rebalance(cli, client, options))),
     );
   withRemoteOptions(cluster.command('promote'))
     .argument('<space>', 'a memory space')
-    .argument('[node]', 'the replica to lead; without it the one that has come furthest')
+    .argument('[node]', 'the replica to promote (default: the most up-to-date one)')
     .description('promote another replica of a space to primary')
     .action((space: string, node: string | undefined, options: RemoteOptions) =>
       withClient(cli, options, (client) => promote(cli, client, space, node, options)),

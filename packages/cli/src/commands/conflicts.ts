@@ -26,7 +26,7 @@ export function conflictsCommand(program: Command, cli: Cli, exit: (code: number
   const space = ['-s, --space <space>', 'where the memories are (default: default)'] as const;
   withRemoteOptions(defaultCommand(conflicts, 'list'))
     .description('list the ids; exits 3 if a node did not answer')
-    .option('-a, --all', 'also those that are resolved')
+    .option('-a, --all', 'include resolved conflicts')
     .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
     .action((options: ListOptions) =>
       withClient(cli, options, async (client) => exit(await listConflicts(cli, client, options))),

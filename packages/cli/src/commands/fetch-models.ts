@@ -18,7 +18,7 @@ export function fetchModelsCommand(program: Command, cli: Cli): void {
 export function withModelOptions(command: Command): Command {
   return command
     .option('--embedder <model>', `find memories by their meaning too: ${choicesFor('embedder')}`)
-    .option('--reranker <model>', `rank the best hits again: ${choicesFor('reranker')}`);
+    .option('--reranker <model>', `rerank the best hits: ${choicesFor('reranker')}`);
 }
 
 export function choicesFor(role: ModelRole): string {

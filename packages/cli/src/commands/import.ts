@@ -24,9 +24,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     .description('store the memories of a file: an export, Markdown notes, CSV, or the JSON of mem0 or server-memory')
     .argument('<file>', 'the file, or a directory of Markdown notes; - reads standard input')
     .option('-s, --space <space>', 'store every memory in this space, whatever the file says')
-    .addOption(
-      new Option('--from <format>', 'the form of the file (default: judged from its content)').choices(importForms),
-    )
+    .addOption(new Option('--from <format>', 'file format (default: detected from its content)').choices(importForms))
     .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1250 or shift_jis')
     .option('--dry-run', 'store nothing; say what would be stored, and show the first memories')
     .addHelpText(

@@ -24,13 +24,13 @@ export function keysCommand(program: Command, cli: Cli): void {
   const keys = program.command('keys').description('create, list, rotate and revoke API keys');
   withRemoteOptions(keys.command('create'))
     .description('create a key and print its secret, which cannot be shown again')
-    .requiredOption('--name <name>', 'what people call it')
+    .requiredOption('--name <name>', 'name of the key')
     .addOption(
       new Option('--role <role>', `what it may do: ${roleNames.join(', ')}; may be repeated`)
         .argParser(collectRoles)
         .makeOptionMandatory(),
     )
-    .option('--space <space>', 'for which space; may be repeated; team-* names all that begin so, * every one', collect)
+    .option('--space <space>', 'for which space; may be repeated; team-* matches a prefix, * all spaces', collect)
     .option('--expires <duration>', 'how long it is valid, such as 30d (default: until it is revoked)')
     .option('-o, --output <file>', 'write the key to a new file that only you can read, instead of printing it')
     .action((options: CreateOptions) =>

@@ -25,7 +25,7 @@ export function mcpCommand(program: Command, cli: Cli): void {
     .option('--ca <file>', 'authority that issued its certificate (default: ENGRAM_CA)')
     .option(
       '--data-dir <dir>',
-      'whose node to use; it is started if none runs (default: where programs of this user keep their data)',
+      'data directory; its node is started if none runs (default: the per-user data directory)',
     )
     .option('--space <space>', 'space of calls that name none (default: default)')
     .addHelpText(

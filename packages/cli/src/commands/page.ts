@@ -10,7 +10,7 @@ export function pageCommand(program: Command, cli: Cli): void {
   program
     .command('page')
     .description('browse the memories of your agents')
-    .option('--data-dir <dir>', 'whose memories to show (default: where programs of this user keep their data)')
+    .option('--data-dir <dir>', 'data directory to browse (default: the per-user data directory)')
     .addHelpText(
       'after',
       '\nPrints an address, and serves it until Ctrl-C. A node that `engram start` runs has the page at its own address.',

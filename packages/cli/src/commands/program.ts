@@ -60,7 +60,7 @@ export async function runCli(argv: readonly string[], cli: Cli, host: Host): Pro
 export function buildProgram(cli: Cli, host: Host, exit: (code: number) => void): Command {
   const program = new Command('engram');
   program
-    .description('A memory that keeps what it is told: store, recall, forget.')
+    .description('Durable memory for agents and services: store, recall, forget.')
     .version(version, '-v, --version', 'print the version')
     .helpOption('-h, --help', 'show help')
     .helpCommand('help [command]', 'show help for a command')

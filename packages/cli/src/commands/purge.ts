@@ -19,7 +19,7 @@ const requestMs = 2_000;
 
 export function purgeCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('purge'))
-    .description('take the text of forgotten memories off the disks of all nodes; exits 3 if one is not done')
+    .description('erase the text of forgotten memories from the disks of all nodes; exits 3 if one is not done')
     .addOption(withDefault('--wait <duration>', 'how long to wait for the nodes', readDuration, '10m'))
     .addHelpText('after', '\nIf no node is named, the node of your agents is purged as well.')
     .action(async (options: PurgeOptions) => {

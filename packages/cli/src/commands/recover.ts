@@ -24,7 +24,7 @@ export function recoverCommand(cluster: Command, cli: Cli, exit: (code: number) 
     .description('form a cluster from the surviving nodes after a majority of voters is permanently lost');
   recover
     .command('survey')
-    .description('write down what a stopped node has; changes nothing')
+    .description('record the state of a stopped node; changes nothing')
     .requiredOption('-d, --data-dir <dir>', 'data directory of the node')
     .requiredOption('-o, --output <file>', 'where to write it, such as n1.survey')
     .action(async ({ dataDir, output }: SurveyOptions) => {
@@ -35,7 +35,7 @@ export function recoverCommand(cluster: Command, cli: Cli, exit: (code: number) 
     });
   recover
     .command('plan')
-    .description('say what may be missing, and plan the new cluster; exits 3 if something may be missing')
+    .description('report what may be missing, and plan the new cluster; exits 3 if something may be missing')
     .argument('<survey...>', 'the surveys of all nodes that are left')
     .requiredOption('-o, --output <file>', 'where to write the plan, such as recovery.plan')
     .option('--json', 'print JSON for scripts')
@@ -68,7 +68,7 @@ export function recoverCommand(cluster: Command, cli: Cli, exit: (code: number) 
     });
   recover
     .command('undo')
-    .description('take a plan back on a stopped node, which then belongs to its former cluster again')
+    .description('undo a plan on a stopped node, returning it to its former cluster')
     .requiredOption('-d, --data-dir <dir>', 'data directory of the node')
     .action(async ({ dataDir }: Pick<ApplyOptions, 'dataDir'>) => {
       const { undo } = await import('./recover-files.js');

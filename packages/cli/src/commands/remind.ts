@@ -41,7 +41,7 @@ export function remindCommand(program: Command, cli: Cli): void {
     .option('--url <url>', 'node to ask (default: ENGRAM_URL, or the node of the data directory)')
     .option('--api-key-file <file>', 'file with the key to send (default: the key in ENGRAM_KEY, or none)')
     .option('--ca <file>', 'authority that issued its certificate (default: ENGRAM_CA)')
-    .option('--data-dir <dir>', 'whose node to ask (default: where programs of this user keep their data)')
+    .option('--data-dir <dir>', 'data directory of the node to query (default: the per-user data directory)')
     .option('--space <space>', 'where to look (default: default)')
     .addOption(new Option('--for <client>', 'print what this client expects of a hook').choices(clientNames))
     .addHelpText(

@@ -34,15 +34,12 @@ const lookMs = 300;
 
 export function setupCommand(program: Command, cli: Cli): void {
   withModelOptions(program.command('setup'))
-    .description('give a client the memory: write `engram mcp` and a hook for new sessions into its configuration')
+    .description('add `engram mcp` and a hook for new sessions to the configuration of an agent client')
     .addArgument(new Argument('<client>', 'the program that runs your agents').choices(clientNames))
-    .option('--url <url>', 'node that the client shall use (default: ENGRAM_URL, or the node of the data directory)')
+    .option('--url <url>', 'node for the client to use (default: ENGRAM_URL, or the node of the data directory)')
     .option('--api-key-file <file>', 'file with its key; the key itself is never written into a configuration')
     .option('--ca <file>', 'authority that issued its certificate (default: ENGRAM_CA)')
-    .option(
-      '--data-dir <dir>',
-      'whose node the client shall use (default: where programs of this user keep their data)',
-    )
+    .option('--data-dir <dir>', 'data directory for the client to use (default: the per-user data directory)')
     .option('--space <space>', 'space of calls that name none (default: default)')
     .option(
       '--install',

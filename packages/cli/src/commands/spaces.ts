@@ -25,16 +25,16 @@ interface PolicyOptions extends RemoteOptions {
 export function spacesCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const command = program
     .command('spaces')
-    .description('list the spaces of the cluster, set how one is kept, or delete one');
+    .description('list the spaces of the cluster, set the policy of one, or delete one');
   withRemoteOptions(defaultCommand(command, 'list'))
     .description('list the spaces of the cluster with what they hold')
     .option('-n, --limit <count>', 'at most this many (default: all)', readCount)
-    .option('--after <space>', 'only names that sort behind this one')
+    .option('--after <space>', 'only names that sort after this one')
     .action((options: ListOptions) =>
       withClient(cli, options, async (client) => exit(await spaces(cli, client, options))),
     );
   withRemoteOptions(command.command('set'))
-    .description('set the policy of a space; what is not named stays, and `default` is as the cluster has it')
+    .description('set the policy of a space; omitted settings are kept, and `default` inherits from the cluster')
     .argument('<space>', 'which space; it is created if it is new')
     .addOption(
       new Option('--partition-policy <policy>', 'whether it takes writes while no primary can be reached').choices([
@@ -43,7 +43,7 @@ export function spacesCommand(program: Command, cli: Cli, exit: (code: number) =
       ]),
     )
     .addOption(
-      new Option('--ack <level>', 'how many copies must have a write before it is answered').choices([
+      new Option('--ack <level>', 'how many replicas must have a write before it is acknowledged').choices([
         ...ackLevels,
         'default',
       ]),

@@ -15,7 +15,7 @@ export function splitCommands(cluster: Command, cli: Cli, exit: (code: number) =
       withClient(cli, options, async (client) => exit(await showPartition(cli, client, options))),
     );
   withRemoteOptions(cluster.command('minority-mode'))
-    .addArgument(new Argument('<on|off>', 'whether the node is to take no writes itself').choices(['on', 'off']))
+    .addArgument(new Argument('<on|off>', 'turn minority mode on or off').choices(['on', 'off']))
     .description('stop one node from leading partitions, even while it is cut off; it still serves reads')
     .action((word: 'on' | 'off', options: RemoteOptions) =>
       withClient(cli, options, (client) => setMinorityMode(cli, client, word === 'on', options)),

@@ -9,13 +9,13 @@ export function withStartFlags(command: Command): Command {
     .option('--http-port <port>', 'port of HTTP; 0 takes any free one (default: 7432)')
     .option('--grpc-port <port>', 'port of gRPC; 0 takes any free one (default: 50051)')
     .option('-d, --data-dir <dir>', 'where the data lives (default: ./data)')
-    .option('--node-id <id>', 'name of the node (default: made up at the first start and kept)')
+    .option('--node-id <id>', 'name of the node (default: generated at the first start and kept)')
     .option('--embedder <model>', `find memories by their meaning too: ${choicesFor('embedder')} (default: by words)`)
-    .option('--reranker <model>', `rank the best hits again: ${choicesFor('reranker')}`)
+    .option('--reranker <model>', `rerank the best hits: ${choicesFor('reranker')}`)
     .option('--log-level <level>', 'least severe message that is written (default: info)')
     .option(
       '--cluster-mode <mode>',
-      'single, or distributed to take part in a cluster (default: single; of a node that belongs to a cluster it has to be said)',
+      'single, or distributed to take part in a cluster (default: single; required if the node belongs to a cluster)',
     )
     .option(
       '--seed <address>',

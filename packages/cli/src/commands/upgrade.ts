@@ -41,9 +41,7 @@ export function upgradeCommand(program: Command, cli: Cli, exit: (code: number) 
       }),
     );
   withRemoteOptions(upgrade.command('finalize'))
-    .description(
-      'let the nodes write what came with their release; none of them can go back to the one before afterwards',
-    )
+    .description('enable the data format of the new release; no node can be rolled back afterwards')
     .action((options: RemoteOptions) => withClient(cli, options, (client) => finalizeUpgrade(cli, client, options)));
 }
 

@@ -16,7 +16,7 @@ export function routes(server: HttpServer, { purges }: RouteContext): void {
       schema: {
         operationId: 'purge',
         tags: ['Cluster'],
-        summary: 'Take forgotten text off the disks of all nodes',
+        summary: 'Erase forgotten text from the disks of all nodes',
         description:
           'The nodes go on serving. Repeat the request with the `id` of the response while the state is `running`. Backups are not changed.',
         body: ref(schemas.PurgeRequest),
