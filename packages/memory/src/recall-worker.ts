@@ -3,15 +3,18 @@ import { parentPort, workerData } from 'node:worker_threads';
 import type { JobMessage } from './core/pool/messages.js';
 import { TableCopies } from './core/pool/table-copies.js';
 import { isEnglish } from './core/related-terms.js';
+import { useScratchArea } from './core/scratch-areas.js';
 import { avoidWebAssembly } from './core/web-assembly.js';
+import { committedVectors } from './node/committed-vectors.js';
 import { JobSignals } from './node/job-signals.js';
 import type { WorkerData } from './node/worker-threads.js';
 
 const port = parentPort!;
 const given = workerData as WorkerData;
 if (given.avoidsWebAssembly) avoidWebAssembly();
+if (given.vectors) useScratchArea(given.vectors.scratchArea);
 const signals = new JobSignals(given.signals);
-const copies = new TableCopies();
+const copies = new TableCopies(given.vectors && committedVectors(given.vectors.file));
 
 port.on('message', (job: JobMessage) => {
   copies.receive(job);

@@ -1,5 +1,5 @@
 /** The three loops over a page of codes, in WebAssembly and in JavaScript. They use only integers, so both agree. */
-import { wasmFunctions } from './web-assembly.js';
+import { sharedWasmFunctions, type WasmMemory } from './web-assembly.js';
 
 /** A plane has the sign of one component for all vectors of a page. The kernels read this many of its bits at a time. */
 export const blockSize = 128;
@@ -9,8 +9,10 @@ export const planesPerPass = 16;
 /** All parameters but `width`, `low` and `high` are addresses in `memory`. */
 export interface CodeKernels {
   readonly memory: ArrayBufferLike;
+  /** Only in WebAssembly. */
+  readonly handle?: WasmMemory;
   /**
-   * For each vector of whole blocks, adds a weighted sum of its signs to 16 bits that must be 0. The plan lists the addresses of
+   * For each vector of whole blocks, writes a weighted sum of its signs in 16 bits. The plan lists the addresses of
    * planes, in whole passes. Those before `heavyEnd` count twice.
    */
   sumSigns(plan: number, heavyEnd: number, planEnd: number, sums: number, sumsEnd: number): void;
@@ -20,9 +22,9 @@ export interface CodeKernels {
   sumLevels(places: number, placesEnd: number, levels: number, width: number, cue: number, sums: number): void;
 }
 
-/** Returns undefined where WebAssembly is not possible, see `wasmModule`. */
-export function fastKernels(bytes: number): CodeKernels | undefined {
-  return instantiate(bytes);
+/** Returns undefined where WebAssembly is not possible, see `wasmModule`. @param memory Its bytes, or a `handle`. */
+export function fastKernels(memory: number | WasmMemory): CodeKernels | undefined {
+  return instantiate(memory);
 }
 
 export function plainKernels(memory: ArrayBufferLike): CodeKernels {
@@ -32,6 +34,7 @@ export function plainKernels(memory: ArrayBufferLike): CodeKernels {
   return {
     memory,
     sumSigns(plan, heavyEnd, planEnd, sums, sumsEnd) {
+      shorts.fill(0, sums / 2, sumsEnd / 2);
       for (let list = plan; list < planEnd; list += 32) {
         const weight = list < heavyEnd ? 2 : 1;
         for (let at = 0, first = sums / 2; first < sumsEnd / 2; at += blockSize / 8, first += blockSize)
@@ -128,7 +131,7 @@ const transpose = [0x00ff, 0x0f0f, 0x3333, 0x5555]
   })
   .join('\n');
 
-const instantiate = wasmFunctions({
+const instantiate = sharedWasmFunctions({
   sumSigns: {
     parameters: { plan: 'i32', heavyEnd: 'i32', planEnd: 'i32', sums: 'i32', sumsEnd: 'i32' },
     variables: {
@@ -136,6 +139,12 @@ const instantiate = wasmFunctions({
       v128: ['ones', 'a', 'b', 'either', ...Array.from({ length: 16 }, (_, bit) => `bit${bit}`)],
     },
     code: `
+      ;; Clears the sums, which JavaScript does slowly in shared memory.
+      get sums  set bits
+      loop
+        ${each(16, storeBit)}
+        ${advance('bits', 2 * blockSize)}  ${repeatBelow('bits', 'sumsEnd')}
+      end
       get ones  v128.not  set ones
       loop
         i32.const 0  set inPlane

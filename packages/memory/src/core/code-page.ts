@@ -1,12 +1,14 @@
 import { blockSize, type CodeKernels } from './code-kernels.js';
 import { kernelsOf, newKernels } from './code-memory.js';
 import { componentScale, type CodedCue, type SignPlan } from './coded-cue.js';
+import { ownScratchArea, scratchAreas } from './scratch-areas.js';
 
 /** The distance of the 16 levels, in standard deviations of a component: the best for a normal distribution (Max 1960). */
 const levelStep = 0.3352;
 const middleLevel = 7.5;
 /** Planes that are a power of two apart would compete for the same few lines of the CPU's cache. */
 const planeGapBytes = 64;
+const cacheLineBytes = 64;
 
 /** A column of 16-bit numbers, all below `columnEnd`. */
 export type CodeColumn = 'signSums' | 'lots';
@@ -17,7 +19,7 @@ export const columnEnd = 2 ** 15;
  * - the signs, from which a recall estimates all cosines roughly,
  * - one of 16 levels each, from which it estimates some cosines seven times as closely,
  * - a factor that makes that estimate unbiased, and exact for the vector itself (RaBitQ: Gao & Long 2024),
- * and a lot, which decides whether it is in a sample. The same memory has room for the arguments of the kernels.
+ * and a lot, which decides whether it is in a sample. The same memory has the `scratchAreas` of the kernels.
  */
 export class CodePage {
   readonly signSums: Uint16Array;
@@ -45,22 +47,23 @@ export class CodePage {
    */
   constructor(places: number, width: number, isFast = true, codes: Uint8Array = new Uint8Array(0)) {
     const codeBytes = places * codeBytesOf(width) + width * planeGapBytes;
-    const bytes = codeBytes + 10 * places + 6 * width + 4;
+    const scratchBytes = 6 * places + 6 * width + 4 * estimatedAtOnce + cacheLineBytes;
     this.#width = width;
     this.#planeBytes = places / 8 + planeGapBytes;
-    this.#kernels = kernelsOf(codes) ?? newKernels(bytes, isFast);
+    const given = kernelsOf(codes);
+    this.#kernels = given ?? newKernels(codeBytes + scratchAreas * scratchBytes, isFast);
     const { memory } = this.#kernels;
     const after = (view: ArrayBufferView): number => view.byteOffset + view.byteLength;
     this.#codes = new Uint8Array(memory, 0, codeBytes);
-    if (codes.buffer !== memory) this.#codes.set(codes);
+    if (given === undefined) this.#codes.set(codes);
     this.#factors = new Float32Array(memory, 0, places);
     this.#lots = new Uint16Array(memory, after(this.#factors), places);
     this.#signs = new Uint16Array(memory, after(this.#lots), (this.#planeBytes * width) / 2);
     this.#levels = new Uint16Array(memory, after(this.#signs), (places * width) / 4);
-    this.signSums = new Uint16Array(memory, codeBytes, places);
+    this.signSums = new Uint16Array(memory, codeBytes + ownScratchArea() * scratchBytes, places);
     this.#cue = new Int16Array(memory, after(this.signSums), width);
     this.#plan = new Uint32Array(memory, after(this.#cue), width);
-    this.#levelSums = new Int32Array(memory, after(this.#plan), places);
+    this.#levelSums = new Int32Array(memory, after(this.#plan), estimatedAtOnce);
     this.#placeCount = new Uint32Array(memory, after(this.#levelSums), 1);
     this.#places = new Uint32Array(memory, after(this.#placeCount), places);
   }
@@ -123,7 +126,7 @@ export class CodePage {
     const signs = this.#signs.byteOffset;
     for (let i = 0; i < planes.length; i++) this.#plan[i] = signs + planes[i]! * this.#planeBytes;
     const plan = this.#plan.byteOffset;
-    const sums = this.signSums.fill(0, 0, inBlocks(used)).byteOffset;
+    const sums = this.signSums.byteOffset;
     this.#kernels.sumSigns(plan, plan + 4 * heavyPlanes, plan + 4 * planes.length, sums, sums + 2 * inBlocks(used));
   }
 

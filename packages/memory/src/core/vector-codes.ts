@@ -2,12 +2,14 @@ import { blockSize } from './code-kernels.js';
 import { codeBytesOf, CodePage, type CodeColumn } from './code-page.js';
 import type { CodedCue, SignPlan } from './coded-cue.js';
 import { admitsAll, type Filter } from './filters.js';
-import { grown } from './growable.js';
+import { grown, zeros } from './growable.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 import { rotated, widthOf } from './vector-rotation.js';
 
 /** A page has at most this many components, which take 20 MiB. The CPU reads long planes faster than short ones. */
 const pageComponentsMax = 2 ** 25;
+/** The scratch areas of a page grow with its slots, however short the codes. */
+const pageSlotsMax = 2 ** 16;
 
 /** Slots of codes, and what was estimated for them. */
 export class Found {
@@ -31,15 +33,18 @@ export class VectorCodes implements ImagePart {
   readonly #isFast: boolean;
   #pages: CodePage[] = [];
   /** Per ordinal: its slot plus one, so that 0 means none. */
-  #slotPlusOne = new Uint32Array(0);
-  #ordinals = new Uint32Array(0);
+  #slotPlusOne: Uint32Array;
+  #ordinals: Uint32Array;
+  /** Per ordinal: a hash of all bits of its vector. */
+  #hashes: Uint32Array;
   #size = 0;
 
-  /** A test can ask for small pages, and for the kernels in JavaScript. */
-  constructor(dimension: number, { pageComponents = pageComponentsMax, isFast = true } = {}) {
+  /** `shared` is for a table in shared memory. A test can ask for small pages, and for the kernels in JavaScript. */
+  constructor(dimension: number, { shared = false, pageComponents = pageComponentsMax, isFast = true } = {}) {
     this.width = widthOf(dimension);
-    this.#pageSlots = Math.max(blockSize, 2 ** (31 - Math.clz32(pageComponents / this.width)));
+    this.#pageSlots = Math.max(blockSize, 2 ** (31 - Math.clz32(Math.min(pageSlotsMax, pageComponents / this.width))));
     this.#isFast = isFast;
+    this.#slotPlusOne = this.#ordinals = this.#hashes = zeros(Uint32Array, 0, shared);
   }
 
   get size(): number {
@@ -48,9 +53,8 @@ export class VectorCodes implements ImagePart {
 
   /** The system provides memory for the part of a page that is in use. */
   get bytes(): number {
-    return (
-      this.#size * Math.ceil(codeBytesOf(this.width) + 2) + this.#slotPlusOne.byteLength + this.#ordinals.byteLength
-    );
+    const columns = this.#slotPlusOne.byteLength + this.#ordinals.byteLength + this.#hashes.byteLength;
+    return this.#size * Math.ceil(codeBytesOf(this.width) + 2) + columns;
   }
 
   /** -1 for a memory without a vector. */
@@ -62,15 +66,22 @@ export class VectorCodes implements ImagePart {
     return this.#ordinals[slot]!;
   }
 
+  /** Whether the code of the memory was made of this vector. */
+  isOf(ordinal: number, vector: Float32Array): boolean {
+    return this.#hashes[ordinal] === hashOf(vector);
+  }
+
   /** @param vector Of length 1. @param lot Below `columnEnd`, evenly distributed, and the same on every replica. */
   add(ordinal: number, vector: Float32Array, lot: number): void {
     const slot = this.#size;
     if (slot === this.#pages.length * this.#pageSlots) this.#pages.push(this.#newPage());
     this.#slotPlusOne = grown(this.#slotPlusOne, ordinal + 1);
     this.#ordinals = grown(this.#ordinals, slot + 1);
+    this.#hashes = grown(this.#hashes, ordinal + 1);
     this.#pageOf(slot).write(slot % this.#pageSlots, rotated(vector), lot);
     this.#slotPlusOne[ordinal] = slot + 1;
     this.#ordinals[slot] = ordinal;
+    this.#hashes[ordinal] = hashOf(vector);
     this.#size++;
   }
 
@@ -81,7 +92,7 @@ export class VectorCodes implements ImagePart {
     this.#pageOf(slot).take(slot % this.#pageSlots, this.#pageOf(last), last % this.#pageSlots);
     this.#ordinals[slot] = this.#ordinals[last]!;
     this.#slotPlusOne[this.#ordinals[slot]] = slot + 1;
-    this.#slotPlusOne[ordinal] = 0;
+    this.#slotPlusOne[ordinal] = this.#hashes[ordinal] = 0;
     this.#size--;
     // Not at once, so that a space at the end of a page does not allocate one for every second write.
     if (this.#size <= (this.#pages.length - 1.25) * this.#pageSlots) this.#pages.pop();
@@ -125,16 +136,20 @@ export class VectorCodes implements ImagePart {
     }
   }
 
-  writeTo(image: ImageWriter): void {
+  /** @param hasWholePages Such arrays stay the same as the space grows, so a thread gets them once. */
+  writeTo(image: ImageWriter, hasWholePages = false): void {
     image.addNumbers(this.#size, this.#pages.length);
-    const pages = this.#pages.map((page, at) => page.codes(this.#usedAt(at * this.#pageSlots)));
-    image.addArrays(this.#slotPlusOne, this.#ordinals, ...pages);
+    const pages = this.#pages.map((page, at) =>
+      page.codes(hasWholePages ? this.#pageSlots : this.#usedAt(at * this.#pageSlots)),
+    );
+    image.addArrays(this.#slotPlusOne, this.#ordinals, this.#hashes, ...pages);
   }
 
   readFrom(image: ImageReader): void {
     this.#size = image.number();
     this.#slotPlusOne = image.array(this.#slotPlusOne);
     this.#ordinals = image.array(this.#ordinals);
+    this.#hashes = image.array(this.#hashes);
     this.#pages = Array.from({ length: image.number() }, () => this.#newPage(image.array(new Uint8Array(0))));
   }
 
@@ -149,4 +164,14 @@ export class VectorCodes implements ImagePart {
   #newPage(codes?: Uint8Array): CodePage {
     return new CodePage(this.#pageSlots, this.width, this.#isFast, codes);
   }
+}
+
+function hashOf({ buffer, byteOffset, length }: Float32Array): number {
+  const words = new Int32Array(buffer, byteOffset, length);
+  let hash = 0;
+  for (let i = 0; i < length; i++) {
+    hash = Math.imul(hash ^ words[i]!, 0x85eb_ca6b);
+    hash = Math.imul(hash ^ (hash >>> 15), 0xc2b2_ae35);
+  }
+  return hash >>> 0;
 }

@@ -2,7 +2,7 @@ import { EngramError, type MemoryId } from '@engram/kernel';
 import { columnEnd } from './code-page.js';
 import type { Filter } from './filters.js';
 import { FloatVectors, type Cosines } from './float-vectors.js';
-import { grown } from './growable.js';
+import { grown, isShared } from './growable.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 import { VectorCodes } from './vector-codes.js';
 import { dot } from './vector-page.js';
@@ -14,6 +14,8 @@ export type StoredVectors = (id: MemoryId) => Float32Array | undefined;
 export const exactVectorsMax = 4_096;
 /** Or if they have fewer dimensions. Their nearest neighbours are closer together than codes can tell apart. */
 const codedDimensionsMin = 32;
+/** A thread gives up a recall that needs a late vector. With a larger share of them, it would do so too often. */
+const lateShareMax = 1 / 64;
 
 /**
  * The vectors of one space, all of one dimension. A small space has them as floats. A large one has codes, and floats only
@@ -23,6 +25,8 @@ const codedDimensionsMin = 32;
 export class Vectors implements ImagePart {
   /** Where the vectors are that came with their memories. Without it, all floats stay in RAM. */
   stored: StoredVectors | undefined;
+  /** Whether `stored` may be outdated or wrong, as on a thread. A recall then throws unless it reads the right vectors. */
+  doubtsStored = false;
   /** A test can lower it while the space is empty. */
   exactMax = exactVectorsMax;
   readonly #idOf: (ordinal: number) => MemoryId;
@@ -56,6 +60,11 @@ export class Vectors implements ImagePart {
   /** The codes, if the space is too large for `cosines`. */
   get codes(): VectorCodes | undefined {
     return this.size > this.exactMax ? this.#codes : undefined;
+  }
+
+  /** Whether a thread, which has the codes and the store but no floats in RAM, can answer most cues. */
+  get suitThreads(): boolean {
+    return this.codes !== undefined && this.#floats.size <= lateShareMax * this.size;
   }
 
   /** Throws EngramError `embedding_dimension_mismatch` if the vector has another dimension than the stored ones. */
@@ -125,6 +134,14 @@ export class Vectors implements ImagePart {
     this.#codes?.writeTo(image);
   }
 
+  /** As `writeTo`, with only the codes. */
+  writeForThreads(image: ImageWriter): void {
+    image.addNumbers(this.#dimension ?? 0, this.#codes ? 1 : 0);
+    image.addArrays(this.#isLate);
+    noFloats.writeTo(image);
+    this.#codes?.writeTo(image, true);
+  }
+
   readFrom(image: ImageReader): void {
     const dimension = image.number();
     this.#dimension = dimension || undefined;
@@ -136,11 +153,14 @@ export class Vectors implements ImagePart {
 
   #read(ordinal: number): Float32Array | undefined {
     const embedding = this.stored?.(this.#idOf(ordinal));
-    return embedding && embedding.length === this.#dimension ? normalisedBriefly(embedding) : undefined;
+    const vector = embedding && embedding.length === this.#dimension ? normalisedBriefly(embedding) : undefined;
+    if (this.doubtsStored && !(vector && this.#codes?.isOf(ordinal, vector)))
+      throw new RangeError('the store does not have the vector of the index');
+    return vector;
   }
 
   #encodeAll(dimension: number): VectorCodes {
-    const codes = new VectorCodes(dimension);
+    const codes = new VectorCodes(dimension, { shared: isShared(this.#isLate) });
     for (const ordinal of this.#floats.ordinals())
       codes.add(ordinal, this.#floats.of(ordinal)!, lotOf(this.#idOf(ordinal)));
     return codes;
@@ -158,6 +178,8 @@ export class Vectors implements ImagePart {
     this.#floats = floatsOf(ordinals, (ordinal) => this.#floats.of(ordinal) ?? this.#read(ordinal));
   }
 }
+
+const noFloats = new FloatVectors();
 
 function floatsOf(ordinals: readonly number[], vectorOf: (ordinal: number) => Float32Array | undefined): FloatVectors {
   const floats = new FloatVectors();

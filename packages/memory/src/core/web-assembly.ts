@@ -32,23 +32,51 @@ export function wasmModule(definition: WasmFunction): (bytes: number) => WasmIns
 /** The same for several functions that work on one memory. */
 export function wasmFunctions<Name extends string>(
   definitions: Readonly<Record<Name, WasmFunction>>,
-): (bytes: number) => ({ readonly memory: ArrayBuffer } & Readonly<Record<Name, Run>>) | undefined {
+): (bytes: number) => Instance<Name, ArrayBuffer> | undefined {
+  return instancesOf(definitions, false);
+}
+
+/** The same in shared memory: a new one of so many bytes, or the `handle` of an instance on another thread. */
+export function sharedWasmFunctions<Name extends string>(
+  definitions: Readonly<Record<Name, WasmFunction>>,
+): (memory: number | WasmMemory) => Instance<Name, SharedArrayBuffer> | undefined {
+  return instancesOf(definitions, true);
+}
+
+/** A `WebAssembly.Memory`. A shared one survives a structured clone. */
+export interface WasmMemory {
+  readonly buffer: ArrayBufferLike;
+}
+
+type Instance<Name extends string, Bytes> = Readonly<Record<Name, Run> & { memory: Bytes; handle: WasmMemory }>;
+
+function instancesOf<Name extends string, Bytes>(
+  definitions: Readonly<Record<Name, WasmFunction>>,
+  shared: boolean,
+): (memory: number | WasmMemory) => Instance<Name, Bytes> | undefined {
   let compiled: object | undefined;
-  return (bytes) => {
+  return (given) => {
     if (memories >= memoriesMax) return undefined;
     try {
-      compiled ??= new WebAssembly.Module(assemble(definitions));
-      const memory = new WebAssembly.Memory({ initial: Math.ceil(bytes / wasmPageBytes) });
+      compiled ??= new WebAssembly.Module(assemble(definitions, shared));
+      const memory = typeof given === 'number' ? newMemory(given, shared) : given;
       const { exports } = new WebAssembly.Instance(compiled, { engram: { memory } });
-      memories++;
-      released.register(memory, undefined);
-      return { ...(exports as Record<Name, Run>), memory: memory.buffer };
+      return { ...(exports as Record<Name, Run>), memory: memory.buffer as Bytes, handle: memory };
     } catch {
       return undefined;
     }
   };
 }
 
+function newMemory(bytes: number, shared: boolean): WasmMemory {
+  const pages = Math.ceil(bytes / wasmPageBytes);
+  const memory = new WebAssembly.Memory({ initial: pages, maximum: pages, shared });
+  memories++;
+  released.register(memory, undefined);
+  return memory;
+}
+
+const wasmPagesMax = 65_536;
 const wasmPageBytes = 65_536;
 /** Each memory reserves 10 GiB of address space, whatever its size. A process has 128 TiB. */
 let memoriesMax = 4_096;
@@ -67,7 +95,7 @@ export const avoidsWebAssembly = (): boolean => memoriesMax === 0;
 /** The part of the global object that is used here; the library `ES2023` does not declare it. */
 declare const WebAssembly: {
   readonly Module: new (bytes: Uint8Array) => object;
-  readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer };
+  readonly Memory: new (size: { initial: number; maximum: number; shared: boolean }) => WasmMemory;
   readonly Instance: new (module: object, imports: object) => { readonly exports: Record<string, unknown> };
 };
 
@@ -147,17 +175,18 @@ const instructions: Record<string, readonly number[]> = {
 };
 
 /** A module that imports its memory, and exports the functions by their names. */
-function assemble(definitions: Readonly<Record<string, WasmFunction>>): Uint8Array {
+function assemble(definitions: Readonly<Record<string, WasmFunction>>, shared: boolean): Uint8Array {
   const each = (entry: (definition: WasmFunction, at: number, name: string) => number[]): number[][] =>
     Object.entries(definitions).map(([name, definition], at) => entry(definition, at, name));
   const [func, memory] = [0x60, 2];
+  const limits = shared ? [3, 1, ...numberOf(wasmPagesMax)] : [0, 1];
   const signatures = each(({ parameters }) => [func, ...withLength(Object.values(parameters).map((p) => types[p])), 0]);
   const signatureNumbers = each((_, at) => [at]);
   const exported = each((_, at, name) => [...withLength(text(name)), 0, at]);
   return Uint8Array.from([
     ...[0x00, ...text('asm'), 1, 0, 0, 0],
     ...section(1, signatures),
-    ...section(2, [[...withLength(text('engram')), ...withLength(text('memory')), memory, 0, 1]]),
+    ...section(2, [[...withLength(text('engram')), ...withLength(text('memory')), memory, ...limits]]),
     ...section(3, signatureNumbers),
     ...section(7, exported),
     ...section(10, each(bodyOf)),

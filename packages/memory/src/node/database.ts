@@ -1,6 +1,6 @@
 import { renameSync } from 'node:fs';
 import { chmod, mkdir, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import { isDiskFull, isOutOfMemory, outOfMemory, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
@@ -479,6 +479,11 @@ export type StoreDatabase = Pick<
   Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>
 > &
   Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>>;
+
+/** Undefined for a database that is not lmdb. */
+export function fileOf(database: StoreDatabase): string | undefined {
+  return database instanceof Database ? resolve(database.directory, dataFile) : undefined;
+}
 
 const segmentFilesOf = (directory: string): SegmentFiles => segmentFilesIn(join(directory, 'segments'));
 

@@ -1,7 +1,7 @@
 import { ManualClock, parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { memoryWith } from '../../test/memory-fixtures.js';
+import { memoryWith, someSpace } from '../../test/memory-fixtures.js';
 import type { Cue, Memory, RecallResult } from '../core/index.js';
 import type { TableReader } from '../core/guarded-table.js';
 import { LazyIndex } from '../core/lazy-index.js';
@@ -80,7 +80,9 @@ test('a recall on a thread equals one on the main thread at some moment between 
         } else if (next.kind === 'recall') {
           const asked = { cue: next.cue, allowed: [model.recall(next.cue, options)] };
           open.add(asked);
-          const found = pool.recall(index, next.cue, options, () => true) ?? index.recall(next.cue, options);
+          const found =
+            pool.recall({ space: someSpace, index, cue: next.cue }, options, () => true) ??
+            index.recall(next.cue, options);
           answers.push(Promise.resolve(found).then((result) => open.delete(asked) && [asked.allowed, result]));
         } else if (next.kind === 'wait') {
           clock.advance(next.ms);

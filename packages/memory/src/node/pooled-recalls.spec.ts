@@ -2,9 +2,9 @@ import { ManualClock, parseMemoryId, type SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { memoryWith, someSpace } from '../../test/memory-fixtures.js';
+import { watched } from '../../test/watched-threads.js';
 import { waitingLimits } from '../core/guarded-table.js';
 import type { Cue, RecallOptions } from '../core/index.js';
-import type { RecallThread } from '../core/pool/messages.js';
 import { poolLimits, tickMs } from '../core/pool/recall-pool.js';
 import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../testing/index.js';
 import { openMemoryStore } from './memory-store.js';
@@ -36,37 +36,6 @@ async function recalled(
 ): Promise<StoreRecall> {
   const { hits, ...rest } = await store.recallConcurrently!([space], cue, options, inTime);
   return { hits: [...hits], ...rest };
-}
-
-/** Counts what happens to the threads. */
-function watched(threads: RecallThreads) {
-  const seen = {
-    started: 0,
-    ready: 0,
-    jobs: 0,
-    answers: 0,
-    running: new Set<RecallThread>(),
-    failures: [] as string[],
-  };
-  const recallThreads: RecallThreads = {
-    ...threads,
-    onFailure: (error) => seen.failures.push((error as Error).message),
-    start(events) {
-      seen.started++;
-      const thread = threads.start({
-        ...events,
-        ready: () => (seen.ready++, events.ready()),
-        answered: (answer) => ((seen.answers += Number(answer !== undefined)), events.answered(answer)),
-      });
-      seen.running.add(thread);
-      return {
-        ...thread,
-        send: (job) => (seen.jobs++, thread.send(job)),
-        end: () => (seen.running.delete(thread), thread.end()),
-      };
-    },
-  };
-  return { seen, recallThreads };
 }
 
 describe('in virtual time', () => {

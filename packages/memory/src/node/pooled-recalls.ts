@@ -1,10 +1,13 @@
 import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
-import type { Cue, RecallOptions, RecallResult } from '../core/index.js';
-import type { LazyIndex } from '../core/lazy-index.js';
-import type { RecallThread, RecallThreadEvents } from '../core/pool/messages.js';
+import type { GuardedTable } from '../core/guarded-table.js';
+import type { RecallOptions, RecallResult } from '../core/index.js';
+import type { RecallThread, RecallThreadEvents, VectorAccess } from '../core/pool/messages.js';
+import type { PoolThread } from '../core/pool/pool-worker.js';
 import { RecallPool, tickMs } from '../core/pool/recall-pool.js';
+import { scratchAreas } from '../core/scratch-areas.js';
 import type { RamKeeper } from './recall-indexes.js';
+import type { Search } from './recall-spaces.js';
 
 /** Threads that answer the recalls of large spaces. `workerThreads` makes real ones. */
 export interface RecallThreads {
@@ -15,7 +18,7 @@ export interface RecallThreads {
   /** Whether the main thread, while it has no writes, answers a recall that comes alone or finds all threads busy. */
   readonly sharesWork: boolean;
   /** @internal */
-  start(events: RecallThreadEvents): RecallThread;
+  start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread;
   /** Hears that a thread has died, hung or not started. No recall is lost by that. */
   readonly onFailure?: ((error: unknown) => void) | undefined;
 }
@@ -34,6 +37,9 @@ export class PooledRecalls {
   readonly #position: () => number;
   readonly #pool: RecallPool;
   readonly #ending = new Set<Promise<void>>();
+  readonly #file: string | undefined;
+  readonly #freeScratchAreas = Array.from({ length: scratchAreas - 1 }, (_, at) => at + 1);
+  #mayOpenFile = true;
   #stopTicks: (() => void) | undefined;
   #isWaking = false;
   #hasRecalledInTurn = false;
@@ -43,18 +49,24 @@ export class PooledRecalls {
   #crowdedUntilMs = -Infinity;
   #hasTime = false;
 
-  /** @param position Grows with every operation that the store applies. */
+  /**
+   * @param position Grows with every operation that the store applies.
+   * @param file The lmdb file. Without one, the main thread answers the cues with vectors.
+   */
   constructor(
     threads: RecallThreads,
     { clock = backgroundClock, ram }: { readonly clock?: Clock; readonly ram?: RamKeeper },
     position: () => number,
+    file?: string,
   ) {
     this.#threads = threads;
     this.#clock = clock;
     this.#position = position;
+    this.#file = file;
     this.#pool = new RecallPool({
       threadsMax: Math.min(threads.count, Math.floor((ram?.limitBytes ?? Infinity) / ramOfThreadBytes)),
       start: (events) => this.#start(events),
+      sharesVectors: (table) => this.#sharesVectors(table),
       hasRoom: () => ram?.shortage === undefined,
       hasTime: () => this.#hasTime,
       wake: () => this.#wake(),
@@ -67,18 +79,21 @@ export class PooledRecalls {
    * begins, or if the index is dropped.
    */
   recall(
-    index: LazyIndex,
-    cue: Cue,
+    { space, index, cue }: Search,
     options: RecallOptions,
     inTime: () => boolean,
   ): Promise<RecallResult | undefined> | undefined {
     if (this.#threads.count === 0 || index.size < this.#threads.memoriesMin) return undefined;
     const table = index.ownTable();
-    // The floats of vectors are in the store, which only this thread reads.
-    const staysHere = this.#isLone() || cue.embedding !== undefined;
+    const staysHere = this.#isLone() || (cue.embedding !== undefined && !this.#sharesVectors(table));
     if (staysHere && table.applied === table.accepted) return undefined;
+    // A message would copy the whole buffer of which the vector is a view.
+    const sent = cue.embedding === undefined ? cue : { ...cue, embedding: cue.embedding.slice() };
     return new Promise((resolve, reject) => {
-      this.#pool.submit({ table, task: { kind: 'recall', cue, options }, inTime, resolve, reject }, staysHere);
+      this.#pool.submit(
+        { table, task: { kind: 'recall', space, cue: sent, options }, inTime, resolve, reject },
+        staysHere,
+      );
       this.#stopTicks ??= every(this.#clock, tickMs, () => this.#tick());
     });
   }
@@ -89,11 +104,26 @@ export class PooledRecalls {
     await Promise.all(this.#ending);
   }
 
+  /** No thread has the file open during the work: Windows would not replace it, and other systems would keep the old one. */
+  async withFileClosed(work: () => Promise<void>): Promise<void> {
+    this.#mayOpenFile = false;
+    try {
+      await this.endThreads();
+      await work();
+    } finally {
+      this.#mayOpenFile = true;
+    }
+  }
+
   /** Recalls that have not been answered fail with `shutting_down`. */
   async close(): Promise<void> {
     this.#stopTicks?.();
     this.#pool.close(new EngramError('shutting_down', 'the store was closed before the recall completed'));
     await Promise.all(this.#ending);
+  }
+
+  #sharesVectors(table: GuardedTable): boolean {
+    return this.#file !== undefined && this.#mayOpenFile && table.asApplied.vectors.suitThreads;
   }
 
   #isLone(): boolean {
@@ -111,13 +141,20 @@ export class PooledRecalls {
     return this.#hasTime && now >= this.#crowdedUntilMs;
   }
 
-  #start(events: RecallThreadEvents): RecallThread {
-    const thread = this.#threads.start(events);
+  #start(events: RecallThreadEvents): PoolThread {
+    const [file, scratchArea] = [this.#file, this.#freeScratchAreas.at(-1)];
+    const vectors = file === undefined || scratchArea === undefined ? undefined : { file, scratchArea };
+    const thread = this.#threads.start(events, vectors);
+    if (vectors) this.#freeScratchAreas.pop();
     return {
+      hasVectorAccess: vectors !== undefined,
       send: (job) => thread.send(job),
       interrupt: () => thread.interrupt(),
       end: () => {
-        const ending: Promise<void> = Promise.resolve(thread.end()).then(() => void this.#ending.delete(ending));
+        const ending: Promise<void> = Promise.resolve(thread.end()).then(() => {
+          this.#ending.delete(ending);
+          if (vectors) this.#freeScratchAreas.push(vectors.scratchArea);
+        });
         this.#ending.add(ending);
       },
     };

@@ -27,7 +27,7 @@ export interface StorePurgeParts {
   readonly idempotency: Pick<IdempotencyTable, 'watchRemoval'>;
   readonly segments: Pick<SegmentKeeper, 'purge'> | undefined;
   readonly clock: Clock | undefined;
-  readonly pool?: Pick<PooledRecalls, 'endThreads'> | undefined;
+  readonly pool?: Pick<PooledRecalls, 'endThreads' | 'withFileClosed'> | undefined;
   /** @throws EngramError `shutting_down` */
   flush(): Promise<void>;
   /** The memories of a space, a few at a time. Each page is read when it is asked for. */
@@ -45,7 +45,8 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
     await finishDeletions(parts, signal);
     // First, because the rewrite ends the debt.
     await parts.segments?.purge();
-    await database.rewrite?.(signal);
+    const rewrite = async (): Promise<void> => database.rewrite?.(signal);
+    await (parts.pool?.withFileClosed(rewrite) ?? rewrite());
     await rebuildIndexes(parts, signal);
     await parts.pool?.endThreads();
   };

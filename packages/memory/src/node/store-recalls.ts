@@ -75,9 +75,9 @@ export class StoreRecalls {
 
   #search(search: Search, options: RecallOptions, inTime: () => boolean): Found | Promise<Found> {
     const { pool, spaces } = this.#source;
-    const { space, index, cue } = search;
+    const { space, index } = search;
     this.#source.expectOpen();
-    const searching = pool?.recall(index, cue, options, inTime);
+    const searching = pool?.recall(search, options, inTime);
     if (searching === undefined) return this.#searchNow(search, options);
     return searching.then((found) => {
       // Meanwhile the space may have been deleted, or its index dropped or replaced.

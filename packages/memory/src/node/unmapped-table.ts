@@ -19,6 +19,7 @@ export class UnmappedTable {
   readonly #name: string;
   #fd: number | undefined;
   #tree: Tree | undefined;
+  #transaction = 0n;
   #isWriting = false;
   #isClosed = false;
   #pageBytes = 0;
@@ -43,6 +44,11 @@ export class UnmappedTable {
       this.#isWriting = false;
       this.#tree = undefined;
     }
+  }
+
+  /** For a reader that is not told of writes. What it reads is right only until the second commit from now begins. */
+  catchUp(): void {
+    if (this.#fd !== undefined && latestMeta(this.#fd).transaction !== this.#transaction) this.#tree = undefined;
   }
 
   /** Undefined if the key is missing, or if it cannot tell. */
@@ -102,7 +108,8 @@ export class UnmappedTable {
     if (this.#tree !== undefined || this.#isWriting || this.#isClosed) return this.#tree;
     try {
       this.#fd ??= openSync(this.#path, 'r');
-      const { main, pageBytes } = latestMeta(this.#fd);
+      const { main, pageBytes, transaction } = latestMeta(this.#fd);
+      this.#transaction = transaction;
       this.#pageBytes = pageBytes;
       // The system provides memory for the pages that are in use.
       if (this.#pages === noPages) this.#pages = new Pages(Buffer.allocUnsafeSlow((keptPages + 1) * pageBytes));

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { OptionsError } from '@engram/kernel';
-import type { JobAnswer, RecallThread, RecallThreadEvents } from '../core/pool/messages.js';
+import type { JobAnswer, RecallThread, RecallThreadEvents, VectorAccess } from '../core/pool/messages.js';
 import { avoidsWebAssembly } from '../core/web-assembly.js';
 import { JobSignals } from './job-signals.js';
 import type { RecallThreads } from './pooled-recalls.js';
@@ -9,6 +9,7 @@ import type { RecallThreads } from './pooled-recalls.js';
 export interface WorkerData {
   readonly signals: SharedArrayBuffer;
   readonly avoidsWebAssembly: boolean;
+  readonly vectors: VectorAccess | undefined;
 }
 
 /** The main thread parses every request and writes every response, so it cannot keep more threads busy. */
@@ -36,13 +37,13 @@ export function workerThreads(
   return { count, memoriesMin, sharesWork: true, start, onFailure };
 }
 
-function start(events: RecallThreadEvents): RecallThread {
+function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread {
   const signals = new JobSignals();
   // Every build has the entry beside its other files. The sources need the loader of this process.
   const isSource = import.meta.url.endsWith('.ts');
   const worker = new Worker(new URL(isSource ? '../recall-worker.ts' : './recall-worker.js', import.meta.url), {
     name: 'recall',
-    workerData: { signals: signals.buffer, avoidsWebAssembly: avoidsWebAssembly() } satisfies WorkerData,
+    workerData: { signals: signals.buffer, avoidsWebAssembly: avoidsWebAssembly(), vectors } satisfies WorkerData,
     execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
     resourceLimits,
   });

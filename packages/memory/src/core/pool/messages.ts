@@ -1,10 +1,13 @@
 /** What the pool and its threads say to each other. All of it survives a structured clone. */
+import type { SpaceId } from '@engram/kernel';
 import type { Cue, RecallOptions, RecallResult } from '../cue.js';
 import type { TableImage } from '../table-image.js';
+import type { WasmMemory } from '../web-assembly.js';
 
 /** Work that only reads a table. */
 export interface Task {
   readonly kind: 'recall';
+  readonly space: SpaceId;
   readonly cue: Cue;
   readonly options: RecallOptions;
 }
@@ -15,6 +18,8 @@ export interface ImageUpdate {
   readonly arrayCount: number;
   /** The arrays that are new, each with its place. */
   readonly arrays: readonly (readonly [number, TableImage['arrays'][number]])[];
+  /** The places of those that are pages of codes, each with the `handle` of its kernels. */
+  readonly codePages: readonly (readonly [number, WasmMemory | undefined])[];
 }
 
 export interface JobMessage {
@@ -27,6 +32,13 @@ export interface JobMessage {
 
 /** A thread answers its jobs in order. Undefined for one that it has skipped, or that has thrown. */
 export type JobAnswer = RecallResult | undefined;
+
+/** What a thread needs for cues with vectors. */
+export interface VectorAccess {
+  /** The lmdb file, which has the floats. */
+  readonly file: string;
+  readonly scratchArea: number;
+}
 
 /** A thread that answers recalls. */
 export interface RecallThread {

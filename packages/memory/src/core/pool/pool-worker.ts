@@ -11,9 +11,13 @@ interface Sent {
   usedAtTick: number;
 }
 
+export interface PoolThread extends RecallThread {
+  readonly hasVectorAccess: boolean;
+}
+
 /** What the pool knows of one thread. */
 export class PoolWorker<Job> {
-  readonly thread: RecallThread;
+  readonly thread: PoolThread;
   /** In the order in which they are answered. */
   readonly jobs: Job[] = [];
   isReady = false;
@@ -25,7 +29,7 @@ export class PoolWorker<Job> {
   readonly #numbers = new WeakMap<GuardedTable, number>();
   #jobsSent = 0;
 
-  constructor(thread: RecallThread, tick: number) {
+  constructor(thread: PoolThread, tick: number) {
     this.thread = thread;
     this.activeAtTick = tick;
   }
@@ -41,7 +45,7 @@ export class PoolWorker<Job> {
     let sent = this.#sent.get(table);
     let update: JobMessage['update'];
     if (sent?.applied !== table.applied) {
-      const image = table.asApplied.image('without vectors');
+      const image = table.asApplied.image('for threads');
       update = updateFor(sent?.arrays ?? [], image);
       if (sent && update.arrays.length > 0) this.garbageBytes += bytesLeftBehind(sent.arrays, image.arrays);
       // A table is known by the number of its first job.

@@ -1,8 +1,8 @@
 import type { RecallResult } from '../cue.js';
 import { withAssociations } from '../deprecated.js';
 import type { GuardedTable, TableReader, TableWatcher } from '../guarded-table.js';
-import type { JobAnswer, RecallThread, RecallThreadEvents, Task } from './messages.js';
-import { PoolWorker } from './pool-worker.js';
+import type { JobAnswer, RecallThreadEvents, Task } from './messages.js';
+import { PoolWorker, type PoolThread } from './pool-worker.js';
 import { perform } from './table-copies.js';
 
 /** How often the driver calls `tick`. */
@@ -31,7 +31,9 @@ export const poolLimits = {
 
 export interface PoolHost {
   readonly threadsMax: number;
-  start(events: RecallThreadEvents): RecallThread;
+  start(events: RecallThreadEvents): PoolThread;
+  /** Whether threads can search the vectors of the table now. */
+  sharesVectors(table: GuardedTable): boolean;
   /** Whether there is RAM for another thread, or for a shared copy of a table. */
   hasRoom(): boolean;
   /** Whether the main thread has no writes to serve. */
@@ -162,13 +164,15 @@ export class RecallPool implements TableWatcher {
 
   /** Sends the job to a thread, or says what else is to happen. */
   #place(job: Job): 'thread' | 'here' | 'later' | 'here-or-later' {
-    const { table } = job.request;
+    const { table, task } = job.request;
     if (table.applied < job.after) {
       if (this.#isOnThread(table)) return 'later';
       // Another reader, such as one that writes the table to a file, may take seconds.
       table.forReading();
     }
-    const worker = job.staysHere || table.isReleased ? undefined : this.#leastBusy();
+    const hasVector = task.cue.embedding !== undefined;
+    if (job.staysHere || table.isReleased || (hasVector && !this.#host.sharesVectors(table))) return 'here';
+    const worker = this.#leastBusy(hasVector);
     if (worker === undefined) return 'here';
     if (worker.jobs.length >= poolLimits.jobsBeforeHelp && this.#host.hasTime()) return 'here-or-later';
     if (worker.jobs.length >= poolLimits.jobsOfThreadMax) return 'later';
@@ -181,11 +185,12 @@ export class RecallPool implements TableWatcher {
   }
 
   /** Undefined while none is ready. Starts another one if all are busy. */
-  #leastBusy(): Worker | undefined {
+  #leastBusy(forVector: boolean): Worker | undefined {
     let best: Worker | undefined;
     let isStarting = false;
     for (const worker of this.#workers) {
       if (!worker.isReady) isStarting = true;
+      else if (forVector && !worker.thread.hasVectorAccess) continue;
       else if (best === undefined || worker.jobs.length < best.jobs.length) best = worker;
     }
     if (!isStarting && (best === undefined || best.jobs.length >= poolLimits.jobsOfBusyThread)) this.#start();

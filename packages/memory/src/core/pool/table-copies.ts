@@ -1,9 +1,12 @@
 /** Both ends of keeping a thread's view of the tables current. */
+import type { SpaceId } from '@engram/kernel';
+import { adoptKernels, kernelsOf } from '../code-memory.js';
 import type { RecallResult } from '../cue.js';
 import { MemoryTable } from '../memory-table.js';
 import { defaultRecallTuning } from '../options.js';
 import { recall } from '../recall.js';
 import type { TableImage } from '../table-image.js';
+import type { StoredVectors } from '../vectors.js';
 import type { ImageUpdate, JobAnswer, JobMessage, Task } from './messages.js';
 
 type Arrays = TableImage['arrays'];
@@ -12,7 +15,11 @@ type Arrays = TableImage['arrays'];
 export function updateFor(known: Arrays, { numbers, arrays }: TableImage): ImageUpdate {
   const fresh: [number, Arrays[number]][] = [];
   for (const [at, array] of arrays.entries()) if (!isSameView(known[at], array)) fresh.push([at, array]);
-  return { numbers, arrayCount: arrays.length, arrays: fresh };
+  const codePages = fresh.flatMap(([at, array]) => {
+    const kernels = kernelsOf(array);
+    return kernels ? [[at, kernels.handle] as const] : [];
+  });
+  return { numbers, arrayCount: arrays.length, arrays: fresh, codePages };
 }
 
 function isSameView(a: Arrays[number] | undefined, b: Arrays[number]): boolean {
@@ -46,12 +53,19 @@ interface Copy {
 /** The tables as one thread sees them. */
 export class TableCopies {
   readonly #copies = new Map<number, Copy>();
+  readonly #vectorsOf: ((space: SpaceId) => StoredVectors) | undefined;
+
+  /** @param vectorsOf Called for each cue with a vector. What it reads is checked against the codes. */
+  constructor(vectorsOf?: (space: SpaceId) => StoredVectors) {
+    this.#vectorsOf = vectorsOf;
+  }
 
   /** Must be called for each job, also for one that is skipped. It does not read the arrays, which may be changing. */
   receive({ table, update }: JobMessage): void {
     if (update === undefined) return;
     const arrays = this.#copies.get(table)?.image.arrays.slice(0, update.arrayCount) ?? [];
     for (const [at, array] of update.arrays) arrays[at] = array;
+    for (const [at, handle] of update.codePages) adoptKernels(arrays[at]!, handle);
     this.#copies.set(table, { image: { numbers: update.numbers, arrays } });
   }
 
@@ -59,7 +73,10 @@ export class TableCopies {
   answer({ table, task }: JobMessage): JobAnswer {
     try {
       const copy = this.#copies.get(table)!;
-      return perform((copy.table ??= MemoryTable.fromImage(copy.image)), task);
+      const { vectors } = (copy.table ??= MemoryTable.fromImage(copy.image));
+      vectors.doubtsStored = true;
+      vectors.stored = task.cue.embedding && this.#vectorsOf?.(task.space);
+      return perform(copy.table, task);
     } catch {
       return undefined;
     }
