@@ -53,7 +53,8 @@ export class GuardedTable {
   watcher: TableWatcher | undefined;
   #table: MemoryTable;
   readonly #owner: IndexOwner | undefined;
-  readonly #readers = new Set<TableReader>();
+  /** In V8, the tables that a `Set` has outgrown would keep every past recall alive until a full collection. */
+  #readers: TableReader[] = [];
   #waiting: Waiting | undefined;
   #accepted = 0;
   #isReleased = false;
@@ -110,7 +111,7 @@ export class GuardedTable {
   }
 
   add(memory: Memory): void {
-    if (this.#readers.size === 0) return this.forWriting().add(memory);
+    if (this.#readers.length === 0) return this.forWriting().add(memory);
     const { id, embedding } = memory;
     if (embedding !== undefined) this.#table.vectors.checkDimension(embedding);
     const kept = copyOf(memory);
@@ -120,7 +121,7 @@ export class GuardedTable {
 
   /** @param memory As for `MemoryTable.remove`. */
   remove(id: MemoryId, memory?: Memory): boolean {
-    if (this.#readers.size === 0) return this.forWriting().remove(id, memory);
+    if (this.#readers.length === 0) return this.forWriting().remove(id, memory);
     if (!this.has(id)) return false;
     const kept = memory && copyOf(memory);
     this.#postpone(id, { isPresent: false, hasVector: false }, kept ?? noText, (table) => table.remove(id, kept));
@@ -131,7 +132,7 @@ export class GuardedTable {
 
   /** False if the table does not have the memory, or has a vector for it. */
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    if (this.#readers.size === 0 || vector.length !== this.dimension) return addVector(this.forWriting(), id, vector);
+    if (this.#readers.length === 0 || vector.length !== this.dimension) return addVector(this.forWriting(), id, vector);
     if (!this.has(id) || this.hasVector(id)) return false;
     const embedding = vector.slice();
     const row = { isPresent: true, hasVector: true };
@@ -147,7 +148,7 @@ export class GuardedTable {
 
   /** The table with all changes and without readers, for one change that is made at once. */
   forWriting(): MemoryTable {
-    if (this.#readers.size > 0) this.#revoke();
+    if (this.#readers.length > 0) this.#revoke();
     this.#accepted++;
     return this.#table;
   }
@@ -160,13 +161,16 @@ export class GuardedTable {
   /** The table stays as it is until the reader leaves or is revoked. */
   enter(reader: TableReader): MemoryTable {
     this.#table.readTexts();
-    this.#readers.add(reader);
+    if (!this.#readers.includes(reader)) this.#readers.push(reader);
     return this.#table;
   }
 
   /** Does nothing for a reader that was revoked. */
   leave(reader: TableReader): void {
-    if (this.#readers.delete(reader) && this.#readers.size === 0) this.#apply();
+    const at = this.#readers.indexOf(reader);
+    if (at < 0) return;
+    this.#readers.splice(at, 1);
+    if (this.#readers.length === 0) this.#apply();
   }
 
   /** Must be called before it is dropped. */
@@ -195,7 +199,7 @@ export class GuardedTable {
 
   #revoke(): void {
     for (const reader of this.#readers) reader.revoke();
-    this.#readers.clear();
+    this.#readers = [];
     this.#apply();
   }
 
