@@ -45,6 +45,8 @@ test.concurrent('the flags of the operator stay', async () => {
     '--heap_growing_percent=20',
     '--retain-maps-for-n-gc=3',
     '--flush-bytecode',
+    '--allocation-site-pretenuring',
+    '--parallel-scavenge',
     ...reducer,
   );
   expect(seen).toEqual({ starting: true, running: true, saving: true, saved: true });

@@ -10,7 +10,18 @@ const defaults: Readonly<Record<string, string>> = {
   growth: '--heap-growing-percent=0',
   maps: '--retain-maps-for-n-gc=2',
   code: '--flush-bytecode',
+  pretenuring: '--allocation-site-pretenuring',
+  scavenge: '--parallel-scavenge',
   ...(!isNode20 && { reducer: '--memory-reducer-gc-count=2' }),
+};
+const steady: typeof defaults = {
+  ...defaults,
+  maps: '--retain-maps-for-n-gc=1000',
+  code: '--no-flush-bytecode',
+  // Objects that wait for a sync look long-lived. Allocated as old ones, they keep their whole write until a full collection.
+  pretenuring: '--no-allocation-site-pretenuring',
+  // So little survives that helper threads cost more than they save.
+  scavenge: '--no-parallel-scavenge',
 };
 let current = defaults;
 
@@ -28,7 +39,6 @@ export function growthPercent(heapBytes: number, roomBytes: number): number {
  */
 export function keepHeapSteady(argv: readonly string[], ram: Ram): void {
   const roomBytes = Math.min((restsMostly(argv) ? 48 : 192) * MiB, ram.limitBytes / 8);
-  const steady = { ...defaults, maps: '--retain-maps-for-n-gc=1000', code: '--no-flush-bytecode' };
   // The memory reducer discards the optimised code of a resting node.
   const reducer = !isNode20 && !restsMostly(argv) && { reducer: '--memory-reducer-gc-count=0' };
   setInterval(() => {
