@@ -34,6 +34,12 @@ const NDJSON = 'application/x-ndjson';
 /** An item that can be passed to the engine, or the reason why it cannot. */
 type Checked = { readonly draft: MemoryDraft } | { readonly error: EngramError };
 
+/** The results of consecutive items, and a session token that covers them and all earlier ones. */
+interface Results {
+  readonly fields: ReturnType<typeof batchFields>[];
+  readonly session: string | undefined;
+}
+
 /**
  * Maximum number and size of array items that are stored together. Applying them to the store blocks other requests.
  */
@@ -71,11 +77,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     groups: AsyncIterable<readonly Item[]>,
     check: (group: readonly Item[]) => Promise<readonly Checked[]>,
     options: WriteOptions,
-  ): AsyncGenerator<{
-    readonly group: readonly Item[];
-    readonly fields: ReturnType<typeof batchFields>[];
-    readonly session: string | undefined;
-  }> {
+  ): AsyncGenerator<Results & { readonly group: readonly Item[] }> {
     const written = new SessionTracker();
     let answering = false;
     let firstItem = 0;
@@ -97,6 +99,29 @@ export function routes(server: HttpServer, context: RouteContext): void {
       written.recordWrite(session);
       yield { group, fields, session: written.token };
     }
+  }
+
+  /** Most arrays are one group, which needs no pipeline and no merge of session tokens. */
+  async function storeArray(
+    request: FastifyRequest,
+    items: readonly ArrayItem<Checked>[],
+    options: WriteOptions,
+  ): Promise<Results> {
+    if (items.length <= groupItemsMax && items.reduce((sum, { bytes }) => sum + bytes, 0) <= groupBytesMax) {
+      const memory = memoryFor(request);
+      const results = await storeGroup(memory, items, options);
+      return { fields: results.map((result) => batchFields(result, request.id)), session: memory.session };
+    }
+    const fields: Results['fields'] = [];
+    const work = new LongWork();
+    let session: string | undefined;
+    for await (const stored of storeGroups(request, grouped(items), async (group) => group, options)) {
+      session = stored.session;
+      fields.push(...stored.fields);
+      // Groups without a stored item do not wait for the disk, so they would run without a pause.
+      await work.step();
+    }
+    return { fields, session };
   }
 
   /** Yields one line of results per line of drafts. */
@@ -202,20 +227,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
           { itemsMax: limits.batchItemsMax, itemBytesMax: limits.bodyBytesMax },
           (item) => checkItem(item, isDraft, space),
         );
-        const results: Static<typeof schemas.BatchResult>[] = [];
-        const work = new LongWork();
-        let session: string | undefined;
-        for await (const answer of storeGroups(
-          request as FastifyRequest,
-          grouped(items),
-          async (group) => group,
-          options,
-        )) {
-          session = answer.session;
-          for (const fields of answer.fields) results.push(Object.assign(fields, { index: results.length }));
-          // Groups without a stored item do not wait for the disk, so they would run without a pause.
-          await work.step();
-        }
+        const { fields, session } = await storeArray(request as FastifyRequest, items, options);
+        const results = fields.map((result, index) => Object.assign(result, { index }));
         tellSession(reply, { session });
         tellPrimaries(reply, context, new Set(results.flatMap(({ memory_space }) => (memory_space as SpaceId) ?? [])));
         metrics.succeeded('store_batch', (performance.now() - started) / 1_000);
@@ -225,10 +238,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
   });
 }
 
-/**
- * Splits an array into groups that are stored together. An empty array is one group, so that errors of the whole
- * request are still reported.
- */
+/** Splits an array into groups that are stored together. */
 async function* grouped(items: readonly ArrayItem<Checked>[]): AsyncGenerator<readonly ArrayItem<Checked>[]> {
   let start = 0;
   let bytes = 0;
