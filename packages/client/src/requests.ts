@@ -149,7 +149,7 @@ export class Requests {
     // Half of the time is left for the given URLs.
     const ms = Math.min(patienceMs, Math.ceil((call.timeoutMs ?? this.#options.timeoutMs) / 2));
     try {
-      return await this.#fetch(url, call, AbortSignal.any([ended, AbortSignal.timeout(ms)]));
+      return await this.#fetch(url, call, ended, ms);
     } catch (error) {
       if (!(error instanceof EngramError) || !(isTransient(error) || ofWrongNode.test(error.code))) throw error;
       this.#primaries.failed(url);
@@ -164,9 +164,8 @@ export class Requests {
     const at = (first + tries) % urls.length;
     // Once all have been asked, each may take its time.
     const isFirstRound = urls.length > 1 && tries < urls.length;
-    const within = isFirstRound ? AbortSignal.any([ended, AbortSignal.timeout(patienceMs)]) : ended;
     try {
-      const answer = await this.#fetch(urls[at]!, call, within);
+      const answer = await this.#fetch(urls[at]!, call, ended, isFirstRound ? patienceMs : 0);
       this.#latest = at;
       return answer;
     } catch (error) {
@@ -176,10 +175,12 @@ export class Requests {
     }
   }
 
-  async #fetch(url: string, call: Call, signal: AbortSignal): Promise<Answer> {
+  /** @param ms The time limit of this attempt; 0 for none. */
+  async #fetch(url: string, call: Call, ended: AbortSignal, ms: number): Promise<Answer> {
     const { fetch, consistency } = this.#options;
     const { method, path, body } = call;
     const session = this.#session.header(call.isStore);
+    const late = new AbortController();
     const init: RequestInit = {
       method,
       // Nodes never redirect, and whoever does would get the memory.
@@ -191,9 +192,11 @@ export class Requests {
         ...(consistency !== undefined && { 'x-engram-consistency': consistency }),
         ...(session !== '' && { [sessionHeader]: session }),
       },
-      signal,
+      signal: ms ? AbortSignal.any([ended, late.signal]) : ended,
       ...(body !== undefined && { body: typeof body === 'function' ? (body as () => string)() : jsonOf(body) }),
     };
+    // `AbortSignal.timeout` cannot be cancelled: it would keep each finished request in memory, and then abort it.
+    const timer = ms && setTimeout(() => late.abort(new Error('timeout')), ms);
     let response: Response;
     let text: string;
     try {
@@ -202,6 +205,8 @@ export class Requests {
     } catch (cause) {
       // A `fetch` of the caller may know better what is wrong.
       throw cause instanceof EngramError ? cause : noAnswer(url, cause);
+    } finally {
+      clearTimeout(timer);
     }
     const { status, headers } = response;
     // Browsers hide the status of a redirection.

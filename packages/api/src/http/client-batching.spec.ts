@@ -70,6 +70,20 @@ describe('concurrent calls', () => {
     expect(await Promise.all(calls)).toEqual(times(6, () => 'enough'));
   });
 
+  test('leave no timeout behind that aborts their finished requests', async () => {
+    const signals = [];
+    const url = ['n1', 'n2'].map((name) => nodes.get(name).url);
+    const { memory } = start({
+      url,
+      space: 'finished',
+      fetch: (to, init) => (init.body && signals.push(init.signal), fetch(to, init)),
+    });
+    await Promise.all(times(3, () => memory.remember('one')));
+    // Timers of the same length fire in order.
+    await new Promise((resolve) => setTimeout(resolve, 2_000));
+    expect(signals.at(-1).aborted).toBe(false);
+  });
+
   test('get the result or the error that each would get alone', async () => {
     const { memory, sent } = start({ space: 'same' });
     nodes.place('same-elsewhere', 'n2');
