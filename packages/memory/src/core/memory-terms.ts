@@ -27,8 +27,6 @@ export class MemoryTerms implements WordCounter {
   asks = false;
   tellsWhen = false;
   #vocabulary = noVocabulary;
-  /** Memories share few tags, so their terms are kept. */
-  readonly #tags = new Map<string, TagTerms>();
 
   /** Adds the terms to the vocabulary. */
   read({ content, tags, fields }: Text, vocabulary: Vocabulary): this {
@@ -64,33 +62,30 @@ export class MemoryTerms implements WordCounter {
 
   #addTag(tag: string): void {
     const { counts } = this;
-    const kept = this.#tags.get(tag);
-    if (kept?.edition !== this.#vocabulary.edition || counts.size + kept.terms.length > termsOfMemoryMax) {
-      return this.#readTag(tag);
+    const vocabulary = this.#vocabulary;
+    const kept = keptTags.get(tag) ?? this.#readTag(tag);
+    const { texts, terms } = kept;
+    const isNumbered = kept.edition === vocabulary.edition;
+    let at = 0;
+    for (; at < texts.length && counts.size < termsOfMemoryMax; at++) {
+      if (!isNumbered) terms[at] = vocabulary.number(at === 0 ? 'tag' : 'word', texts[at]!);
+      const term = terms[at];
+      if (term !== undefined) counts.addOnce(term);
     }
-    for (const term of kept.terms) counts.addOnce(term);
+    kept.edition = at === texts.length ? vocabulary.edition : undefined;
     for (const stopWord of kept.stopWords) this.#addStopWord(stopWord);
   }
 
-  #readTag(tag: string): void {
-    const { counts } = this;
-    const vocabulary = this.#vocabulary;
-    const found: TagTerms = { edition: vocabulary.edition, terms: [], stopWords: [] };
-    const addTerm = (term: number | undefined): void => {
-      if (term === undefined) return;
-      counts.addOnce(term);
-      found.terms.push(term);
-    };
-    addTerm(vocabulary.number('tag', tag));
+  #readTag(given: string): TagTerms {
+    const tag = ownCopy(given);
+    const found: TagTerms = { texts: [tag], stopWords: [], edition: undefined, terms: [] };
     readText(tag, (word) => {
       if (word.stopWord !== undefined) found.stopWords.push(word.stopWord);
-      else if (counts.size < termsOfMemoryMax && !onlyDigits.test(word.term)) addTerm(vocabulary.numberOfWord(word));
+      else if (!onlyDigits.test(word.term)) found.texts.push(word.term);
     });
-    for (const stopWord of found.stopWords) this.#addStopWord(stopWord);
-    // Some terms may have been left out.
-    if (counts.size === termsOfMemoryMax) return;
-    if (this.#tags.size === tagsKeptMax) this.#tags.clear();
-    this.#tags.set(this.#tags.has(tag) ? tag : ownCopy(tag), found);
+    if (keptTags.size === tagsKeptMax) keptTags.clear();
+    keptTags.set(tag, found);
+    return found;
   }
 
   #addStopWord(stopWord: number): void {
@@ -98,14 +93,23 @@ export class MemoryTerms implements WordCounter {
   }
 }
 
-/** The numbers of a tag and of its words, in one edition of a vocabulary. */
+/** The analysis of a tag, which all spaces share. */
 interface TagTerms {
-  readonly edition: number;
-  readonly terms: number[];
+  /** The tag, then the terms of its words. */
+  readonly texts: string[];
   readonly stopWords: number[];
+  /** Of the vocabulary in which `terms` are the numbers of `texts`. */
+  edition: number | undefined;
+  readonly terms: (number | undefined)[];
 }
 
+/** Memories share few tags, so their terms are kept. */
+const keptTags = new Map<string, TagTerms>();
 const tagsKeptMax = 4_096;
+
+export function clearKeptTags(): void {
+  keptTags.clear();
+}
 
 /** Bounds the time to add or remove a memory. The content alone has at most half as many. */
 const termsOfMemoryMax = 2 ** 16 - 1;
