@@ -88,13 +88,9 @@ async function compareWrites(
   );
 
   world.progress('peers, warming up');
-  // V8 optimises after a number of calls, so a slow machine needs longer.
-  const warmUp = new Series(ours.any, CONNECTIONS);
-  let slowest = 0;
-  for (let round = 0; round < rounds + 2 && warmUp.latency.summary().n < rounds * WARM_WRITES; round += 1)
-    slowest = await warmUp.round(2 * warmUpMs);
+  let slowest = await warmUp(world, ours.any);
   if (theirs) slowest = Math.min(slowest, await new Series(theirs.any, CONNECTIONS).round(warmUpMs / 2));
-  if (client) await new Series(ours.client, CONNECTIONS).round(warmUpMs);
+  if (client) await warmUp(world, ours.client);
   await inTurns(world, closed, rounds, (one) => one.round(roundMs * 0.4));
 
   const paced = [ours.direct, theirs?.direct, ours.any, theirs?.any].map((load) => series(load, 'tail'));
@@ -121,6 +117,14 @@ async function compareWrites(
       ...(recalls && direct ? projection(direct, recalls, await ours.memoriesPerSpace()) : []),
     ],
   };
+}
+
+/** V8 optimises after a number of calls, so a slow machine needs longer. @returns the last rate */
+async function warmUp({ sizes: { rounds, warmUpMs } }: BenchContext, load: Load): Promise<number> {
+  const series = new Series(load, CONNECTIONS);
+  for (let round = 0; round < rounds + 2 && series.latency.summary().n < rounds * WARM_WRITES; round += 1)
+    await series.round(2 * warmUpMs);
+  return series.perSecond.at(-1)!;
 }
 
 async function compareOne(world: BenchContext, { engram, etcd }: Pair): Promise<Rows> {
