@@ -98,7 +98,7 @@ export function recall(
     const { seeds, unreadMost } = strongest(table, weights, tuning.seedsMax, late);
     if (!isLong && tuning.neighbourWeight > 0) {
       const linkage = linkageOf(table, seeds, words, evidence, read);
-      spread(table, tuning, linkage, seeds, { ...weights, words: shares }, evidence, read);
+      spread(table, tuning, linkage, seeds, { words: shares, ...weights }, evidence, read);
     }
     return bestOf(table, words, weights, options, late, unreadMost);
   } finally {
