@@ -124,6 +124,31 @@ describe.each([
   });
 });
 
+describe('a search by codes ends with valid scores', () => {
+  const { memories, vector } = worldOf('extremes', 1_000, 64, 0);
+  const axis = (at, length = 1) => new Float32Array(64).fill(length, at, at + 1);
+  const plain = memoryWith('plain', 'tea', { tags: ['plain'] });
+
+  test.each([
+    ['among ordinary vectors', (at) => memories[at].embedding],
+    ['among equal vectors', () => axis(0)],
+    ['among opposite vectors of extreme lengths', (at) => axis(0, at % 2 === 0 ? 3e38 : -1e-44)],
+  ])('%s, and equals the exact one if a filter leaves no vector', (_, embeddingOf) => {
+    const all = [...memories.map((memory, at) => ({ ...memory, embedding: embeddingOf(at) })), plain];
+    const tables = [tableOf(all, Infinity), tableOf(all, 100, all)];
+    const filters = [{ tags: ['unknown'] }, { tags: ['even', 'odd'] }, { tags: ['plain'] }, { beforeMs: -1 }];
+    for (const text of ['', 'tea', 'tea on 1 January 1970'])
+      for (const embedding of [vector(), axis(0), axis(1), new Float32Array(64).fill(1)])
+        for (const filter of [...filters, { beforeMs: 1 }, {}]) {
+          const [exact, coded] = tables.map(
+            (table) => recall(table, defaultRecallTuning, { ...filter, text, embedding }, { limit: 10 }).hits,
+          );
+          if (filters.includes(filter)) expect(coded).toEqual(exact);
+          expect(coded.filter(({ score }) => !(score > 0 && score <= 1))).toEqual([]);
+        }
+  });
+});
+
 test('a memory whose record cannot be read is ranked by its code', () => {
   const { memories } = worldOf('damage', 300, 64, 0);
   const table = tableOf(memories, 100, memories.slice(1));

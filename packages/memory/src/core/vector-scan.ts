@@ -72,7 +72,8 @@ export class VectorScan {
   widen(cosine: number, deviations: number): boolean {
     const error = Math.max(this.#sampleError, signError * this.#errorScaleAt(cosine));
     const needed = Math.max(0, Math.floor((cosine - deviations * error - this.#cosineAtZero) / this.#cosinePerSum));
-    if (needed >= this.#reached) return false;
+    // Callers loop on this, so a NaN must end the scan too.
+    if (!(needed < this.#reached)) return false;
     const low = Math.max(needed, this.#nextLow);
     const from = candidates.count;
     this.#codes.select('signSums', low, this.#reached, this.#admits, candidates);
