@@ -1,5 +1,6 @@
 /** Puts HTTP and gRPC in front of a node. MCP and the page are routes of HTTP. */
 import { forNodes, type Access } from '@engram/api/access';
+import { connectionLimit } from '@engram/api/connection-limit';
 import { startGrpcServer, type GrpcServer } from '@engram/api/grpc';
 import { readinessOf } from '@engram/api/health';
 import { Admission, createHttpServer, unplaced, type HttpLimits, type HttpServer } from '@engram/api/http';
@@ -13,7 +14,6 @@ import { operationsAlone, type OperationsFor } from '@engram/engine/node';
 import { formatAddress, isLoopback, parseAddress } from '@engram/kernel';
 import type { CloseStack } from '@engram/kernel/node';
 import type { Logger } from 'pino';
-import { connectionLimit } from './connection-limit.js';
 import { listenHttp } from './listen.js';
 import type { OpenedBackups } from './open-backups.js';
 
