@@ -127,19 +127,12 @@ export class Vectors implements ImagePart {
     return this.#floats.cosines(cue, admits);
   }
 
-  writeTo(image: ImageWriter): void {
+  /** @param isForThreads Leaves out the floats. */
+  writeTo(image: ImageWriter, isForThreads = false): void {
     image.addNumbers(this.#dimension ?? 0, this.#codes ? 1 : 0);
     image.addArrays(this.#isLate);
-    this.#floats.writeTo(image);
-    this.#codes?.writeTo(image);
-  }
-
-  /** As `writeTo`, with only the codes. */
-  writeForThreads(image: ImageWriter): void {
-    image.addNumbers(this.#dimension ?? 0, this.#codes ? 1 : 0);
-    image.addArrays(this.#isLate);
-    noFloats.writeTo(image);
-    this.#codes?.writeTo(image, true);
+    (isForThreads ? noFloats : this.#floats).writeTo(image);
+    this.#codes?.writeTo(image, isForThreads);
   }
 
   readFrom(image: ImageReader): void {
