@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { analyse, analysisLimits, isQuestion, searchableCharacters } from './analysis.js';
-import { ownCopy } from './word-term.js';
+import { ownCopy } from './own-copy.js';
 import { wordsRememberedMax } from './words.js';
 
 const termsOf = (text: string): readonly string[] => analyse(text).terms;

@@ -154,6 +154,15 @@ function isHebrewQuote(text: string, at: number): boolean {
   return text.charCodeAt(at) === quote && text.charCodeAt(at - 1) >> 6 === 0x5d0 >> 6;
 }
 
+const run = /[a-z]+|\d+/y;
+
+/** Where the small letters or the digits that begin at `start` end. */
+function endOfRun(text: string, start: number): number {
+  run.lastIndex = start;
+  run.test(text);
+  return run.lastIndex;
+}
+
 /** Reads one text, as far as `analysisLimits` allow. */
 class Reading {
   readonly #visit: VisitWord;
@@ -181,7 +190,8 @@ class Reading {
           letters[at - from] = code | 32;
           code = ++at < end ? text.charCodeAt(at) : 0;
           kind = kindOf(code);
-        } while (kind === continuing);
+        } while (kind === continuing && at - from < letters.length);
+        if (kind === continuing) at = Math.min(end, endOfRun(text, at));
       }
       const plainEnd = at;
       const first = from > start && text.charCodeAt(from - 1) === hyphen ? from - 1 : from;
@@ -189,8 +199,8 @@ class Reading {
       while (at < last && (kindOf(text.charCodeAt(at)) !== boundary || isHebrewQuote(text, at))) at++;
       if (at < end && isHighSurrogate(text.charCodeAt(at - 1))) at++;
       const to = text.charCodeAt(at - 1) === fullStop ? at - 1 : at;
-      if (first === from && to === plainEnd && to - from <= analysisLimits.wordCharactersMax) {
-        if (!this.take(words.read(text, from, to))) return from;
+      if (first === from && to === plainEnd) {
+        if (!this.take(words.read(text, from, Math.min(to, from + analysisLimits.wordCharactersMax)))) return from;
       } else {
         for (const word of tokens.wordsOf(text.slice(first, to))) if (!this.take(word, word.parts)) return from;
       }

@@ -9,6 +9,8 @@ const connector = /[/\\:@]|(?<!\d)\.|\.(?!\d)/;
 const separators = /[_-]+/;
 /** Where a capital begins a part of an identifier: aB and ABcd. Not in "URLs" or "IPv6". */
 const caseChange = /(?<=\p{Ll})(?=\p{Lu})|(?<=\p{Lu})(?=\p{Lu}\p{Ll}{2})/u;
+/** Has no connector, separator or change of case, like most hashes, ids and quantities. */
+const onePart = /^(?:[A-Z]?[a-z\d]+|[A-Z\d]+)$/;
 const digitsOrOthers = /\d+(?:\.\d+)*|\D+/g;
 const anyDigit = /\d/;
 const signs = /(?:\+\+|#)$/;
@@ -26,20 +28,31 @@ const isEncoded = /^\D*\d+[^\d.]+\d+[^\d.]+\d/;
  *   C++                  C++
  */
 export function splitCompound(compound: string, take: TakeWord): void {
+  if (onePart.test(compound)) return void takeName([compound], take);
   let before = { whole: '', parts: 0 };
   for (const written of compound.split(connector)) {
-    const name = splitName(written, take);
+    const name = takeName(partsOf(written), take);
     if (before.parts > 0 && name.parts > 0) take(joined(before.whole, name.whole), before.parts + name.parts);
     before = name;
   }
 }
 
+function partsOf(name: string): string[] {
+  if (onePart.test(name)) return [name];
+  const parts: string[] = [];
+  for (const each of name.split(separators)) {
+    if (onePart.test(each) || isEncoded.test(each)) parts.push(each);
+    else parts.push(...each.split(caseChange));
+  }
+  return parts;
+}
+
 /** Returns the name without its separators, and the number of its words. */
-function splitName(name: string, take: TakeWord): { whole: string; parts: number } {
+function takeName(name: readonly string[], take: TakeWord): { whole: string; parts: number } {
   let whole = '';
   let pieces = 0;
   let parts = 0;
-  for (const part of name.split(separators).flatMap((each) => (isEncoded.test(each) ? each : each.split(caseChange)))) {
+  for (const part of name) {
     if (part === '') continue;
     whole = joined(whole, part);
     for (const piece of anyDigit.test(part) && !signs.test(part) ? piecesOf(part) : [part]) {
@@ -59,7 +72,7 @@ function piecesOf(part: string): string[] {
   for (let at = 1; at < runs.length; at++) {
     const before = runs[at - 1]!;
     const run = runs[at]!;
-    const isApart = anyDigit.test(run)
+    const isApart = isDigitAt(run, 0)
       ? before.length > 2 || run.length > 2 || before.toLowerCase() === 'v'
       : !run.startsWith("'") && (before.length > 2 || run.length > 1);
     if (isApart) pieces.push(run);
@@ -70,6 +83,10 @@ function piecesOf(part: string): string[] {
 
 /** A version is found by its beginning, so 10.0.1.2 shares less with 10.0.2.1 than with itself. Returns the number of words. */
 function splitVersion(version: string, take: TakeWord): number {
+  if (!version.includes('.')) {
+    take(version);
+    return 1;
+  }
   const [first = '', ...others] = version.split('.');
   take(first);
   let beginning = first;
@@ -86,5 +103,11 @@ function splitVersion(version: string, take: TakeWord): number {
 
 /** Numbers stay apart: 1-2 is not 12. */
 function joined(before: string, after: string): string {
-  return anyDigit.test(before.slice(-1)) && anyDigit.test(after[0]!) ? `${before}.${after}` : before + after;
+  if (before === '') return after;
+  return isDigitAt(after, 0) && isDigitAt(before, before.length - 1) ? `${before}.${after}` : before + after;
+}
+
+function isDigitAt(text: string, at: number): boolean {
+  const code = text.charCodeAt(at);
+  return code >= 48 && code <= 57;
 }

@@ -3,7 +3,7 @@ import type { Memory } from './memory.js';
 import { stopWordSetWords } from './stop-word-sets.js';
 import { TermCounts } from './term-counts.js';
 import { Vocabulary } from './vocabulary.js';
-import { ownCopy } from './word-term.js';
+import { ownCopy } from './own-copy.js';
 import type { Word } from './words.js';
 
 /** What the index reads of a memory. */

@@ -1,7 +1,7 @@
 import { connectors, splitCompound, type TakeWord } from './compounds.js';
 import { folded } from './folding.js';
 import { splitUnspaced, unspacedCharacters, unspacedRun } from './unspaced.js';
-import { ownCopy } from './word-term.js';
+import { ownCopy } from './own-copy.js';
 import type { Word } from './words.js';
 
 /** A word of a token. `parts` is as for `VisitWord`. */
@@ -73,7 +73,8 @@ export class Tokens {
     if (token.length > keptCharactersMax) return this.#split(token);
     let words = this.#kept.get(token);
     if (words !== undefined) return words;
-    words = this.#split(token);
+    // A copy has no spare capacity, which would be most of what is kept.
+    words = this.#split(token).slice();
     if (this.#keptWords >= keptWordsMax) this.clear();
     this.#kept.set(ownCopy(token), words);
     this.#keptWords += words.length + 1;
@@ -92,7 +93,8 @@ export class Tokens {
       const { term, stopWord, tellsWhen } = this.#read(written);
       words.push(new TokenWord(term, parts, stopWord, tellsWhen));
     };
-    const text = beyondAscii.test(token) ? folded(token) : token;
+    const isAscii = !beyondAscii.test(token);
+    const text = isAscii ? token : folded(token);
     stretch.lastIndex = 0;
     for (let match = stretch.exec(text); match !== null; match = stretch.exec(text)) {
       const written = match[0];
@@ -101,11 +103,13 @@ export class Tokens {
       else {
         if (acronyms.has(written)) takeTerm(written);
         if (plainWord.test(written)) takeWritten(written);
+        else if (isAscii) splitCompound(written.slice(0, compoundCharactersMax), takeWritten);
         else
           for (const each of written.slice(0, compoundCharactersMax).split(scriptChange))
             splitCompound(each, takeWritten);
         // An option of a command is not the ordinary word: --force.
-        if (text[match.index - 1] === '-') takeTerm(ownCopy(`-${written.slice(0, 32).toLowerCase()}`), 0);
+        if (match.index > 0 && text[match.index - 1] === '-')
+          takeTerm(ownCopy(`-${written.slice(0, 32).toLowerCase()}`), 0);
       }
     }
     return words;

@@ -1,4 +1,5 @@
 import { irregularForms, stopWords, timeWords } from './english.js';
+import { ownCopy } from './own-copy.js';
 import { stemOf } from './stem.js';
 import type { Analysed } from './words.js';
 
@@ -44,13 +45,4 @@ const arabicEnding = /(?<=...)(?:\u0647\u0627|\u0627[\u0646\u062a]|[\u0648\u064a
 
 function arabicStem(word: string): string {
   return word.replace(arabicArticle, '').replace(arabicEnding, '');
-}
-
-/**
- * Returns a string that does not share memory with the text it was cut from. Engines represent a long substring as a
- * reference to its text, so a stored word would keep the whole text in memory; joining the characters makes a new
- * string. Shorter substrings (below 13 characters) are copied by the engine.
- */
-export function ownCopy(text: string): string {
-  return text.length < 13 ? text : text.split('').join('');
 }
