@@ -1,7 +1,7 @@
 /** Becomes `dist/main.js`. Runs `main.ts` from the bundle that `bundle-program.ts` makes, with cached code. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { headStart } from '@engram/cli/head-start';
+import { headStart, lowerPriorityOfV8Threads } from '@engram/cli/head-start';
 import { compileCached } from './code-cache.js';
 import type * as Main from './main.js';
 import { postponeMemoryReducer } from './steady-heap.js';
@@ -15,6 +15,7 @@ const directory = caches && !process.env['NODE_DISABLE_COMPILE_CACHE'] ? join(ca
 
 const argv = process.argv.slice(2);
 postponeMemoryReducer(argv);
+if (argv[0] === 'start') lowerPriorityOfV8Threads();
 headStart(argv, new URL('check-worker.js', import.meta.url));
 // These two run far more code than the other commands. V8 rejects code that was compiled with other flags.
 const variant = [['start', 'mcp'].find((name) => name === argv[0]), NODE_OPTIONS, ...process.execArgv].join(' ');
