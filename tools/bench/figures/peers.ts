@@ -131,7 +131,7 @@ async function compareOne(world: BenchContext, { engram, etcd }: Pair): Promise<
   const { rounds, roundMs, warmUpMs } = world.sizes;
   const ours = engramLoads(engram, world.corpus).any;
   const theirs = etcd && etcdLoads(etcd, engram.system.writes.bodies);
-  await new Series(ours, CONNECTIONS).round(2 * warmUpMs);
+  await warmUp(world, ours);
   if (theirs) await new Series(theirs.any, CONNECTIONS).round(warmUpMs / 2);
   const all = [ours, ...(theirs ? [theirs.any, theirs.gatewayAny] : [])].map((load) => new Series(load, CONNECTIONS));
   await inTurns(world, all, rounds, (one) => one.round(roundMs * 0.3));
