@@ -5,7 +5,7 @@ import type { SpaceState } from '../space-state.js';
 import type { SpaceTable } from '../space-table.js';
 import type { KeptSegment, LoadedSegments } from './load-segments.js';
 import { encodeSegmentRecord, headKey, tailKey, type SpaceCounts } from './segment-records.js';
-import { isDue, isUseless, quietMs, retryAfterMs } from './segment-schedule.js';
+import { isDue, isDueAtStop, isUseless, quietMs, retryAfterMs } from './segment-schedule.js';
 import { writeSegment, type SegmentWriterParts } from './write-segment.js';
 
 export interface SegmentKeeperParts extends SegmentWriterParts {
@@ -144,6 +144,7 @@ export class SegmentKeeper {
     const endMs = nowMs(clock) + closeWithinMs;
     // The commit that follows reports a failure.
     await this.#parts.flush().catch(() => undefined);
+    for (const space of this.#kept.keys()) this.#noteChange(this.#parts.spaces.get(space));
     do {
       await this.#writing?.done;
       if (nowMs(clock) < endMs) this.#begin(Infinity);
@@ -156,14 +157,15 @@ export class SegmentKeeper {
     await this.#removeFiles().catch(() => undefined);
   }
 
-  #tailOf(state: SpaceState): number {
-    const kept = this.#kept.get(state.space);
-    return kept?.file === undefined ? state.memories : kept.tailIds;
+  #isDue({ space, memories }: SpaceState, isAtRest: boolean): boolean {
+    const { tailMin } = this.#parts;
+    const kept = this.#kept.get(space);
+    const tail = kept?.file === undefined ? memories : kept.tailIds;
+    return this.#isClosed ? isDueAtStop(tail, memories, tailMin) : isDue(tail, memories, tailMin, isAtRest);
   }
 
   #noteChange(state: SpaceState | undefined): void {
-    if (state !== undefined && isDue(this.#tailOf(state), state.memories, this.#parts.tailMin, true))
-      this.#candidates.set(state.space, nowMs(this.#parts.clock));
+    if (state !== undefined && this.#isDue(state, true)) this.#candidates.set(state.space, nowMs(this.#parts.clock));
   }
 
   #look(): void {
@@ -182,12 +184,12 @@ export class SegmentKeeper {
 
   /** @param quietSinceMs Spaces that have not changed after this time are at rest. */
   #begin(quietSinceMs: number): void {
-    const { spaces, clock, tailMin, countsOf, hasPending } = this.#parts;
+    const { spaces, clock, countsOf, hasPending } = this.#parts;
     if (this.#writing !== undefined || nowMs(clock) < this.#notBeforeMs) return;
     for (const [space, changedMs] of this.#candidates) {
       const state = spaces.get(space)!;
       const isAtRest = changedMs <= quietSinceMs;
-      if (!isDue(this.#tailOf(state), state.memories, tailMin, isAtRest)) {
+      if (!this.#isDue(state, isAtRest)) {
         if (isAtRest) this.#candidates.delete(space);
         continue;
       }

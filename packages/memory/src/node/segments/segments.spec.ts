@@ -210,6 +210,22 @@ test.each<[string, (directory: string, file: string) => unknown, RegExp]>([
   expect([seenIn(rebuilt.store), rebuilt.problems, filesOf(directory).length]).toEqual([seen, [], 1]);
 });
 
+test.each([
+  [49, false],
+  [50, true],
+])('a stop with 4 000 memories and a tail of %i replaces the segment: %s', async (tail, isReplaced) => {
+  const directory = await filled([], 4_000);
+  const [before] = filesOf(directory);
+  const { store } = await opened(directory);
+  apply(
+    store,
+    range(4_000, 4_000 + tail).map((number) => stored(number)),
+  );
+  await store.flush();
+  await store.close();
+  expect(filesOf(directory).map((file) => file !== before)).toEqual([isReplaced]);
+});
+
 test('segments are read ahead, and each is handed out once', async () => {
   const directory = await filled();
   let head!: SegmentHead;
