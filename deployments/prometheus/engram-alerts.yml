@@ -47,7 +47,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} does not reach a majority of its cluster and takes no writes"
+          summary: "{{ $labels.instance }} has no quorum and rejects writes"
           runbook: docs/operations/no-quorum.md
 
       # While writes are refused because of it, EngramNoQuorum calls somebody.
@@ -56,7 +56,7 @@ groups:
         for: 1m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} cannot rely on etcd, so no node takes over from one that fails"
+          summary: "{{ $labels.instance }} cannot use etcd, so failover is unavailable"
           runbook: docs/operations/etcd.md
 
       # A node that is down has an alert of its own.
@@ -76,7 +76,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "no discovery source names a node to {{ $labels.instance }}; new nodes cannot join"
+          summary: "discovery returns no peers on {{ $labels.instance }}; new nodes cannot join"
           runbook: docs/operations/cluster.md
 
       - alert: EngramProvisionalWritesWait
@@ -84,7 +84,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} writes that are on its disk only, because it reaches no primary"
+          summary: "{{ $labels.instance }} has {{ $value }} unreplicated writes, because their primaries are unreachable"
           runbook: docs/operations/no-quorum.md
 
       - alert: EngramConflicts
@@ -100,7 +100,7 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "the certificate that {{ $labels.instance }} shows to {{ $labels.certificate }} expires soon, or its new one cannot be used"
+          summary: "the certificate that {{ $labels.instance }} presents to {{ $labels.certificate }} expires soon, or its replacement is invalid"
           runbook: docs/operations/tls.md
 
       - alert: EngramPurgeHeldUp
@@ -158,7 +158,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has no disk space left for its log and stores nothing"
+          summary: "{{ $labels.instance }} has no disk space left for its log and rejects writes"
           runbook: docs/operations/disk-full.md
 
       - alert: EngramLogFailed
@@ -232,7 +232,7 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "moves to a node make no progress; /api/v1/cluster/rebalance/status names it"
+          summary: "replica moves to a node have stalled; /api/v1/cluster/rebalance/status names it"
           runbook: docs/operations/change-a-cluster.md
 
       - alert: EngramUnderReplicated
@@ -272,7 +272,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "the last backup on {{ $labels.instance }} is older than a day and a half"
+          summary: "the last backup on {{ $labels.instance }} is older than 36 hours"
           runbook: docs/operations/backup-and-restore.md
 
       - alert: EngramArchiveFallsBehind

@@ -34,7 +34,7 @@ export function parseRecord(text: string, file: string): RunRecord {
     });
   }
   if (!isRecord(value))
-    throw new EngramError('invalid_argument', `${file} is no recorded run of format ${recordFormat}`, {
+    throw new EngramError('invalid_argument', `${file} is not a recorded run of format ${recordFormat}`, {
       hint: 'Give a file that `netsim run --save` has written.',
     });
   if (!isClusterPlan(value.plan)) checkPlan(value.plan);

@@ -230,7 +230,7 @@ describe('recall', () => {
   test('without a result says so and succeeds', async () => {
     expect(await engram(['recall', 'zeppelin', '--space', 'people'])).toEqual({
       code: 0,
-      out: 'nothing comes to mind\n',
+      out: 'no memories found\n',
       err: '',
     });
   });

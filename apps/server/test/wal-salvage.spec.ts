@@ -40,7 +40,7 @@ function damageLog(): void {
 test('an undamaged log is not changed', async () => {
   await storeThree();
   const { code, out } = await run(['wal-salvage', '--data-dir', dataDir]);
-  expect([code, out]).toEqual([0, expect.stringMatching(/^The log is good: \d+ entries\. Nothing was changed\.\n$/)]);
+  expect([code, out]).toEqual([0, expect.stringMatching(/^The log is intact: \d+ entries\. Nothing was changed\.\n$/)]);
 });
 
 test('a damaged log is first inspected, then repaired, and the node starts again with all its data', async () => {

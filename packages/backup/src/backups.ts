@@ -244,7 +244,7 @@ export class Backups {
 
   #configured(): BackupDirectory {
     if (this.#directory) return this.#directory;
-    throw new EngramError('precondition_failed', 'This node has no place for backups.', {
+    throw new EngramError('precondition_failed', 'This node has no backup directory.', {
       hint: 'Set backup.directory (ENGRAM_BACKUP_DIRECTORY) to a directory on another disk than the data, and restart the node.',
     });
   }
@@ -317,6 +317,6 @@ function statusOf(found: FoundBackup, partitions: number): BackupStatus {
 
 function notFound(id: string): EngramError {
   return new EngramError('invalid_argument', `This node has no backup ${id}.`, {
-    hint: '`engram backup list` shows those that it has. Each node has those that it was asked for.',
+    hint: '`engram backup list` shows those that it has. A backup is stored on the node that created it.',
   });
 }

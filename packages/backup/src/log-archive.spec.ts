@@ -184,7 +184,7 @@ test('a moment that is not covered is refused, and the nearest one is named', as
   expect(late.message).toMatch(/^The archive ends at 20/);
   expect(await restoredTo(late.hint.split(' ').at(-1)!)).toEqual(['a']);
   for (const text of ['yesterday', '2026-12-24', '2026-12-24T10:00:00'])
-    expect((await refusal(text)).message).toContain('is not a moment');
+    expect((await refusal(text)).message).toContain('is not a timestamp');
 });
 
 test('a damaged part of the archive is an error, not a gap', async () => {

@@ -31,7 +31,7 @@ export async function planOfBackup(files: BackupFiles): Promise<RestorePlan> {
   const manifest = await manifestOf(files);
   if (manifest.continues_at !== undefined)
     throw new EngramError('invalid_argument', `${files.where} is a part of an archive of the log, not a backup.`, {
-      hint: 'Name the directory above the archive, with --to and a moment.',
+      hint: 'Name the directory above the archive, with --to and a timestamp.',
     });
   return { backup: manifest.id, shows: manifest.taken_at, sources: [{ files, manifest }], bytes: bytesOf(manifest) };
 }
@@ -91,7 +91,7 @@ async function baseFor(shelf: BackupShelf, moment: string | undefined): Promise<
     'invalid_argument',
     `The first backup in ${shelf.where} is of ${first.taken_at}, after ${moment}.`,
     {
-      hint: `The nearest moment is --to ${first.taken_at}`,
+      hint: `The nearest restore point is --to ${first.taken_at}`,
     },
   );
 }
@@ -110,7 +110,7 @@ function needsAfter({ positions }: BackupManifest, moment: string | undefined): 
 function momentOf(text: string): string {
   const ms = /T.*(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(ms))
-    throw new EngramError('invalid_argument', `${JSON.stringify(text)} is not a moment.`, {
+    throw new EngramError('invalid_argument', `${JSON.stringify(text)} is not a timestamp.`, {
       hint: 'Write a time with its zone, such as 2026-12-24T14:15:00Z, or latest.',
     });
   return new Date(ms).toISOString();
@@ -122,6 +122,6 @@ function notCovered(moment: string, at: string, gapUntil: string | undefined): E
     gapUntil === undefined
       ? `The archive ends at ${at}, before ${moment}.`
       : `The archive has a gap from ${at} to ${gapUntil}, and ${moment} lies in it.`,
-    { hint: `The nearest moment is --to ${at}` },
+    { hint: `The nearest restore point is --to ${at}` },
   );
 }

@@ -100,7 +100,7 @@ export class Snapshot {
       if (await this.#readLogs(taken.positions)) return taken;
       // The log of some partition has a gap. Its state is read again.
     }
-    throw new EngramError('unavailable', 'The nodes truncate their logs before the backup has read them.', {
+    throw new EngramError('unavailable', 'The nodes truncated their logs before the backup could read them.', {
       hint: 'Check whether a disk is full, and whether partitions keep moving: `engram cluster rebalance`. Then make another backup.',
     });
   }
@@ -196,7 +196,7 @@ export class Snapshot {
     // The other nodes are read first, so that a failed one delays nothing.
     if (failures.length > 0) throw failures[0];
     if (this.#written.size < nodes.partitions)
-      throw new EngramError('unavailable', 'Some partitions change their primary.');
+      throw new EngramError('unavailable', 'Some partitions are changing their primary.');
   }
 
   async #readState(node: NodeId, partitions: readonly number[]): Promise<void> {
@@ -278,7 +278,7 @@ export class Snapshot {
       }
       left = open();
       if (left.length > 0 && ++reads < logReadsMax)
-        throw new EngramError('unavailable', 'The log of a new primary does not begin yet.');
+        throw new EngramError('unavailable', 'A new primary has not started its log yet.');
     });
     for (const [partition, tail] of tails) {
       if (tail.isComplete) this.#written.set(partition, tail.at);

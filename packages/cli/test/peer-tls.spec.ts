@@ -174,8 +174,8 @@ test.each<[string, () => Promise<Certificate>, string]>([
 });
 
 test.each<[string, () => Promise<Certificate>, string]>([
-  ['of another node', async () => ({ node: 'n3' }), 'the certificate that it shows is that of n3, not n2'],
-  ['of a client', async () => ({ node: undefined }), 'the certificate that it shows is not that of a node'],
+  ['of another node', async () => ({ node: 'n3' }), 'the certificate that it presents is that of n3, not n2'],
+  ['of a client', async () => ({ node: undefined }), 'the certificate that it presents is not that of a node'],
   ['that has expired', async () => ({ nowMs: Date.now() - 3 * dayMs }), 'certificate has expired'],
 ])('a node that is called and shows a certificate %s receives nothing', async (_, certificate, reason) => {
   const caller = await start(n1, await files('n1'));
@@ -280,7 +280,7 @@ test('a revoked node is refused, also on connections that are open, and the othe
   writeFileSync(crlFile, await revokeCertificates(authority, readFileSync(crlFile, 'utf8'), [revoked], now));
 
   await expect.poll(() => one.logged.join('\n')).toContain('the certificate of an open connection is revoked');
-  await expect.poll(() => one.logged.join('\n')).toContain('the certificate that it shows is revoked');
+  await expect.poll(() => one.logged.join('\n')).toContain('the certificate that it presents is revoked');
   await expect
     .poll(() => two.logged.join('\n'))
     .toContain('n1 refuses this node: the certificate of the caller is revoked');

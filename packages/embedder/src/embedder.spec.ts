@@ -134,7 +134,7 @@ test('a model that was changed on its way is not used', async () => {
   const hub = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   await expect(openEmbedder({ cacheDirectory: scratch, hub })).rejects.toMatchObject({
     code: 'unavailable',
-    message: expect.stringContaining('other content'),
+    message: expect.stringContaining('checksum does not match'),
     hint: expect.stringContaining('tokenizer.json'),
   });
   server.close();

@@ -155,7 +155,7 @@ export async function provideModel(
     const bytes = await download(url).catch((error: Error) => {
       throw notThere(url, hint, reasonOf(error), error);
     });
-    if (hashOf(bytes) !== hash) throw notThere(url, hint, 'it has other content than expected');
+    if (hashOf(bytes) !== hash) throw notThere(url, hint, 'its checksum does not match');
     await mkdir(dirname(target), { recursive: true });
     // Another process may fetch the same file.
     const written = `${target}.${randomUUID()}`;

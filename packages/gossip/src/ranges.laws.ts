@@ -184,5 +184,5 @@ test('an answer is bounded, and a malformed request or an answer that makes no p
   for (const limit of [0, -1, 0.5, NaN])
     expect(() => answerRange(there.list, { after: '', digest: 0, limit })).toThrow('`limit` of at least 1');
   const stuck = () => Promise.resolve({ isDifferent: true, records: [], until: 'k' });
-  await expect(reconcileRanges({ ...exchangeOf(here, there).exchange, ask: stuck })).rejects.toThrow('end behind');
+  await expect(reconcileRanges({ ...exchangeOf(here, there).exchange, ask: stuck })).rejects.toThrow('end after');
 });

@@ -50,9 +50,9 @@ test.each([
   [
     'a name that the message does not have',
     { draft: { content: 'tea', tag: ['a'] } },
-    'draft.tag is no field; did you mean tags?',
+    'draft.tag is not a field; did you mean tags?',
   ],
-  ['a name at the top', { draft: { content: 'tea' }, idempotency: 'k' }, 'idempotency is no field'],
+  ['a name at the top', { draft: { content: 'tea' }, idempotency: 'k' }, 'idempotency is not a field'],
   [
     'a Date in the place of a time',
     { draft: { content: 'tea', when: new Date(0) } },

@@ -76,7 +76,7 @@ function requireFields(given: unknown, made: unknown, path: string): void {
     else {
       const meant = nearest(name.slice(0, 100), names);
       throw new Error(
-        `${field} is no field; ${meant === undefined ? `there are ${names.join(', ')}` : `did you mean ${meant}?`}`,
+        `${field} is not a field; ${meant === undefined ? `there are ${names.join(', ')}` : `did you mean ${meant}?`}`,
       );
     }
   }

@@ -181,7 +181,7 @@ export class FrameSocket {
     } catch (error) {
       return this.receiver.broken(error as EngramError);
     }
-    if (signal === undefined) this.receiver.broken(new EngramError('invalid_argument', 'A signal says nothing.'));
+    if (signal === undefined) this.receiver.broken(new EngramError('invalid_argument', 'A control frame is empty.'));
     else this.receiver.signal(signal);
   }
 }

@@ -39,8 +39,8 @@ test('a token for too many partitions names the lowest ones and states that ther
 });
 
 test.each([
-  ['', 'is not written as tokens are'],
-  ['not a token!', 'is not written as tokens are'],
+  ['', 'is not valid base64url'],
+  ['not a token!', 'is not valid base64url'],
   ['abc', 'is of version 105'],
   ['AQ', 'was cut off or changed'],
   [`${encodeSession(wrote(1, 1, 1))}AAAA`, 'was cut off or changed'],

@@ -110,7 +110,7 @@ export function decodeSession(text: string): Session {
     throw malformed(text, `it has ${text.length} characters, and a token has at most ${sessionTokenLengthMax}`);
   const bytes = Buffer.from(text, 'base64url');
   if (!/^[A-Za-z0-9_-]+$/.test(text) || bytes.toString('base64url') !== text)
-    throw malformed(text, 'it is not written as tokens are, in A-Z a-z 0-9 _ -');
+    throw malformed(text, 'it is not valid base64url, which uses A-Z a-z 0-9 _ -');
   if (bytes[0] !== version)
     throw malformed(text, `it is of version ${bytes[0]}, and this node knows version ${version}`);
   const body = bytes.subarray(0, Math.max(0, bytes.byteLength - checksumBytes));
@@ -119,7 +119,7 @@ export function decodeSession(text: string): Session {
   try {
     return readSession(body);
   } catch (cause) {
-    throw malformed(text, 'what it holds is no list of positions', cause);
+    throw malformed(text, 'it does not contain a list of positions', cause);
   }
 }
 

@@ -50,7 +50,7 @@ test('several maps and the requests of the user share one swim node', async () =
   expect(Buffer.from(await a.request('b', 'ping')).toString()).toBe('pong');
 
   await expect(openSharedMap(Counter, { swim: a, name: 'visits' })).rejects.toThrow('gossip/visits');
-  await expect(openSharedMap(Counter, { swim: a, peers: [] })).rejects.toThrow('peers has no use beside swim');
+  await expect(openSharedMap(Counter, { swim: a, peers: [] })).rejects.toThrow('peers cannot be combined with swim');
   await expect(openSharedMap(Counter, { swim: a, name: 'x'.repeat(58) })).rejects.toThrow('name must have at most 57');
   await expect(b.request('a', 'ping', { topic: 'gossip/visits' })).rejects.toThrow('belongs to a shared map');
 });

@@ -74,7 +74,7 @@ test('netsim maelstrom-node answers on stdout, logs on stderr, and ends with its
     { type: 'read', msg_id: 3, key: 1 },
   ])
     node.tell(JSON.stringify({ src: 'c1', dest: 'n1', body }));
-  expect(await node.end()).toEqual({ code: 0, errors: 'this line is no message: "this is no JSON"\n' });
+  expect(await node.end()).toEqual({ code: 0, errors: 'this line is not a message: "this is no JSON"\n' });
   expect(answers).toEqual([
     { src: 'n1', dest: 'c1', body: { type: 'init_ok', in_reply_to: 1 } },
     { src: 'n1', dest: 'c1', body: { type: 'write_ok', in_reply_to: 2 } },

@@ -121,7 +121,7 @@ describe('netsim replay', () => {
 
   test.each([
     ['not JSON', 'x'],
-    ['no recorded run', '{"format":"other"}'],
+    ['not a recorded run', '{"format":"other"}'],
   ])('refuses a file that is %s', async (message, text) => {
     writeFileSync(file, text);
     const { code, err } = await netsim('replay', file);

@@ -67,7 +67,7 @@ test('a fault of a node that does not exist is refused', () => {
     summary: '',
     schedule: () => [{ atMs: 5_000, kind: 'kill', node: 'node1' }],
   };
-  expect(() => clusterPlanOf(misspelt, { seed: '1' })).toThrow('node1, which is no node of the cluster');
+  expect(() => clusterPlanOf(misspelt, { seed: '1' })).toThrow('node1, which is not a node of the cluster');
 });
 
 test('the README shows what its first command prints', async () => {

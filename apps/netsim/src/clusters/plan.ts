@@ -90,7 +90,7 @@ function checkNames(scenario: string, names: readonly string[], schedule: readon
   if (unknown !== undefined)
     throw new EngramError(
       'invalid_argument',
-      `${scenario} has a fault of ${unknown}, which is no node of the cluster`,
+      `${scenario} has a fault of ${unknown}, which is not a node of the cluster`,
       {
         hint: `Its nodes are ${[...known].join(', ')}.`,
       },

@@ -155,7 +155,7 @@ describe('the measurement file', () => {
   test('refuses a file of another kind with the number of the line', () => {
     const file = join(directory, 'else.jsonl');
     appendFileSync(file, 'hello\n');
-    expect(() => new MeasurementFile('c', file)).toThrow(/line 1 of .*else\.jsonl is no measurement/);
+    expect(() => new MeasurementFile('c', file)).toThrow(/line 1 of .*else\.jsonl is not a measurement/);
   });
 
   test('the fingerprint of the code is stable', () => {

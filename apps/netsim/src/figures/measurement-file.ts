@@ -109,7 +109,7 @@ function linesOf(file: string): readonly Measurement[] {
     .map((line, i) => {
       const measurement = parsed(line);
       if (!measurement)
-        throw new EngramError('invalid_argument', `line ${i + 1} of ${file} is no measurement`, {
+        throw new EngramError('invalid_argument', `line ${i + 1} of ${file} is not a measurement`, {
           hint: 'Give a file that `netsim figures --out` has written, or a new one.',
         });
       return measurement;

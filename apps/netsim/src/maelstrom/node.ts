@@ -34,7 +34,7 @@ export class MaelstromNode {
 
   receive(line: string): void {
     const message = parseMessage(line);
-    if (message === undefined) return this.#ports.log(`this line is no message: ${describeValue(line)}`);
+    if (message === undefined) return this.#ports.log(`this line is not a message: ${describeValue(line)}`);
     const { src, dest, body } = message;
     if (isRegisterBody(body) && this.#others.has(src)) return this.#member?.receive(src as NodeId, body);
     const messageId = body['msg_id'];

@@ -60,7 +60,7 @@ export class Client {
   mustBeAllowed(permission: Permission): void {
     if (this.may(permission)) return;
     if (this.id === '')
-      throw new EngramError('forbidden', 'Keys are managed with a key, also where other requests need none.', {
+      throw new EngramError('forbidden', 'Managing keys requires a key, even if other requests do not.', {
         hint: 'On the machine of the node, add --data-dir.',
       });
     throw new EngramError(

@@ -101,7 +101,7 @@ function keyNotFound(id: string): EngramError {
 
 function positive(ms: number): number {
   if (ms > 0) return ms;
-  throw new EngramError('invalid_argument', 'A key that expires at once is of no use.', {
+  throw new EngramError('invalid_argument', 'The key would expire immediately.', {
     hint: 'Write how long it should be valid, such as 30d.',
     details: { field: 'expires_in' },
   });

@@ -3,8 +3,8 @@ export const permissions = {
   describe: 'see which spaces there are, and how large they are',
   read: 'read memories and recall them',
   write: 'store and forget memories',
-  manage: 'set how a space is kept, resolve its conflicts, and delete it',
-  monitor: 'see how the node and the cluster are, and read metrics',
+  manage: 'set the policy of a space, resolve its conflicts, and delete it',
+  monitor: 'read node and cluster status, and metrics',
   operate: 'change the cluster, stop nodes, make and restore backups, and see the configuration and all spaces',
   keys: 'create, list, rotate and revoke keys',
 } as const;

@@ -67,7 +67,7 @@ export function movesLeft(map: ClusterMap, strategy: PlacementStrategy, membersh
 export function mapBlockers(placement: PlacementView): string[] {
   const { name = 'builtin', problem } = placement.coordinator ?? {};
   if (problem === undefined && placement.hasQuorum()) return [];
-  if (name === 'builtin') return ['this node does not reach a majority of the voters, and without one nothing moves'];
+  if (name === 'builtin') return ['this node does not reach a majority of the voters, so no replica can move'];
   const why = problem ?? `${name} grants this node no lease`;
   return [`${why}; repair ${name} or the connection to it, and moves resume automatically`];
 }
@@ -85,12 +85,12 @@ export function moveBlockers(
   const away = [...new Set(preview.replicas.flatMap(({ partition, to }) => [to, map.table[partition]!.primary]))]
     .filter((id) => !isAlive(id))
     .sort();
-  for (const id of away) blocked.push(`node ${id} is not alive, and a copy would come from or go to it`);
+  for (const id of away) blocked.push(`node ${id} is not alive, and is the source or target of a move`);
   blocked.push(...roomBlockers(map, preview, withoutRoom, placement));
   const led = map.table.filter(({ primary }) => !isAlive(primary)).length;
   if (led > 0)
     blocked.push(
-      `${led} partitions have no primary that is alive; when too few of their copies are left to choose one, partition_policy available lets the best of them lead: POST /api/v1/cluster/replication/config`,
+      `${led} partitions have no primary that is alive; when too few of their replicas are left to elect one, partition_policy available lets the best of them lead: POST /api/v1/cluster/replication/config`,
     );
   return blocked;
 }
@@ -98,7 +98,7 @@ export function moveBlockers(
 /** Why a node that is being decommissioned keeps replicas: drained nodes accept none until they are undrained. */
 export function decommissionBlockers({ roster }: ClusterMap): string[] {
   const drained = roster.filter(({ state }) => state === 'draining').map(({ id }) => id);
-  return drained.length === 0 ? [] : [`drained nodes take no copies: ${drained.join(', ')}; undrain them`];
+  return drained.length === 0 ? [] : [`drained nodes take no replicas: ${drained.join(', ')}; undrain them`];
 }
 
 /** Why a drained node is still primary of partitions: no other replica can become primary. */
@@ -111,7 +111,7 @@ export function drainBlockers(
   const alone = table.filter(
     ({ primary, followers: replicas }) => primary === node && !replicas.some((id) => takers.has(id)),
   ).length;
-  return alone === 0 ? [] : [`${alone} partitions have no other copy on a node that is alive and takes primaries`];
+  return alone === 0 ? [] : [`${alone} partitions have no other replica on a node that is alive and takes primaries`];
 }
 
 /** `removed`: decommissioned, and no longer in the roster. */

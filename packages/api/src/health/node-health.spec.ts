@@ -76,7 +76,7 @@ test('a node whose coordinator makes no changes still takes writes, and is degra
   placement.coordinator = { name: 'etcd', problem: 'etcd responds, but accepts no changes' };
   expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement)).toEqual({
     status: 'degraded',
-    reasons: ['etcd responds, but accepts no changes; until then no node takes over the spaces of one that fails'],
+    reasons: ['etcd responds, but accepts no changes; until then failover is unavailable'],
   });
   expect(clusterSummaryOf(membership, placement).status).toBe('degraded');
 });

@@ -151,7 +151,7 @@ function reasonsIncompatible(membership: Membership): readonly string[] {
 /** A coordinator that only answers reads lets the primaries go on, and nothing else. */
 function reasonsUncoordinated({ coordinator }: PlacementView): readonly string[] {
   const problem = coordinator?.problem;
-  return problem === undefined ? [] : [`${problem}; until then no node takes over the spaces of one that fails`];
+  return problem === undefined ? [] : [`${problem}; until then failover is unavailable`];
 }
 
 /** Each node may have a problem with the same cause, such as the certificate of this one. */

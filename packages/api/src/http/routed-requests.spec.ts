@@ -613,7 +613,7 @@ test('every node lists the spaces of all nodes, asks each node once, and reports
   expect(alone.body).toMatchObject({
     partial: true,
     spaces: [{ space: 'space-01' }, { space: 'space-04' }, { space: 'space-07' }, { space: 'space-10' }],
-    missing: [{ node: 'n1', reason: 'n2 has no copy of them' }, { node: 'n3' }],
+    missing: [{ node: 'n1', reason: 'n2 has no replica of them' }, { node: 'n3' }],
   });
 });
 
@@ -640,7 +640,7 @@ test('a list of spaces names the nodes that do not answer, and includes their sp
       {
         partitions: [partition(copied)],
         node: 'n2',
-        reason: 'the primary n2 cannot be reached; a copy answered, which may lack the latest spaces',
+        reason: 'the primary n2 cannot be reached; the responding replica may lack the latest spaces',
       },
     ].sort((a, b) => a.partitions[0]! - b.partitions[0]!),
   );

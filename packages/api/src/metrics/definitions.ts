@@ -39,7 +39,7 @@ export const metricDefinitions = {
   },
   engram_event_loop_utilization: {
     type: 'gauge',
-    help: 'Busy share of the main thread since the last scrape, from 0 to 1.',
+    help: 'Event loop utilization since the last scrape, from 0 to 1.',
   },
   engram_build_info: {
     type: 'gauge',
@@ -110,7 +110,7 @@ export const metricDefinitions = {
 
   engram_memory_damaged: {
     type: 'gauge',
-    help: 'Memories that are damaged on the disk of this node. They are replaced within a minute if another copy has them.',
+    help: 'Damaged memories on this node. They are repaired within a minute if another replica has them.',
   },
   engram_consolidation_runs_total: {
     type: 'counter',
@@ -136,7 +136,7 @@ export const metricDefinitions = {
   engram_memories: { type: 'gauge', help: 'Memories on this node.' },
   engram_memories_without_vector: {
     type: 'gauge',
-    help: 'Memories that wait for a vector from `memory.embedder`; 0 without it.',
+    help: 'Memories waiting for a vector from `memory.embedder`; 0 without it.',
   },
   engram_purge_owed_seconds: { type: 'gauge', help: 'Age of the oldest forget that is not purged; 0 if none.' },
   engram_spaces: { type: 'gauge', help: 'Spaces on this node.' },
@@ -151,18 +151,18 @@ export const metricDefinitions = {
 
   engram_ram_limit_bytes: {
     type: 'gauge',
-    help: 'Each limit on the RAM of the process.',
+    help: 'RAM limits of the process.',
     labels: { limit: 'such as cgroup or heap' },
   },
-  engram_ram_used_bytes: { type: 'gauge', help: 'What counts against it.', labels: { limit: 'the same' } },
+  engram_ram_used_bytes: { type: 'gauge', help: 'RAM usage per limit.', labels: { limit: 'the same' } },
   engram_ram_full: { type: 'gauge', help: '1 while stores are refused for lack of RAM.' },
-  engram_spaces_without_index: { type: 'gauge', help: 'Spaces whose recall index does not fit.' },
+  engram_spaces_without_index: { type: 'gauge', help: 'Spaces whose recall index does not fit in RAM.' },
 
   engram_disk_free_bytes: {
     type: 'gauge',
     help: 'Available space on the file system of the data directory.',
   },
-  engram_disk_size_bytes: { type: 'gauge', help: 'Size of that file system.' },
+  engram_disk_size_bytes: { type: 'gauge', help: 'Size of the file system of the data directory.' },
 
   engram_wal_fsync_seconds: {
     type: 'histogram',
@@ -171,7 +171,7 @@ export const metricDefinitions = {
   },
   engram_wal_bytes: { type: 'gauge', help: 'Bytes of the write-ahead log on disk.' },
   engram_wal_segments: { type: 'gauge', help: 'Segment files of the write-ahead log.' },
-  engram_wal_queued_bytes: { type: 'gauge', help: 'Bytes that wait for the next fdatasync.' },
+  engram_wal_queued_bytes: { type: 'gauge', help: 'Bytes queued for the next fdatasync.' },
   engram_wal_state: {
     type: 'gauge',
     help: '1 for the current state of the write-ahead log.',
@@ -273,7 +273,7 @@ export const metricDefinitions = {
   },
   engram_cluster_stalled_move_targets: {
     type: 'gauge',
-    help: 'Nodes to which moves were given up, with no success since.',
+    help: 'Targets of aborted replica moves, with no success since.',
   },
   engram_cluster_refusals_total: {
     type: 'counter',
@@ -294,11 +294,11 @@ export const metricDefinitions = {
   },
   engram_gossip_bytes_total: {
     type: 'counter',
-    help: 'Payload of comparisons and repairs, counted at the primary.',
+    help: 'Payload bytes of replica comparisons and repairs, counted at the primary.',
   },
   engram_gossip_waiting_copies: {
     type: 'gauge',
-    help: 'Replicas that await comparison after an absence.',
+    help: 'Replicas awaiting comparison after an outage.',
   },
   engram_gossip_failing_nodes: {
     type: 'gauge',
@@ -315,7 +315,7 @@ export const metricDefinitions = {
   },
   engram_replication_unshipped_entries: {
     type: 'gauge',
-    help: 'Entries of this primary that no quorum has yet, which are lost with its disk.',
+    help: 'Entries not yet replicated to a quorum; lost if this disk fails.',
   },
   engram_replication_lagging_replicas: {
     type: 'gauge',

@@ -83,7 +83,7 @@ test('a model that is slow is stopped, and the answer has the first ranking and 
 test('a recall with a time limit of its own waits no longer for the model', async () => {
   relevance = () => new Promise(() => undefined);
   const answer = await node.server.inject('/api/v1/recall?q=ferry&timeout_ms=100');
-  const [, ms] = /within (\d+) ms \(what the time limit of the recall left/.exec(
+  const [, ms] = /within (\d+) ms \(the rest of the recall timeout/.exec(
     answer.json<{ rerank_skipped: string }>().rerank_skipped,
   )!;
   expect(Number(ms)).toBeLessThan(100);

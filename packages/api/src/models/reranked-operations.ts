@@ -72,7 +72,7 @@ export function withReranker(
     const answer = reranker.relevance(text, textsToRerank(memories, hits), { signal });
     if (await within(budgetMs, answer)) return answer;
     late.abort();
-    const limit = budgetMs < timeoutMs ? 'what the time limit of the recall left' : 'memory.reranker_timeout_ms';
+    const limit = budgetMs < timeoutMs ? 'the rest of the recall timeout' : 'memory.reranker_timeout_ms';
     throw new TooSlow(`the reranker did not respond within ${budgetMs} ms (${limit})`);
   }
 

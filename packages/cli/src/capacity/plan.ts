@@ -111,7 +111,7 @@ export function planCapacity(needs: Needs): Plan {
     {
       limit: 'processor',
       nodes: Math.max(1, Math.ceil(cores / free)) + failures,
-      because: `${amount(needs.writes)} writes/s × ${figure(writeMs)} ms + ${amount(needs.recalls)} recalls/s × ${figure(recallMs)} ms = ${figure(cores)} cores; a node answers with one`,
+      because: `${amount(needs.writes)} writes/s × ${figure(writeMs)} ms + ${amount(needs.recalls)} recalls/s × ${figure(recallMs)} ms = ${figure(cores)} cores; a node serves them on one`,
     },
     {
       limit: 'ram',

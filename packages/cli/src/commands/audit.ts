@@ -28,7 +28,7 @@ export function auditCommand(program: Command, cli: Cli, exit: (code: number) =>
         const found = await client.audit(1);
         const { node, total, problem } = found;
         if (options.json === true) print(cli.stdout, jsonText({ node, total, problem }));
-        else if (problem === undefined) print(cli.stdout, `the ${total} entries of ${node} are whole`);
+        else if (problem === undefined) print(cli.stdout, `the ${total} entries of ${node} are intact`);
         exit(warn(cli, found));
       }),
     );
@@ -37,7 +37,7 @@ export function auditCommand(program: Command, cli: Cli, exit: (code: number) =>
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => {
         await client.acceptAudit();
-        print(cli.stdout, 'the log counts as whole from now on');
+        print(cli.stdout, 'the log counts as intact from now on');
       }),
     );
 }

@@ -118,7 +118,7 @@ async function compare(
   if (different.length + missing.length === 0 && forgotten === forgottenThere) return { memories, forgotten };
   throw new EngramError(
     'store_damaged',
-    `The restored cluster is not what the backup has. Missing: ${missing.join(', ') || 'none'}. Different: ${different.slice(0, 3).join(', ') || 'none'}. Forgotten ids: ${forgottenThere} of ${forgotten}.`,
+    `The restored cluster does not match the backup. Missing: ${missing.join(', ') || 'none'}. Different: ${different.slice(0, 3).join(', ') || 'none'}. Forgotten ids: ${forgottenThere} of ${forgotten}.`,
     { hint: 'This is a bug in engram, please report it. Keep this backup and the one before.' },
   );
 }

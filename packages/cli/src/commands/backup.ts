@@ -175,7 +175,7 @@ async function withFiles(
 ): Promise<void> {
   const { from, keyFile } = options;
   if (from !== undefined && id !== undefined)
-    throw new UsageError('a backup has either an id or a place', 'Name the backup, or its place with --from.');
+    throw new UsageError('a backup id cannot be combined with --from', 'Name the backup, or its location with --from.');
   if (from !== undefined) return action(await (await import('@engram/backup/copies')).openCopy(from, keyFile));
   await withClient(cli, options, async (client) => {
     const chosen = id ?? (await latest(client, ({ status: state }) => state === 'complete')).snapshot_id;
@@ -267,8 +267,8 @@ async function latest(client: ApiClient, isWanted: (backup: Wire<'Backup'>) => b
   const { snapshots } = await client.getCluster<Wire<'BackupList'>>('backup/snapshots');
   const found = snapshots.find(isWanted);
   if (found) return found;
-  throw new EngramError('invalid_argument', 'The node that was asked has no such backup.', {
-    hint: '`engram backup create` makes one. Each node has the backups that it was asked for: see --url.',
+  throw new EngramError('invalid_argument', 'The contacted node has no such backup.', {
+    hint: '`engram backup create` makes one. A backup is stored on the node that created it: see --url.',
   });
 }
 

@@ -216,11 +216,9 @@ function render({
       ['', 'answered', 'refused', 'per second', 'p50', 'p90', 'p99', 'p99.9', 'longest'],
       [row('stores', stores), row('recalls', recalls)],
     ),
-    'Times count from the moment when a request was due.',
+    'Latency is measured from the scheduled send time.',
     ...(processor ? [`A request took ${processor.ms_per_request} ms of CPU time on all nodes together.`] : []),
-    ...(late > 0
-      ? [`${late} requests left late: this program had too little CPU time, so the times are too long.`]
-      : []),
+    ...(late > 0 ? [`${late} requests were sent late: the client lacked CPU time, so latencies are overstated.`] : []),
   ].join('\n');
 }
 

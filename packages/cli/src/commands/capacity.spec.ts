@@ -132,7 +132,7 @@ test('a file of `engram bench` replaces the speed of the measured machine', asyn
 });
 
 test.each<[what: string, options: readonly string[], message: string]>([
-  ['no memories', [], 'nothing says how many memories there will be'],
+  ['no memories', [], 'the number of memories is missing'],
   ['words for a number', ['--memories', 'many'], 'Write a whole number, such as 500, 20k or 1.5M.'],
   ['too many failures', ['--memories', '1', '--failures', '2'], 'Write --copies 5, or fewer --failures.'],
   ['no copy', ['--memories', '1', '--copies', '0'], '--copies and --spaces must be at least 1'],

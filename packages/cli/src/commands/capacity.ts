@@ -80,7 +80,7 @@ function needsOf(options: CapacityOptions, found: Partial<Needs>, slowness: numb
   const memories = options.memories ?? found.memories;
   if (memories === undefined)
     throw new UsageError(
-      found.copies === undefined ? 'nothing says how many memories there will be' : 'the cluster has no memories yet',
+      found.copies === undefined ? 'the number of memories is missing' : 'the cluster has no memories yet',
       'Write --memories 10M, or name a cluster that has some with --url.',
     );
   const copies = options.copies ?? found.copies ?? 3;
@@ -174,7 +174,7 @@ function render(plan: Plan, needs: Needs, file: string | undefined): string {
     nodes > measured.nodesMax ||
     needs.dimensions > 0 ||
     ![1, 3].includes(needs.copies)
-      ? ['Projected: nothing as large was measured. Try a part of it before you buy.']
+      ? ['Projected: nothing as large was measured. Run a load test before you buy.']
       : []),
   ].join('\n');
 }

@@ -87,7 +87,7 @@ export function certsCommand(program: Command, cli: Cli, exit: (code: number) =>
           `replaced ${list}`,
           '',
           `Copy it over ca.crl on all nodes. Running nodes refuse ${node.join(', ')} within half a minute.`,
-          'A node that goes on needs a new certificate first: `engram certs renew`.',
+          'A node that stays needs a new certificate first: `engram certs renew`.',
         ].join('\n'),
       );
     });
@@ -151,7 +151,7 @@ function readNode(text: string): NamedNode {
 }
 
 function readCluster(text: string): string {
-  if (!isClusterId(text)) throw new InvalidArgumentError('Write cluster.name as it stands in the configuration.');
+  if (!isClusterId(text)) throw new InvalidArgumentError('Write cluster.name as it appears in the configuration.');
   return text;
 }
 

@@ -53,8 +53,8 @@ function asTable(loaded: LoadedConfig): string {
   );
   const verdict =
     warnings.length === 0
-      ? 'The configuration is good.'
-      : `The configuration is good, with ${warnings.length === 1 ? 'a warning' : `${warnings.length} warnings`}.`;
+      ? 'The configuration is valid.'
+      : `The configuration is valid, with ${warnings.length === 1 ? 'a warning' : `${warnings.length} warnings`}.`;
   return [renderTable(['key', 'value', 'from'], rows), ...warnings, verdict].join('\n');
 }
 

@@ -81,7 +81,7 @@ describe('engram cluster drain', () => {
     });
     expect(await operateOnNode(cli, client, 'decommission', 'n2', { timeout: 1, wait: 2_500, force: true })).toBe(3);
     expect(cli.printed.out).toBe(
-      'not done in time: n2 is decommissioning: 300 copies to move\n  blocked: moves are paused\n',
+      'not done in time: n2 is decommissioning: 300 replicas to move\n  blocked: moves are paused\n',
     );
   });
 
@@ -134,7 +134,7 @@ describe('engram cluster rebalance', () => {
     };
     expect(await rebalance(cli, answering({ 'rebalance?dry_run=true': [plan] }), { timeout: 1, dryRun: true })).toBe(0);
     expect(cli.printed.out).toMatch(
-      /^30 copies would travel and 1 primaries change; imbalance 33\.0 %, then 1\.0 %\. Nothing was changed\.\n/,
+      /^30 replicas would move and 1 primaries change; imbalance 33\.0 %, then 1\.0 %\. Nothing was changed\.\n/,
     );
     expect(cli.printed.out).toMatch(/and 11 more; --json prints up to 1000 of each\n$/);
   });

@@ -131,7 +131,7 @@ export async function promote(
   told(cli, options, answer, () =>
     answer.status === 'unchanged'
       ? `${answer.primary_node} leads ${space} already`
-      : `asked ${answer.primary_node} to hand partition ${answer.partition} over${node === undefined ? '' : ` to ${node}`}; engram cluster rebalance --pause keeps balance from moving it back`,
+      : `asked ${answer.primary_node} to hand partition ${answer.partition} over${node === undefined ? '' : ` to ${node}`}; engram cluster rebalance --pause keeps rebalancing from moving it back`,
   );
 }
 
@@ -169,7 +169,7 @@ function describe({ node, status, state, primaries, copies, eta_seconds, blocked
   const rest = isHandedOver
     ? 'waiting for its provisional writes'
     : state === 'decommissioning'
-      ? `${copies} copies to move`
+      ? `${copies} replicas to move`
       : state === 'draining'
         ? `${primaries} partitions to hand over`
         : `leads ${primaries} partitions, holds ${copies}`;
@@ -219,7 +219,7 @@ function renderPlan({
   ];
   const shown = rows.slice(0, printedMax);
   return [
-    `${copies_total} copies would travel and ${primaries_total} primaries change; imbalance ${percent(imbalance)}, then ${percent(imbalance_planned)}. Nothing was changed.`,
+    `${copies_total} replicas would move and ${primaries_total} primaries change; imbalance ${percent(imbalance)}, then ${percent(imbalance_planned)}. Nothing was changed.`,
     ...(shown.length === 0 ? [] : [renderTable(['what', 'partition', 'from', 'to'], shown)]),
     ...(shown.length < copies_total + primaries_total
       ? [`and ${copies_total + primaries_total - shown.length} more; --json prints up to 1000 of each`]

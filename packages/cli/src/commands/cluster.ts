@@ -52,17 +52,15 @@ function describeFormed(
   const { copies = 0, copies_wanted: wanted = 0 } = durability ?? {};
   return [
     created
-      ? `formed cluster ${cluster} (${cluster_id}); other nodes that are pointed at this one join it by themselves`
+      ? `formed cluster ${cluster} (${cluster_id}); other nodes that are pointed at this one join it automatically`
       : `this node belongs to cluster ${cluster} (${cluster_id}) already; nothing was changed`,
-    ...(takesWrites ? [] : ['it takes no writes yet; `engram cluster health` says how it is']),
+    ...(takesWrites ? [] : ['it takes no writes yet; `engram cluster health` shows its state']),
     // The number of replicas is unknown until the node has received the cluster map.
     ...(copies === 0
       ? []
       : copies < wanted
-        ? [
-            `it keeps ${copies} of the ${wanted} copies that it wants; the others are made as soon as there are ${wanted} nodes`,
-          ]
-        : [`it keeps ${copies === 1 ? '1 copy' : `${copies} copies`} of everything`]),
+        ? [`it keeps ${copies} of ${wanted} replicas; the others are created once there are ${wanted} nodes`]
+        : [`it keeps ${copies === 1 ? '1 replica' : `${copies} replicas`} of every partition`]),
   ].join('\n');
 }
 
@@ -132,7 +130,7 @@ function renderHealth(
           : [`coordinator: ${coordinator.problem}`, 'without it this node takes no writes']),
     ...without_room.map(({ node, reason }) => `${node} has no room: ${reason}`),
     ...(under_replicated > 0
-      ? [`${under_replicated} partitions have fewer copies than there should be; \`engram status\` says what helps`]
+      ? [`${under_replicated} partitions are under-replicated; \`engram status\` shows what to do`]
       : []),
     ...(format && format.possible > format.finalized
       ? [

@@ -87,7 +87,7 @@ async function showConflict(cli: Cli, client: ApiClient, id: string, options: Co
   if (found === undefined) {
     const hint =
       same.length === 0
-        ? '`engram conflicts list --all` shows those that there are.'
+        ? '`engram conflicts list --all` shows the existing conflicts.'
         : `there is one in another space: --space ${same.map(({ memory_space }) => memory_space).join(' or ')}`;
     print(cli.stderr, `error: there is no conflict about ${space}/${id}\nhint: ${hint}`);
     return exitCodes.failed;
@@ -106,7 +106,7 @@ function described({ kept, others, decision }: Wire<'Conflict'>): string {
   const note = kept === undefined ? '' : '\nchoice 0 has the id';
   if (decision === undefined) return `${table}${note}`;
   const made = decision.made.length === 0 ? '' : `; added ${decision.made.join(', ')}`;
-  return `${table}${note}\n${decision.strategy === 'undo' ? 'the decision was taken back' : `resolved by ${decision.strategy}${made}`}`;
+  return `${table}${note}\n${decision.strategy === 'undo' ? 'the resolution was undone' : `resolved by ${decision.strategy}${made}`}`;
 }
 
 async function resolveConflicts(

@@ -33,7 +33,7 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
   const total = found.matched;
   let forgotten = 0;
   if (dryRun !== true) {
-    if (total > 0 && !(await isConfirmed(cli, options, `Forget ${memories(total)} of space ${space} for good?`)))
+    if (total > 0 && !(await isConfirmed(cli, options, `Forget ${memories(total)} of space ${space} permanently?`)))
       return declined(cli);
     // With nothing left, this still waits until the replicas have what an interrupted run forgot.
     if (total > 0 || options.yes === true) {
@@ -60,7 +60,7 @@ export async function deleteSpace(cli: Cli, client: ApiClient, space: string, op
   let answer = await withRetries(cli, () => client.deleteSpace(space, { dry_run: true }));
   const what = `space ${space} with ${memories(answer.memories)}`;
   if (dryRun !== true) {
-    if (!(await isConfirmed(cli, options, `Delete ${what} for good?`))) return declined(cli);
+    if (!(await isConfirmed(cli, options, `Delete ${what} permanently?`))) return declined(cli);
     const { generation, memories: counted } = answer;
     answer = { ...(await withRetries(cli, () => client.deleteSpace(space, { generation }))), memories: counted };
   }

@@ -125,7 +125,7 @@ async function* readRest(client: ApiClient, reading: Reading, mayStandIn: boolea
     reading.cursor = next;
   }
   if (doubt === undefined) delete reading.problem;
-  else reading.problem = `read from a copy that may lack the latest memories: ${doubt}`;
+  else reading.problem = `read from a replica that may lack the latest memories: ${doubt}`;
 }
 
 /** Undefined when the node returns an error. The previous answer then stays valid. */

@@ -64,7 +64,7 @@ test('an export that cannot reach a node exits 3, names the node, and keeps the 
 
   expect(code).toBe(3);
   expect(err).toMatch(
-    /^exported 4 memories; 5 spaces are complete\npartial: this is not everything\.\n {2}not read, with whatever spaces they have: 2 partitions of n2 \(.*\)\nhint: .* What could be read is in .*backup\.jsonl\.partial\.\n$/,
+    /^exported 4 memories; 5 spaces are complete\npartial: the export is incomplete\.\n {2}not read, with whatever spaces they have: 2 partitions of n2 \(.*\)\nhint: .* What could be read is in .*backup\.jsonl\.partial\.\n$/,
   );
   expect(readFileSync(path, 'utf8')).toBe('the one of yesterday\n');
   expect(spacesIn(readFileSync(`${path}.partial`, 'utf8'))).toEqual(['s00', 's02', 's03', 's05']);
@@ -100,7 +100,7 @@ test('a replica that still answers for its primary at the end is read and report
 
   expect([code, spacesIn(out).sort()]).toEqual([3, ['copied', 's00']]);
   expect(err).toContain(
-    'not read to the end: copied (read from a copy that may lack the latest memories: the primary n2 cannot be reached)',
+    'not read to the end: copied (read from a replica that may lack the latest memories: the primary n2 cannot be reached)',
   );
 });
 

@@ -103,7 +103,7 @@ hint: \`engram conflicts list\` shows them; \`engram conflicts resolve --strateg
 
 function describeUnread({ missing, spaces }: Unread, file: string | undefined): string {
   return [
-    'partial: this is not everything.',
+    'partial: the export is incomplete.',
     ...(missing.length === 0 ? [] : [`  not read, with whatever spaces they have: ${describeMissing(missing)}`]),
     ...(spaces.length === 0
       ? []

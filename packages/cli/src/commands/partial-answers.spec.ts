@@ -31,8 +31,8 @@ test('a recall over all spaces reports in a few lines what is missing when a nod
   expect(out).toContain('Ada likes tea');
   expect(err).toBe(
     [
-      'partial: not everything was asked; the confidence is lowered by less than 0.01',
-      '  left out: 7 partitions of n3 (no node that has a copy of it can be reached)',
+      'partial: not everything was searched; the confidence is lowered by less than 0.01',
+      '  left out: 7 partitions of n3 (no replica of it can be reached)',
       '',
     ].join('\n'),
   );
@@ -59,7 +59,7 @@ test('while a node is unreachable, the lists of spaces and memories report what 
     expect(spaces).toMatchObject({
       code: 3,
       err: expect.stringMatching(
-        /^partial: there may be more spaces; not asked: 7 partitions of n3 \(no node .*\), 1 partition of n3 \(.* a copy answered, .*\)\n$/,
+        /^partial: there may be more spaces; not asked: 7 partitions of n3 \(no replica .*\), 1 partition of n3 \(.* the responding replica .*\)\n$/,
       ) as string,
     });
     expect(spaces.out).toContain('copied');

@@ -188,7 +188,7 @@ describe('config', () => {
       'warning: cluster.discovery.consul.token has no effect while cluster.enabled is false.  (ENGRAM_CLUSTER_DISCOVERY_CONSUL_TOKEN)',
     );
     expect(out).not.toContain('hunter2');
-    expect(out.endsWith('The configuration is good, with a warning.\n')).toBe(true);
+    expect(out.endsWith('The configuration is valid, with a warning.\n')).toBe(true);
   });
 
   test('check prints the same for scripts', async () => {
@@ -209,7 +209,7 @@ describe('config', () => {
     expect(forPeople.out).toMatch(
       /^warning: cluster\.bootstrap_expect is even, .*Use 3 or 5\. {2}\(ENGRAM_CLUSTER_BOOTSTRAP_EXPECT\)$/m,
     );
-    expect(forPeople.out.endsWith('The configuration is good, with a warning.\n')).toBe(true);
+    expect(forPeople.out.endsWith('The configuration is valid, with a warning.\n')).toBe(true);
     const forScripts = await run(['config', 'check', '--json'], odd);
     expect(forScripts.code).toBe(0);
     expect(JSON.parse(forScripts.out)).toMatchObject({

@@ -12,7 +12,7 @@ const matchedColumnsMax = 28;
 const topicColumnsMax = 200;
 
 export function renderAnswer(cli: Cli, { memories, confidence, took_ms }: Answer, explain: boolean): string {
-  if (memories.length === 0) return 'nothing comes to mind';
+  if (memories.length === 0) return 'no memories found';
   const columns = Object.entries<(hit: Hit) => string>({
     // A node of an earlier release says nothing about matches.
     ...(memories.some((hit) => matchesOf(hit) !== '') && { matched: matchesOf }),
@@ -57,7 +57,7 @@ export function renderAsked(cli: Cli, asked: NonNullable<Answer['asked']>): stri
     cells: [
       `${partitions}`,
       `${after_ms.toFixed(1)} ms`,
-      took_ms === undefined ? 'no answer needed or none in time' : `${took_ms.toFixed(1)} ms`,
+      took_ms === undefined ? 'response not needed or timed out' : `${took_ms.toFixed(1)} ms`,
     ],
   }));
   return fittedTable(cli, ['node', 'partitions', 'asked after', 'took'], rows);

@@ -49,7 +49,7 @@ export async function recall(cli: Cli, client: ApiClient, cue: string, options: 
     print(cli.stdout, renderAnswer(cli, answer, explain));
     if (explain && answer.asked !== undefined) print(cli.stdout, renderAsked(cli, answer.asked));
     if (options.patterns === true) print(cli.stdout, renderPatterns(cli, answer));
-    if (answer.rerank_skipped !== undefined) print(cli.stderr, `not ranked again: ${answer.rerank_skipped}`);
+    if (answer.rerank_skipped !== undefined) print(cli.stderr, `not reranked: ${answer.rerank_skipped}`);
     if (answer.partial) print(cli.stderr, await describePartial(client, answer));
   }
   return answer.partial ? exitCodes.partial : exitCodes.ok;
@@ -58,7 +58,7 @@ export async function recall(cli: Cli, client: ApiClient, cue: string, options: 
 async function describePartial(client: ApiClient, { missing, penalty }: Wire<'RecallAnswer'>): Promise<string> {
   const spaces = await spacesIn(client, missing);
   return [
-    `partial: not everything was asked; the confidence is lowered by ${penalty < 0.01 ? 'less than 0.01' : penalty.toFixed(2)}`,
+    `partial: not everything was searched; the confidence is lowered by ${penalty < 0.01 ? 'less than 0.01' : penalty.toFixed(2)}`,
     `  left out: ${describeMissing(byReason(missing))}`,
     ...(spaces.length === 0 ? [] : [`  spaces concerned: ${firstOf(spaces)}`]),
   ].join('\n');

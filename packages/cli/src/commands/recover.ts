@@ -120,7 +120,7 @@ function renderReport({ survivors, lost, spaces, gone, partitions }: LossReport,
     ...(gone === 0
       ? []
       : [
-          `${gone} of ${partitions} partitions have no copy left. Spaces that were in them are lost, and nobody knows their names; a backup may have them.`,
+          `${gone} of ${partitions} partitions have no replica left. Their spaces are lost, and the names are unknown; a backup may have them.`,
         ]),
     `next: \`engram cluster recover apply ${output} --data-dir DIR\` on each of ${survivors.join(', ')}`,
   ].join('\n');

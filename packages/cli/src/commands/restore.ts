@@ -84,7 +84,7 @@ export async function restorePlan(cli: Cli, client: ApiClient, plan: RestorePlan
         for (const { space, from, to } of restored?.lowered ?? [])
           print(
             cli.stderr,
-            `warning: the nodes are too few for ack=${from}, so space ${space} has ack=${to}; with more, run: engram spaces set ${space} --ack ${from}`,
+            `warning: there are too few nodes for ack=${from}, so space ${space} has ack=${to}; with more, run: engram spaces set ${space} --ack ${from}`,
           );
         bytes += frames.length;
         progress.update(bytes, readableBytes(bytes));

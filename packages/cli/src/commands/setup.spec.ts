@@ -490,7 +490,7 @@ describe('with models', () => {
   test('those that stay in use without being named are mentioned', async () => {
     await writeNote(home, 'models', { reranker: 'mxbai' });
     const { out } = await setup(['cursor', '--print', '--data-dir', home]);
-    expect(out).toContain('go on with the reranker mxbai; --reranker none ends that');
+    expect(out).toContain('keep using the reranker mxbai; --reranker none ends that');
   });
 
   test('another embedder than before comes with what that means for the spaces', async () => {

@@ -258,7 +258,7 @@ function modelNotes(named: ModelNames, noted: ModelNames): string[] {
   const isOther = embedder !== undefined && noted.embedder !== undefined && embedder !== noted.embedder;
   return [
     ...staying.map(
-      (role) => `note: these memories go on with the ${role} ${noted[role]}; --${role} ${noModel} ends that.`,
+      (role) => `note: these memories keep using the ${role} ${noted[role]}; --${role} ${noModel} ends that.`,
     ),
     ...(isOther
       ? [

@@ -95,7 +95,7 @@ async function setPolicy(
 
 function describePolicy({ policy }: Pick<Wire<'SpaceAnswer'>, 'policy'>): string {
   const named = Object.entries(policy).map(([name, value]) => `${name}=${value}`);
-  return named.join(' ') || 'as the cluster has it';
+  return named.join(' ') || 'cluster default';
 }
 
 /** @returns the exit code */

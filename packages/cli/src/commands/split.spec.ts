@@ -42,7 +42,7 @@ describe('engram cluster partition', () => {
     expect(cli.printed.out).toMatchInlineSnapshot(`
       "n1 has no lease from etcd, which coordinates the cluster; it takes no writes
       coordinator: etcd does not respond: refused
-      repair etcd or the connection to it; the nodes go on by themselves then
+      repair etcd or the connection to it; the nodes then resume automatically
       "
     `);
   });
@@ -56,14 +56,14 @@ describe('engram cluster partition', () => {
     await showPartition(cli, answering(more), { timeout: 1 });
     expect(cli.printed.out).toMatchInlineSnapshot(`
       "n1 reaches a majority of the cluster; it takes writes
-      not heard from: n2
+      unreachable: n2
       provisional writes to hand over: 4
       partitions that differ: 3
-      ┌───────────┬───────────────┬─────────┬───────────┬───────────────────────────────┐
-      │ partition │ spaces        │ primary │ writes    │ because                       │
-      ├───────────┼───────────────┼─────────┼───────────┼───────────────────────────────┤
-      │ 7         │ notes, travel │ n2      │ read_only │ its primary is not heard from │
-      └───────────┴───────────────┴─────────┴───────────┴───────────────────────────────┘
+      ┌───────────┬───────────────┬─────────┬───────────┬────────────────────────────┐
+      │ partition │ spaces        │ primary │ writes    │ because                    │
+      ├───────────┼───────────────┼─────────┼───────────┼────────────────────────────┤
+      │ 7         │ notes, travel │ n2      │ read_only │ its primary is unreachable │
+      └───────────┴───────────────┴─────────┴───────────┴────────────────────────────┘
       and 2 more
       "
     `);

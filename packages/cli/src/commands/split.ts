@@ -47,10 +47,10 @@ const modeWords = {
 } as const;
 
 const reasonWords = {
-  no_majority: 'no majority of the voters answers',
+  no_majority: 'no majority of the voters responds',
   not_leading: 'this node is its primary and may not act as one',
-  no_quorum: 'too few of its other copies are heard from',
-  primary_unheard: 'its primary is not heard from',
+  no_quorum: 'too few of its other replicas are reachable',
+  primary_unheard: 'its primary is unreachable',
 } as const;
 
 function describe(split: Wire<'PartitionSplit'>): string {
@@ -72,9 +72,9 @@ function describe(split: Wire<'PartitionSplit'>): string {
     `${node} ${reach}; ${minority_mode ? 'it takes no writes itself' : modeWords[split.mode]}`,
     ...(problem === undefined
       ? []
-      : [`coordinator: ${problem}`, `repair ${name} or the connection to it; the nodes go on by themselves then`]),
+      : [`coordinator: ${problem}`, `repair ${name} or the connection to it; the nodes then resume automatically`]),
     ...(minority_mode ? ['minority mode is on; `engram cluster minority-mode off` ends it'] : []),
-    ...(unheard_nodes.length > 0 ? [`not heard from: ${unheard_nodes.join(', ')}`] : []),
+    ...(unheard_nodes.length > 0 ? [`unreachable: ${unheard_nodes.join(', ')}`] : []),
     ...(provisional_writes > 0 ? [`provisional writes to hand over: ${provisional_writes}`] : []),
     ...(partitions_total > 0
       ? [

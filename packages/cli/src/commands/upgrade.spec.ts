@@ -27,7 +27,7 @@ test('an upgrade that is not finalized does not keep the cluster from going back
 });
 
 test.each([
-  ['a release is left out', {}, '0.3.0', /n1 runs 0.1.0.*release between/],
+  ['a release is left out', {}, '0.3.0', /n1 runs 0.1.0.*intermediate release/],
   ['the versions differ', { nodes: [node('n1'), node('n2', { version: '0.2.0' })] }, '0.2.0', /0.1.0 and 0.2.0/],
   ['there is no majority', { quorum: false }, '0.2.0', /majority/],
   ['a node is dead', { dead_nodes: 1 }, '0.2.0', /1 are not: start them/],

@@ -86,11 +86,11 @@ export function upgradeChecks(health: ClusterHealth, to: string): readonly Upgra
     check(
       'one release at a time',
       tooFar.length > 0 &&
-        `${tooFar.map(({ id, version }) => `${id} runs ${version ?? 'an unknown version'}`).join(', ')}: go to the release between first`,
+        `${tooFar.map(({ id, version }) => `${id} runs ${version ?? 'an unknown version'}`).join(', ')}: upgrade to the intermediate release first`,
     ),
     check(
       'one version everywhere',
-      versions.size > 1 && `the nodes run ${[...versions].join(' and ')}: finish that upgrade, or go back`,
+      versions.size > 1 && `the nodes run ${[...versions].join(' and ')}: finish that upgrade, or roll back`,
     ),
     ...(format
       ? [
@@ -98,7 +98,7 @@ export function upgradeChecks(health: ClusterHealth, to: string): readonly Upgra
             `format ${format.finalized} is finalized`,
             format.possible > format.finalized &&
               nodes.some(({ version }) => isLater(target, parts(version ?? ''))) &&
-              `format ${format.possible} is possible: once you do not want to go back any more, run \`engram upgrade finalize\``,
+              `format ${format.possible} is possible: once you no longer need to roll back, run \`engram upgrade finalize\``,
           ),
         ]
       : []),
@@ -109,7 +109,7 @@ export function upgradeChecks(health: ClusterHealth, to: string): readonly Upgra
     ),
     check(
       'every copy is there',
-      lacking > 0 && `${lacking} partitions have fewer copies than they should: wait until they are made`,
+      lacking > 0 && `${lacking} partitions are under-replicated: wait until they are repaired`,
     ),
     check(
       'every node takes primaries',

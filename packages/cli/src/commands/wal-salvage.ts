@@ -35,7 +35,7 @@ export async function salvage(cli: Cli, { dataDir, dryRun, force, json }: Salvag
   const cluster = dryRun === true || force === true ? undefined : await clusterOfDirectory(root);
   if (cluster !== undefined)
     throw new UsageError(
-      `this node belongs to cluster ${cluster}; what a salvage loses would be missing in its copies`,
+      `this node belongs to cluster ${cluster}; what a salvage loses would be missing from its replicas`,
       'Give it an empty data directory instead: the other nodes have its data. If they have not, add --force.',
     );
   const report = await salvageDataDirectory(root, { dryRun: dryRun === true });
@@ -44,7 +44,7 @@ export async function salvage(cli: Cli, { dataDir, dryRun, force, json }: Salvag
 
 function describe({ needed, dryRun, resumed, entriesKept, losses, damagedDirectory, moved }: SalvageReport): string {
   const finished = resumed ? ['An interrupted salvage was finished first.'] : [];
-  if (!needed) return [...finished, `The log is good: ${entriesKept} entries. Nothing was changed.`].join('\n');
+  if (!needed) return [...finished, `The log is intact: ${entriesKept} entries. Nothing was changed.`].join('\n');
   const would = dryRun ? 'would be' : 'were';
   return [
     ...finished,

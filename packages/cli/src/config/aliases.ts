@@ -137,6 +137,6 @@ function milliseconds(seconds: unknown): unknown {
 
 function bareNumber(value: unknown): { reason: string; suggestion: string } | undefined {
   return typeof value === 'number'
-    ? { reason: 'does not say its unit', suggestion: `Write "${value}s" or "${value}ms".` }
+    ? { reason: 'has no unit', suggestion: `Write "${value}s" or "${value}ms".` }
     : undefined;
 }

@@ -92,7 +92,7 @@ export const clusterChecks: readonly Check[] = [
         ? {
             as: 'warn',
             reason: `is even, and voters are 1, 3 or 5 nodes: ${expected} of them survive the loss of no more than ${expected - 1} do`,
-            suggestion: `Use ${expected === 2 ? '3' : expected === 4 ? '3 or 5' : '5; the others join all the same'}.`,
+            suggestion: `Use ${expected === 2 ? '3' : expected === 4 ? '3 or 5' : '5; the other nodes still join'}.`,
           }
         : undefined,
   },
@@ -130,7 +130,7 @@ export const clusterChecks: readonly Check[] = [
       return timeoutMs < periodMs
         ? undefined
         : {
-            reason: `must be less than the period (${formatDuration(periodMs)}; the timeout is ${formatDuration(timeoutMs)}), so that others can still be asked before it ends`,
+            reason: `must be less than the period (${formatDuration(periodMs)}; the timeout is ${formatDuration(timeoutMs)}), to leave time for indirect probes`,
           };
     },
   },

@@ -70,12 +70,12 @@ test('beyond loopback a node without TLS is refused, unless each exception is co
   expect(outcomeOf({})).toEqual([
     'refuse server.http_bind would listen for other machines without TLS',
     'refuse server.grpc_bind would listen for other machines without TLS',
-    'refuse server.grpc_bind would take other nodes without TLS',
+    'refuse server.grpc_bind would accept other nodes without TLS',
   ]);
   expect(outcomeOf({ ENGRAM_SERVER_ALLOW_PLAIN_HTTP: 'true' })).toEqual([
     'warn server.http_bind listens for other machines without TLS',
     'warn server.grpc_bind listens for other machines without TLS',
-    'refuse server.grpc_bind would take other nodes without TLS',
+    'refuse server.grpc_bind would accept other nodes without TLS',
   ]);
   expect(
     outcomeOf({
@@ -83,7 +83,7 @@ test('beyond loopback a node without TLS is refused, unless each exception is co
       ENGRAM_SERVER_TLS_CERT_FILE: file,
       ENGRAM_SERVER_TLS_KEY_FILE: file,
     }),
-  ).toEqual(['warn server.grpc_bind takes other nodes without TLS']);
+  ).toEqual(['warn server.grpc_bind accepts other nodes without TLS']);
   expect(
     outcomeOf({
       ENGRAM_CLUSTER_TLS_CA_FILE: file,

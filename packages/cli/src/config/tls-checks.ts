@@ -85,9 +85,9 @@ export const tlsChecks: readonly Check[] = [
         return undefined;
       const risk = 'traffic between nodes can be read in transit, and anyone with a key can impersonate any node';
       return cluster.allow_plain_nodes
-        ? { as: 'warn', reason: `takes other nodes without TLS: ${risk}` }
+        ? { as: 'warn', reason: `accepts other nodes without TLS: ${risk}` }
         : {
-            reason: `would take other nodes without TLS: ${risk}`,
+            reason: `would accept other nodes without TLS: ${risk}`,
             suggestion:
               'Set cluster.tls (`engram certs create` makes the files), or cluster.allow_plain_nodes = true when something else encrypts the network between nodes.',
           };

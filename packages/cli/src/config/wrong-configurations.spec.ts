@@ -349,12 +349,12 @@ const wrong: readonly Wrong[] = [
   {
     what: 'a probe that outlasts its period',
     toml: '[cluster.swim]\ntimeout_ms = "1s"',
-    says: 'cluster.swim.timeout_ms = "1s"  (engram.toml:2)\n    must be less than the period (1s; the timeout is 1s), so that others can still be asked before it ends.',
+    says: 'cluster.swim.timeout_ms = "1s"  (engram.toml:2)\n    must be less than the period (1s; the timeout is 1s), to leave time for indirect probes.',
   },
   {
     what: 'a period that the preset’s timeout outlasts',
     toml: '[cluster.swim]\nperiod_ms = "400ms"',
-    says: 'cluster.swim.timeout_ms = (not set)  (default; cluster.swim.period_ms: engram.toml:2)\n    must be less than the period (400ms; the timeout is 500ms), so that others can still be asked before it ends.',
+    says: 'cluster.swim.timeout_ms = (not set)  (default; cluster.swim.period_ms: engram.toml:2)\n    must be less than the period (400ms; the timeout is 500ms), to leave time for indirect probes.',
   },
   {
     what: 'an unknown preset',
@@ -589,12 +589,12 @@ const wrong: readonly Wrong[] = [
   {
     what: 'a length of time whose unit nobody knows',
     toml: '[cluster.dns]\nrefresh_interval = 30',
-    says: 'cluster.dns.refresh_interval = 30  (engram.toml:2)\n    does not say its unit. Write "30s" or "30ms".',
+    says: 'cluster.dns.refresh_interval = 30  (engram.toml:2)\n    has no unit. Write "30s" or "30ms".',
   },
   {
     what: 'a length of time whose unit no variable says',
     env: { ENGRAM_CLUSTER_DISCOVERY_DNS_REFRESH_INTERVAL: '30' },
-    says: 'ENGRAM_CLUSTER_DISCOVERY_DNS_REFRESH_INTERVAL = 30\n    does not say its unit. Write "30s" or "30ms".',
+    says: 'ENGRAM_CLUSTER_DISCOVERY_DNS_REFRESH_INTERVAL = 30\n    has no unit. Write "30s" or "30ms".',
   },
   {
     what: 'too many seconds',

@@ -45,5 +45,5 @@ export class Filling {
 
 /** What health and readiness say about a node that is being filled. @internal */
 export function fillingReason({ replicas }: FillingStatus): string {
-  return `the node is still being filled, and lacks ${replicas} ${replicas === 1 ? 'replica' : 'replicas'}; stop no other node until it has them`;
+  return `the node is still catching up, and lacks ${replicas} ${replicas === 1 ? 'replica' : 'replicas'}; stop no other node until it has them`;
 }

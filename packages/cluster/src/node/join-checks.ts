@@ -64,7 +64,7 @@ export function votedForOtherCluster(
     'store_damaged',
     `cluster.json says that this node belongs to ${clusterId}, and its last vote was for ${voted}.`,
     {
-      hint: 'Was it recovered with `engram cluster recover`? Then apply the plan again, or take it back with `engram cluster recover undo`.',
+      hint: 'Was it recovered with `engram cluster recover`? Then apply the plan again, or revert it with `engram cluster recover undo`.',
     },
   );
 }

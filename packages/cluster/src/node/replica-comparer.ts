@@ -356,7 +356,7 @@ export class ReplicaComparer implements Primaries {
 
   async #call(peer: NodeId, method: string, request: Buffer): Promise<Uint8Array> {
     const sender = this.#closed ? undefined : this.#parts.senderTo(peer);
-    if (sender === undefined) throw new EngramError('unavailable', `Node ${peer} cannot be asked.`);
+    if (sender === undefined) throw new EngramError('unavailable', `Node ${peer} cannot be reached.`);
     this.#stats.bytes += request.length;
     const outcome = await sender.call({ method, request, metadata: new Map(), timeoutMs: answerMs });
     if (outcome.kind === 'answered') {

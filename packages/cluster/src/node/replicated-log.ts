@@ -194,7 +194,7 @@ export class ReplicatedLog {
           },
         );
       case 'overloaded':
-        return new EngramError('overloaded', 'More writes wait for the log or for copies than this node accepts.', {
+        return new EngramError('overloaded', 'Too many writes are waiting for the log or for replicas.', {
           details: { partition },
         });
       case 'log':
@@ -212,7 +212,7 @@ export class ReplicatedLog {
     if (reason === 'fenced') return 'another is being made its primary';
     // The lease of the previous primary may still run, or this node is about to hand the space over.
     return this.#replication.hearsMajority?.() === true
-      ? 'its primary is just changing'
+      ? 'its primary is changing'
       : 'it has not heard from a majority of the cluster for too long';
   }
 }
@@ -221,7 +221,7 @@ function indeterminate({ reason, durability }: Extract<RequestOutcome, { kind: '
   const details = { indeterminate: true, reason, ...durability };
   const hint =
     'Repeat the request with the same Idempotency-Key, or the same id: it is stored once, and the response reports its durability.';
-  const had = `${durability.copies} ${durability.copies === 1 ? 'copy has' : 'copies have'} it`;
+  const had = `${durability.copies} ${durability.copies === 1 ? 'replica has' : 'replicas have'} it`;
   switch (reason) {
     case 'timeout':
       return new EngramError(

@@ -493,13 +493,13 @@ function recoveredFrom(source: SourceState): DiscoveryEffect[] {
 function lateLookUp({ name, timeoutMs }: SourceSettings): Failure {
   return {
     reason: `${name} did not respond within ${timeoutMs} ms`,
-    hint: 'Check that the source can be reached from here, or raise its time limit.',
+    hint: 'Check that the source can be reached from here, or raise its timeout.',
   };
 }
 
 function lateRegistration({ name, timeoutMs }: SourceSettings): Failure {
   return {
     reason: `${name} did not accept the registration within ${registerTimeoutFactor * timeoutMs} ms`,
-    hint: 'Check that the source can be reached from here, or raise its time limit.',
+    hint: 'Check that the source can be reached from here, or raise its timeout.',
   };
 }

@@ -78,7 +78,7 @@ export type Decoded =
 /** Decodes untrusted bytes. Never throws. */
 export function decodeMessage(bytes: Uint8Array): Decoded {
   const items = unpacked(bytes);
-  if (items === undefined) return { kind: 'rejected', reason: 'it is no message of this protocol' };
+  if (items === undefined) return { kind: 'rejected', reason: 'it is not a message of this protocol' };
   const [version, ...encoded] = items;
   if (version !== gossipVersion)
     return { kind: 'rejected', reason: `it has version ${String(version)}, and this process has ${gossipVersion}` };

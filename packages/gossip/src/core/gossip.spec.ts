@@ -99,7 +99,7 @@ describe('what a peer sends is not believed', () => {
   });
 
   test('bytes that are no message are reported', () => {
-    expect(heard(Uint8Array.of(1, 2, 3)).reports).toEqual(['n2: it is no message of this protocol']);
+    expect(heard(Uint8Array.of(1, 2, 3)).reports).toEqual(['n2: it is not a message of this protocol']);
     expect(heard(Uint8Array.of(0x91, 9)).reports).toEqual(['n2: it has version 9, and this process has 1']);
   });
 });

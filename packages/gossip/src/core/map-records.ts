@@ -93,7 +93,7 @@ export class MapRecords<Value> {
   merge(tree: string, key: string, record: unknown): unknown {
     if (tree === plainTree) return this.#merge(tree, key, frozenJson(record, `the value of ${key}`));
     if (!Array.isArray(record) || record.length !== 2 || !Number.isSafeInteger(record[0]) || record[0] < 0)
-      throw new EngramError('invalid_argument', `${describeValue(record)} is no record of a shared map.`);
+      throw new EngramError('invalid_argument', `${describeValue(record)} is not a record of a shared map.`);
     return this.#merge(extendedTree, key, [record[0], frozenJson(record[1], `the value of ${key}`)]);
   }
 

@@ -101,7 +101,7 @@ function* walkPart(list: ListRecords, after: string): Walk<ReconciledPart> {
   const request = requestFor(ours, after, partRecords);
   const { records, until: end = request.until } = yield* ask(request);
   if (end !== undefined && !(end > after))
-    throw new EngramError('invalid_argument', 'A range must end behind its start. Are the records listed by key?');
+    throw new EngramError('invalid_argument', 'A range must end after its start. Are the records listed by key?');
   if (!records) return { end, sent: 0, taken: 0 };
   const theirs = byKey(records);
   // What has changed here since cannot be compared with the answer.

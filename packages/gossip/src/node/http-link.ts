@@ -126,7 +126,7 @@ export class HttpLink implements Link {
       const body = await bodyOf(incoming);
       const replies: Uint8Array[] = [];
       if (!(await this.#receive(from, body, replies)))
-        return refuse(403, 'The message was not made with the key of this map.');
+        return refuse(403, 'The message was not authenticated with the key of this map.');
       response.writeHead(200).end(frame(replies.map((reply) => this.#seal.seal(reply))));
     } catch (error) {
       refuse(413, error instanceof Error ? error.message : 'The message cannot be read.');

@@ -52,7 +52,7 @@ export async function openSharedMap<Value>(
   if (typeof name !== 'string') throw new OptionsError('name', `must be a text, not ${describeValue(name)}`);
   for (const [option, value] of Object.entries({ listen, peers, key, allowUnauthenticated }))
     if (swim !== undefined && value !== undefined)
-      throw new OptionsError(option, 'has no use beside swim, whose port, members and keyring the map uses');
+      throw new OptionsError(option, 'cannot be combined with swim, whose port, members and keyring the map uses');
 
   const file = directory === undefined ? undefined : await MapFile.open(directory, name, records);
   let link: Link | undefined;

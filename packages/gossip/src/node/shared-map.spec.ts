@@ -68,7 +68,7 @@ describe('only the right processes are heard', () => {
     stranger.on('peer-reported', ({ reason }) => reports.push(reason));
     stranger.set('planted', { on: true, version: 1 });
     await until(() => expect(friend.get('secret')).toBeDefined());
-    await until(() => expect(reports[0]).toContain('not made with the key'));
+    await until(() => expect(reports[0]).toContain('not authenticated with the key'));
     expect(a.get('planted') ?? stranger.get('secret')).toBeUndefined();
   });
 

@@ -3,6 +3,6 @@ import { after, type Clock } from '../index.js';
 /** `AbortSignal.timeout` on a clock: aborts after `ms` milliseconds. */
 export function abortAfter(clock: Clock, ms: number): AbortSignal {
   const timeout = new AbortController();
-  after(clock, ms, () => timeout.abort(new DOMException(`the time limit of ${ms} ms has passed`, 'TimeoutError')));
+  after(clock, ms, () => timeout.abort(new DOMException(`the timeout of ${ms} ms has expired`, 'TimeoutError')));
   return timeout.signal;
 }

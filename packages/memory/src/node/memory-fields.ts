@@ -98,7 +98,7 @@ export function integer(value: unknown, what: string): number {
 /** A time within the range of `Date`. Any other value could not be formatted and would make later code fail. */
 function time(value: unknown, what: string): number {
   const ms = integer(value, what);
-  if (Math.abs(ms) > memoryLimits.timeMsMax) throw damaged(what, 'has a time that no date has');
+  if (Math.abs(ms) > memoryLimits.timeMsMax) throw damaged(what, 'has a timestamp that is out of range');
   return ms;
 }
 

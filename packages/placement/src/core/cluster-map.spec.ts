@@ -135,7 +135,7 @@ describe('an inconsistent map is refused with the name of the partition or node'
       [placed({ moving: { from: a, to: parseNodeId('ghost') } })],
       /refers to node "ghost"/,
     ],
-    ['two copies on one node', [placed({ followers: [a, b] })], /two copies on one node/],
+    ['two copies on one node', [placed({ followers: [a, b] })], /two replicas on one node/],
     [
       'a move to a node that has a replica',
       [placed({ moving: { from: a, to: b } })],

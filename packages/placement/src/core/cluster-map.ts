@@ -284,8 +284,8 @@ function placementProblem(placement: PartitionPlacement, ids: ReadonlySet<NodeId
     )
   )
     return `has previous primaries since map version ${previousPrimaries.since}, which is not a whole number from 1 to ${growingMax}`;
-  if (copies.length > replicasMax) return `has ${copies.length} copies; the limit is ${replicasMax}`;
-  if (new Set(copies).size !== copies.length) return `has two copies on one node, among ${copies.join(', ')}`;
+  if (copies.length > replicasMax) return `has ${copies.length} replicas; the limit is ${replicasMax}`;
+  if (new Set(copies).size !== copies.length) return `has two replicas on one node, among ${copies.join(', ')}`;
   // Previous primaries are not checked: they may have been removed from the roster, and only their leases matter.
   const unknown = [...copies, ...(moving === undefined ? [] : [moving.to])].find((id) => !ids.has(id));
   if (unknown !== undefined) return `refers to node ${describeValue(unknown)}, which is not in the roster`;

@@ -119,7 +119,7 @@ export class Keyring {
     if (known?.key.equals(key)) return known;
     if (known)
       throw new EngramError('invalid_argument', `two different keys have the id ${id}`, {
-        hint: 'Generate another key; one in four thousand million pairs collides.',
+        hint: 'Generate another key; one in four billion pairs collides.',
       });
     if (this.#keys.size >= keysMax)
       throw new EngramError('invalid_argument', `a keyring holds at most ${keysMax} keys`, {

@@ -71,7 +71,7 @@ test.each([
     },
     'the seed source cannot be resolved: no catalogue',
   ],
-  ['returns no list', () => 'x' as never, 'the seed source gave something that is no list'],
+  ['returns no list', () => 'x' as never, 'the seed source did not return a list'],
   ['returns a malformed seed', () => ['a b'], 'seed must be'],
 ] as const)('a function that %s is reported as a failed seed', async (_what, source, reason) => {
   const { seeds } = seedsOf(source as SeedSource);

@@ -166,7 +166,7 @@ function isList(source: SeedSource): source is readonly string[] {
 
 function checkedSet(seeds: unknown): readonly string[] {
   if (Array.isArray(seeds)) return seeds as readonly string[];
-  throw new EngramError('invalid_argument', 'the seed source gave something that is no list of "host:port"');
+  throw new EngramError('invalid_argument', 'the seed source did not return a list of "host:port"');
 }
 
 function anyOf(signal: AbortSignal | undefined, other: AbortSignal): AbortSignal {

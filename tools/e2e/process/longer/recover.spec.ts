@@ -137,7 +137,7 @@ test(
 
     // It can be taken back, and done again.
     expect(command('cluster', 'recover', 'undo', '--data-dir', 'n1')).toMatchObject({ code: 0 });
-    expect(command('cluster', 'recover', 'undo', '--data-dir', 'n1').err).toContain('nothing to take back');
+    expect(command('cluster', 'recover', 'undo', '--data-dir', 'n1').err).toContain('nothing to undo');
     const again = command(
       'cluster',
       'recover',

@@ -232,7 +232,7 @@ describe('refused, and nothing is changed:', () => {
   test('a backup without a directory, with one in the data directory, or one that is a file', async () => {
     writeFileSync(join(root, 'file'), '');
     const cases = [
-      [await httpNode({}, {}, backupServices({})), 'no place for backups'],
+      [await httpNode({}, {}, backupServices({})), 'no backup directory'],
       [await start('inside'), 'is inside the data directory'],
       [await start(join(root, 'file')), 'a file has that name'],
       [await start(join(root, 'file', 'below')), 'a part of the path is a file'],

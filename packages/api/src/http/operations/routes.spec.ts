@@ -246,7 +246,7 @@ describe('rebalancing', () => {
     membership.dies('node-4');
     expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({
       state: 'stuck',
-      blocked_by: ['node node-4 is not alive, and a copy would come from or go to it'],
+      blocked_by: ['node node-4 is not alive, and is the source or target of a move'],
     });
     placement.known = { ...grown(), movesPaused: true };
     expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({

@@ -36,7 +36,7 @@ test('changes of nodes come first', () => {
       { kind: 'replicas-changed', partition: 1, epoch: 3, added: [b], removed: [a] },
     ]),
   ).toBe(
-    'b is in the roster; voters are a, b; b is draining; b is being filled with 1 partition; b holds a copy of 1 partition more; a holds a copy of 1 partition less',
+    'b is in the roster; voters are a, b; b is draining; b is a learner for 1 partition; b holds a replica of 1 partition more; a holds a replica of 1 partition fewer',
   );
 });
 

@@ -44,14 +44,14 @@ export function summarizeMapChanges(changes: readonly MapChange[]): string {
         count(`${change.to} took over # from ${change.from}${change.provisional ? ', provisionally' : ''}`);
         break;
       case 'replicas-changed':
-        for (const node of change.added) count(`${node} holds a copy of # more`);
-        for (const node of change.removed) count(`${node} holds a copy of # less`);
+        for (const node of change.added) count(`${node} holds a replica of # more`);
+        for (const node of change.removed) count(`${node} holds a replica of # fewer`);
         break;
       case 'move-started':
-        count(`${change.to} is being filled with #`);
+        count(`${change.to} is a learner for #`);
         break;
       case 'move-ended':
-        if (!change.done) count(`${change.to} is no longer being filled with #`);
+        if (!change.done) count(`${change.to} is no longer a learner for #`);
         break;
     }
   }

@@ -136,7 +136,7 @@ export async function recoverNode(
 export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<void> {
   const [aside] = (await readdir(path)).filter((name) => name.startsWith(asidePrefix));
   if (aside === undefined || (await readText(join(path, aside, 'cluster.json'))) === undefined)
-    throw new EngramError('precondition_failed', `${nodeId} was not recovered, so there is nothing to take back.`, {
+    throw new EngramError('precondition_failed', `${nodeId} was not recovered, so there is nothing to undo.`, {
       hint: 'Name the data directory of a node that a plan was applied to.',
     });
   // The old state is complete again before the copy goes, so this can be repeated after a crash.

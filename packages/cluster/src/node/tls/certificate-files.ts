@@ -123,7 +123,7 @@ export class CertificateFiles {
       { certFile, keyFile, caFile, crlFile, expires: new Date(next.expiresAtMs).toISOString() },
       isRenewed
         ? 'the new certificate is in use for new connections'
-        : 'the new authorities and revoked certificates are in use',
+        : 'the new CA certificates and revocation list are in use',
     );
   }
 
@@ -142,7 +142,7 @@ export class CertificateFiles {
       return;
     }
     for (const listener of this.#listeners) listener(this.#current);
-    this.#options.log.info({ crlFile }, 'the new revoked certificates are in use');
+    this.#options.log.info({ crlFile }, 'the new revocation list is in use');
   }
 
   /** Stops reading the files. */

@@ -134,7 +134,7 @@ export class PeerTls {
       checkServerIdentity: (_host, { subjectaltname }) => {
         const chain = chainOf(socket);
         const reason = this.#revocationOf(chain) ?? this.#unfit(certifiedNode(subjectaltname), node);
-        if (reason !== undefined) return new Error(`the certificate that it shows ${reason}`);
+        if (reason !== undefined) return new Error(`the certificate that it presents ${reason}`);
         this.#remember(socket, chain);
         return undefined;
       },

@@ -35,7 +35,7 @@ export function healthOf(
   ];
   if (damaged !== undefined)
     degraded.push(
-      `${damaged}; each is replaced if another copy has it, and otherwise has to be forgotten or stored again`,
+      `${damaged}; each is repaired if another replica has it, and otherwise has to be forgotten or stored again`,
     );
   return { status: degraded.length > 0 ? 'degraded' : 'healthy', reasons: degraded };
 }

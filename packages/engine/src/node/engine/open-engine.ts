@@ -40,7 +40,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
         onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
           options.log?.warn(
             { space, id, reason },
-            `a memory is damaged on this disk; ${mayRepair ? 'it is fetched from another copy' : 'store it again, or forget it'}`,
+            `a memory is damaged on this disk; ${mayRepair ? 'it is fetched from another replica' : 'store it again, or forget it'}`,
           ),
       });
     const store = await open().catch(async (error: unknown) => {

@@ -125,7 +125,7 @@ export function notFinalized(what: string): EngramError {
     'precondition_failed',
     `${what} needs format ${deletionFormat}, and the upgrade to it is not finalized.`,
     {
-      hint: 'Run `engram upgrade finalize` once every node is upgraded. No node can go back to the release before afterwards.',
+      hint: 'Run `engram upgrade finalize` once every node is upgraded. No node can be rolled back afterwards.',
       details: { neededFormat: deletionFormat },
     },
   );

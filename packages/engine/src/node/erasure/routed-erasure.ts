@@ -93,7 +93,7 @@ function whileFormatSpreads(error: unknown, map: ClusterMap | undefined): unknow
   const needed = error instanceof EngramError ? error.details['neededFormat'] : undefined;
   if (typeof needed !== 'number' || (map?.format?.number ?? 1) < needed) return error;
   return new EngramError('unavailable', `The primary has not recorded format ${needed} yet.`, {
-    hint: 'Nothing was deleted. Try again in a moment. If the error stays, check the disk of the primary.',
+    hint: 'Nothing was deleted. Try again in a moment. If the error persists, check the disk of the primary.',
     details: { retryAfterMs: 100 },
   });
 }

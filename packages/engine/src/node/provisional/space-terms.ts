@@ -62,7 +62,7 @@ export function listingJson({ spaces, isComplete }: Listing): string {
 export function parseListing(json: unknown): Listing {
   const { spaces, isComplete } = (json ?? {}) as Record<string, unknown>;
   if (!Array.isArray(spaces) || spaces.length > spacesOfListingMax || typeof isComplete !== 'boolean')
-    throw new TypeError('this is no listing of spaces');
+    throw new TypeError('invalid listing of spaces');
   return { spaces: new Map(spaces.map(parseEntry)), isComplete };
 }
 

@@ -165,7 +165,7 @@ test('the log stays until its archive has read it, also across a restart', async
   await machine.crash();
   const hasEnded = machine.engine.purge.request();
   await machine.run(2_000, hasEnded, 50);
-  expect(machine.engine.purge.heldBy).toContain('expected back');
+  expect(machine.engine.purge.heldBy).toContain('expected to resume');
   expect(archive(1)).toBe(1);
   await machine.run(2_000, hasEnded, 50);
   expect(machine.engine.purge.heldBy).toContain('still reading');

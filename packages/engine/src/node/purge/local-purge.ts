@@ -251,7 +251,7 @@ export class LocalPurge {
     if (follower) needs.push([follower.lsn, `node ${follower.node} is catching up from the log`]);
     needs.push([backup.retainFrom ?? Infinity, 'a backup or the archive is still reading the log']);
     this.#note();
-    if (this.#notes.isArchived && !backup.hasArchive) needs.push([1, 'the archive of the log is expected back']);
+    if (this.#notes.isArchived && !backup.hasArchive) needs.push([1, 'the log archive is expected to resume']);
     return needs;
   }
 

@@ -25,7 +25,7 @@ type Answer = StepAnswer | { readonly state: 'missing' | 'outdated'; readonly re
 const method = 'Purge';
 const timeoutMs = 5_000;
 const roundMs = 250;
-const missing: Answer = { state: 'missing', reason: 'it does not answer' };
+const missing: Answer = { state: 'missing', reason: 'it does not respond' };
 const outdated: Answer = { state: 'outdated', reason: 'it runs a release that cannot purge' };
 
 export class Purges {

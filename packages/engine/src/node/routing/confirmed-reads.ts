@@ -170,7 +170,7 @@ function checkNoneWait({ engine }: OperationsParts, space: SpaceId): void {
 
 function unconfirmed(space: SpaceId, reason: string): EngramError {
   return new EngramError('unavailable', `Cannot read space ${space}: ${reason}.`, {
-    hint: 'Try again in a moment, on any node. If the error stays, look for dead nodes with `engram members`.',
+    hint: 'Try again in a moment, on any node. If the error persists, look for dead nodes with `engram members`.',
     details: { space, retryAfterMs: 500 },
   });
 }

@@ -33,7 +33,7 @@ export async function spacesHere(router: Router, engine: LocalEngine, range: Spa
   const spaces = await catalog.inRange({ ...range, within });
   const missing = new Missing();
   for (const [partition, { primary }] of table.entries()) {
-    if (!isHeld[partition]) missing.add(partition, primary, `${engine.nodeId} has no copy of them`);
+    if (!isHeld[partition]) missing.add(partition, primary, `${engine.nodeId} has no replica of them`);
     else if (primary === engine.nodeId && !router.cluster.leads(partition))
       missing.add(partition, primary, router.whyNotLeading);
   }
@@ -183,7 +183,7 @@ function missingOf(
     const { primary } = table[partition]!;
     if (route.kind === 'unavailable') missing.add(partition, primary, failures.get(primary) ?? route.reason);
     else if (route.staleReason !== undefined)
-      missing.add(partition, primary, `${route.staleReason}; a copy answered, which may lack the latest spaces`);
+      missing.add(partition, primary, `${route.staleReason}; the responding replica may lack the latest spaces`);
   }
   return missing.parts;
 }

@@ -116,15 +116,15 @@ export class RecallSearch {
       [...groups.get(shard)!.partitions].map((partition) => ({
         partition,
         reason: {
-          waiting: 'has not answered yet',
-          late: `did not answer within ${Math.round(deadlineMs)} ms`,
-          failed: 'no copy of it answered',
+          waiting: 'has not responded yet',
+          late: `did not respond within ${Math.round(deadlineMs)} ms`,
+          failed: 'no replica of it responded',
         }[reason],
       })),
     );
     // What was not searched at all comes first.
     const missing = [
-      ...unreached.flatMap((partition) => partsOf(task, partition, 'no node that has a copy of it can be reached')),
+      ...unreached.flatMap((partition) => partsOf(task, partition, 'no replica of it can be reached')),
       ...late.flatMap(({ partition, reason }) => partsOf(task, partition, reason)),
       ...lacking.missing,
     ];
@@ -158,7 +158,7 @@ async function lastOf(
 /** The error of a search without any answer. Its shards mean nothing to a client. */
 function nobodyAnswered(error: unknown, deadlineMs: number): unknown {
   if (!(error instanceof EngramError) || error.details['missing'] === undefined) return error;
-  return new EngramError('unavailable', `No node answered within ${Math.round(deadlineMs)} ms.`, {
+  return new EngramError('unavailable', `No node responded within ${Math.round(deadlineMs)} ms.`, {
     hint: 'Allow more time with `timeout_ms`, or look for dead nodes with `engram members`.',
     cause: error,
   });

@@ -76,7 +76,7 @@ export type Terms = Pick<RoutedRequest<unknown>, 'operation' | 'kind' | 'space'>
 export type LocalAndRemote<Result> = Pick<RoutedRequest<Result>, 'local' | 'remote'>;
 
 /** Why a node without a replica answers a read. */
-export const noReplica = 'no node that has a copy of it answers';
+export const noReplica = 'no replica of it responds';
 const notHandedOver = 'writes that this node has accepted are on their way to the primary';
 
 /** What the headers of one request say, and what its reads and writes add to them: the session, and why it may be stale. */
@@ -331,9 +331,9 @@ export async function readMaybeStale<Result>(
       throw error;
     throw new EngramError(
       'unavailable',
-      `It was not found in the only copy of space ${space} that can be read, which may lack the latest writes: ${staleReason}.`,
+      `It was not found in the only replica of space ${space} that can be read, which may lack the latest writes: ${staleReason}.`,
       {
-        hint: 'Try again in a moment; a copy that has every write becomes the primary.',
+        hint: 'Try again in a moment; a replica that has every write becomes the primary.',
         cause: error,
         details: { space },
       },

@@ -102,7 +102,7 @@ test.each<[string, Route, Route]>([
   [
     'a read is refused if no replica can be reached',
     ask(2, without(n2, n3)),
-    { kind: 'unavailable', reason: 'no node that has a copy of it can be reached', retryAfterMs: 500 },
+    { kind: 'unavailable', reason: 'no replica of it can be reached', retryAfterMs: 500 },
   ],
   [
     'a node outside the roster is not asked, alive or not',

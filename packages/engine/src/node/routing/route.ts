@@ -90,7 +90,7 @@ export function chooseRoute(question: RouteInput): Route {
       ? { kind: 'remote', node: primary }
       : {
           kind: 'unavailable',
-          reason: `its primary ${primary} cannot be reached, and no other copy has taken over yet`,
+          reason: `its primary ${primary} cannot be reached, and no other replica has taken over yet`,
           retryAfterMs,
         };
   }
@@ -109,7 +109,7 @@ export function chooseRoute(question: RouteInput): Route {
   const copy = replicasOf(placement).find((node) => isReachable(node, question));
   if (copy !== undefined) return { kind: 'remote', node: copy, ...stale };
   if (hasReplica) return { kind: 'local', ...stale };
-  return { kind: 'unavailable', reason: 'no node that has a copy of it can be reached', retryAfterMs };
+  return { kind: 'unavailable', reason: 'no replica of it can be reached', retryAfterMs };
 }
 
 /** @param replicas The primary first. */
@@ -117,7 +117,7 @@ function otherReplica(replicas: readonly NodeId[], question: RouteInput): Route 
   const node = replicas.find((replica) => isReachable(replica, question));
   if (node === undefined) return { kind: 'unavailable', reason: 'no other replica can be reached', retryAfterMs };
   const isStale = node !== replicas[0] && question.consistency !== 'any';
-  return { kind: 'remote', node, ...(isStale && { staleReason: `the primary ${replicas[0]} cannot answer` }) };
+  return { kind: 'remote', node, ...(isStale && { staleReason: `the primary ${replicas[0]} cannot respond` }) };
 }
 
 /** Why this node may not act for a partition, although the map names it as the primary. */

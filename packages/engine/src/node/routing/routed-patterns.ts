@@ -20,7 +20,7 @@ export async function patterns(
   const { onEarlier } = options;
   const gossiped = (): EarlierPatterns | undefined => (current ? undefined : gossipedPatterns?.(space));
   const answerWith = (earlier: EarlierPatterns): readonly AgedPattern[] => {
-    context.mayBeStale('no node that has a copy of the space has answered');
+    context.mayBeStale('no replica of the space has responded');
     onEarlier?.(earlier.ageMs);
     return earlier.patterns.slice(0, limit);
   };

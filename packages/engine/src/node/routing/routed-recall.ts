@@ -13,9 +13,9 @@ import { withReducedConfidence, nothingRecalled, missingShare } from './partial-
 import type { Consistency } from './route.js';
 import { noReplica, readMaybeStale, type RequestContext } from './request-context.js';
 
-const notHeld = 'the node that was asked has no copy of it';
-const notHeard = 'a copy was searched that has no recent report from its primary, and may lack the latest memories';
-const notWrittenYet = 'the copy that was searched does not have the writes of the session token yet';
+const notHeld = 'the queried node has no replica of it';
+const notHeard = 'the queried replica has no recent report from its primary, and may lack the latest memories';
+const notWrittenYet = 'the queried replica does not have the writes of the session token yet';
 
 export async function recall(context: RequestContext, request: RecallRequest & RecallOptions): Promise<RecallAnswer> {
   checkCue(request.cue);
@@ -196,7 +196,7 @@ function staleness(
   if (lacking === 0) return doubts === 0 ? undefined : { share: missingShare(memories, doubts), reason: notConfirmed };
   return {
     share: missingShare(memories, lacking),
-    reason: lacking === undefined ? notHeard : `a copy was searched that lacks the latest ${lacking} entries`,
+    reason: lacking === undefined ? notHeard : `the queried replica lacks the latest ${lacking} entries`,
   };
 }
 
@@ -284,7 +284,7 @@ function markStale(
       partition,
       space,
       node,
-      reason: `${staleReason}; a copy answered, which may lack the latest memories`,
+      reason: `${staleReason}; the responding replica may lack the latest memories`,
     },
   ]);
 }

@@ -301,7 +301,7 @@ test('a read does not wait for a node that hangs, and the node gets the requests
   await expect(read(() => never)).resolves.toBe('from a copy');
   expect(performance.now() - againMs).toBeLessThan(200);
   expect(counted).toEqual(['retried', 'get fallback', 'retried', 'get fallback']);
-  expect(doubts.at(-1)).toBe('n2 does not answer');
+  expect(doubts.at(-1)).toBe('n2 does not respond');
 });
 
 test('if no other node can answer, a read waits for the one that hangs', async () => {

@@ -323,7 +323,7 @@ export class Router {
           this.#options.metrics?.routeRetried();
           const next = this.chooseRoute(partition, 'read', work.consistency, others, work.lags?.());
           // Its node is alive, as far as anybody knows.
-          const staleReason = `${route.node} does not answer`;
+          const staleReason = `${route.node} does not respond`;
           return this.#follow(
             'staleReason' in next ? { ...next, staleReason } : next,
             work,
@@ -341,7 +341,7 @@ export class Router {
             hint:
               work.kind === 'write' && this.cluster.isInMinorityMode?.() === true
                 ? `Nothing was changed. This node is in minority mode, so it can only forward writes: send them to another node. ${minorityModeHint}`
-                : 'Nothing was changed. Try again in a moment, on any node. If the error stays, look for dead nodes with `engram members`.',
+                : 'Nothing was changed. Try again in a moment, on any node. If the error persists, look for dead nodes with `engram members`.',
             details: { space: work.space, partition, retryAfterMs: route.retryAfterMs },
           },
         );

@@ -106,9 +106,9 @@ export class ClientSession {
     }
     return new EngramError(
       'copy_behind',
-      `The copy of space ${space} that was asked does not have the writes of the session token yet.`,
+      `The queried replica of space ${space} does not have the writes of the session token yet.`,
       {
-        hint: 'Try again in a moment, on any node. If the error stays, the write was acknowledged with ack=local by a node that has failed since: omit the token to read without that write.',
+        hint: 'Try again in a moment, on any node. If the error persists, the write was acknowledged with ack=local by a node that has failed since: omit the token to read without that write.',
         details,
       },
     );
@@ -180,7 +180,7 @@ function readTokens(header: string, clusterId: ClusterId | undefined): Session {
   const tokens = header.split(',', tokensMax + 1).map((token) => token.trim());
   if (tokens.length > tokensMax) {
     throw new EngramError('invalid_argument', `${sessionHeader} has more than ${tokensMax} tokens.`, {
-      hint: 'Send only the latest token of each space. The answer to a write has a token that also covers the tokens sent with it.',
+      hint: 'Send only the latest token of each space. The response to a write has a token that also covers the tokens sent with it.',
       details: { field: sessionHeader },
     });
   }

@@ -103,7 +103,7 @@ export function readMessage(bytes: Uint8Array): DecodeOutcome {
     return malformed('not decodable');
   }
   const message = Array.isArray(items) ? messageOf(items as unknown[]) : undefined;
-  return message ? { kind: 'message', message } : malformed('fields that break the rules');
+  return message ? { kind: 'message', message } : malformed('invalid fields');
 }
 
 function malformed(reason: string): DecodeOutcome {

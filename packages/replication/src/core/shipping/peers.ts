@@ -253,7 +253,7 @@ export class Peers {
     }
     for (const [stream, since] of this.#unidentifiedStreams)
       if (plusMs(since, peerTimeoutMs) <= now) silent.push(stream);
-    for (const stream of silent) this.drop(stream, `nothing was heard for ${peerTimeoutMs} ms`, now);
+    for (const stream of silent) this.drop(stream, `nothing was received for ${peerTimeoutMs} ms`, now);
   }
 
   nextRetry(): Instant | undefined {
