@@ -1,7 +1,7 @@
 import { request, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { EngramError } from '@engram/kernel';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
 
 interface Result {
@@ -101,6 +101,31 @@ test('an idempotency key covers an array item by item', async () => {
   expect(again.results.map(({ outcome, id }) => [outcome, id])).toEqual(
     first.results.map(({ id }) => ['already_stored', id]),
   );
+});
+
+test('a longer array under the same idempotency key stores only its further items', async () => {
+  const options = { headers: { 'idempotency-key': 'growing' } };
+  await array([{ content: 'one' }, { content: 'two' }], options);
+  const { results } = await array([{ content: 'one' }, { content: 'changed' }, { content: 'three' }], options);
+  expect(results.map(({ outcome }) => outcome)).toEqual(['already_stored', 'refused', 'stored']);
+});
+
+test.each([
+  [[16_000, 16_000], [2]],
+  [
+    [16_000, 16_000, 16_000],
+    [2, 1],
+  ],
+  [[40_000], [1]],
+  [
+    [1, 40_000, 1, 1],
+    [1, 1, 2],
+  ],
+])('items of %j characters are stored in groups of %j', async (lengths, groups) => {
+  const spy = vi.spyOn(node.engine, 'storeBatch');
+  onTestFinished(() => spy.mockRestore());
+  await array(lengths.map((length) => ({ content: 'x'.repeat(length) })));
+  expect(spy.mock.calls.map(([drafts]) => drafts.length)).toEqual(groups);
 });
 
 test('a long array is stored in several parts, and its idempotency key covers all of them', async () => {

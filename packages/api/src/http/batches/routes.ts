@@ -107,7 +107,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     items: readonly ArrayItem<Checked>[],
     options: WriteOptions,
   ): Promise<Results> {
-    if (items.length <= groupItemsMax && items.reduce((sum, { bytes }) => sum + bytes, 0) <= groupBytesMax) {
+    if (groupEnd(items, 0) === items.length) {
       const memory = memoryFor(request);
       const results = await storeGroup(memory, items, options);
       return { fields: results.map((result) => batchFields(result, request.id)), session: memory.session };
@@ -240,17 +240,22 @@ export function routes(server: HttpServer, context: RouteContext): void {
 
 /** Splits an array into groups that are stored together. */
 async function* grouped(items: readonly ArrayItem<Checked>[]): AsyncGenerator<readonly ArrayItem<Checked>[]> {
-  let start = 0;
-  let bytes = 0;
-  for (const [index, item] of items.entries()) {
-    if (index > start && (index - start === groupItemsMax || bytes + item.bytes > groupBytesMax)) {
-      yield items.slice(start, index);
-      start = index;
-      bytes = 0;
-    }
-    bytes += item.bytes;
+  for (let start = 0; start < items.length; ) {
+    const end = groupEnd(items, start);
+    yield items.slice(start, end);
+    start = end;
   }
-  yield items.slice(start);
+}
+
+/** The index after the group that begins at `start`. An item that exceeds the size is a group of its own. */
+function groupEnd(items: readonly ArrayItem<Checked>[], start: number): number {
+  const endMax = Math.min(items.length, start + groupItemsMax);
+  let bytes = 0;
+  for (let end = start; end < endMax; end++) {
+    bytes += items[end]!.bytes;
+    if (end > start && bytes > groupBytesMax) return end;
+  }
+  return endMax;
 }
 
 async function checkLines(
