@@ -95,6 +95,19 @@ test('one token covers the writes to several partitions, and the token of the re
   expect(decodeSession(batch.headers.get('x-engram-session')!).positions).toHaveLength(2);
 });
 
+test('a batch that stores nothing is answered with a token that covers those of the request', async () => {
+  await start();
+  const n1 = nodes.get('n1');
+  const [one, two] = [await wrote(n1, 'one'), await wrote(n1, 'two')];
+  for (const items of [[], [{ content: 5 }]]) {
+    const tokenAfter = async (headers: Record<string, string>) =>
+      (await n1.request('POST', '/api/v1/memory/batch', items, headers)).headers.get('x-engram-session');
+    expect(await tokenAfter({ 'x-engram-session': one })).toBe(one);
+    expect(await tokenAfter({ 'x-engram-session': `${two}, ${one}` })).toBe(two);
+    expect(await tokenAfter({})).toBeNull();
+  }
+});
+
 test('a replica that lags behind forwards the reads of the writing client to the primary', async () => {
   await start();
   copies.disconnect('n2');

@@ -68,7 +68,7 @@ test('several tokens are combined', () => {
 
 test('new writes are combined with the earlier ones', () => {
   const token = session(tokenOf([at(1, 9), at(2, 3)]));
-  expect(token.token).toBeUndefined();
+  expect(token.token).toBe(tokenOf([at(1, 9), at(2, 3)]));
   token.recordWrite(at(2, 4));
   token.mergeToken(tokenOf([at(8, 1)]));
   token.mergeToken(undefined);

@@ -49,9 +49,11 @@ export class ClientSession {
   constructor(view: SessionView, header: string | undefined) {
     this.#view = view;
     this.#given = header === undefined ? undefined : readTokens(header, view.clusterId());
+    // Until a write, a single token needs no merge.
+    if (header?.includes(',') === false) this.#token = header.trim();
   }
 
-  /** The new session token, with which the client reads its own writes. Undefined until this request has written. */
+  /** The token with which the client reads its writes: the earlier ones and those of this request. Undefined if there are none. */
   get token(): string | undefined {
     return (this.#token ??= this.#merged());
   }
@@ -135,7 +137,7 @@ export class ClientSession {
       positions: [...positions, ...theirs.flatMap((session) => session.positions)],
       more: theirs.some(({ more }) => more),
     };
-    if (written.positions.length === 0) return undefined;
+    if (given === undefined && written.positions.length === 0) return undefined;
     return encodeSession(mergeSessions(given ?? { cluster, positions: [], more: false }, written));
   }
 }
