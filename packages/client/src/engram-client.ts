@@ -1,4 +1,4 @@
-import { EngramError } from './engram-error.js';
+import { checkTimeout, EngramError, notNodeHint, optionError } from './engram-error.js';
 import {
   deleteSpace,
   forgetMatching,
@@ -95,7 +95,7 @@ export class EngramClient {
     const { url = 'http://127.0.0.1:7432', key, space = 'default', timeoutMs = 10_000, consistency } = given;
     const urls = (typeof url === 'string' ? [url] : [...url]).map(nodeUrl);
     if (urls.length === 0) throw optionError('url', 'must name at least one node');
-    if (!(timeoutMs >= 1 && timeoutMs < 2 ** 31)) throw timeoutError(timeoutMs);
+    checkTimeout(timeoutMs, 1);
     // Nodes refuse cross-origin requests, and a `fetch` of the caller may add credentials to any request.
     const { discover = given.fetch === undefined && !('document' in globalThis) } = given;
     if (typeof discover !== 'boolean') throw optionError('discover', `must be true or false, not ${String(discover)}`);
@@ -112,7 +112,7 @@ export class EngramClient {
   /** Stores a text, and resolves when it is durable. Concurrent calls share requests. */
   async remember(content: string, details: MemoryDetails & AtLevel & WithinTime = {}): Promise<StoredMemory> {
     const { ack: _ack, timeoutMs = this.#timeoutMs, signal: _signal, ...given } = details;
-    if (!(timeoutMs >= 0 && timeoutMs < 2 ** 31)) throw timeoutError(timeoutMs);
+    checkTimeout(timeoutMs);
     const draft = this.#complete(Object.assign(given, { content }));
     return this.#stores.store(draft.space, draftFields(draft), given.id !== undefined, timeoutMs, details);
   }
@@ -255,7 +255,7 @@ export class EngramClient {
       // Pages are in the order of ids, so they come to an end.
       if (after !== undefined && page.next <= after)
         throw new EngramError('internal', `the server returned the page after ${after} again`, {
-          hint: 'Check that the URL is that of an Engram node.',
+          hint: notNodeHint,
         });
       after = page.next;
       page = await this.list({ ...options, limit: 1_000, after });
@@ -315,25 +315,6 @@ function nodeUrl(url: string): string {
   if (typeof url === 'string' && URL.canParse(url) && /^https?:$/.test(new URL(url).protocol))
     return url.replace(/\/+$/, '');
   throw optionError('url', `must be the URL of a node, such as http://127.0.0.1:7432, not ${String(url)}`);
-}
-
-function timeoutError(timeoutMs: number): EngramError {
-  return optionError(
-    'timeoutMs',
-    `must be milliseconds, 1 or more, not ${String(timeoutMs)}`,
-    'Give a number such as 10000.',
-  );
-}
-
-function optionError(
-  name: string,
-  complaint: string,
-  hint = 'Correct it where the EngramClient is created.',
-): EngramError {
-  return new EngramError('invalid_options', `option ${name} ${complaint}`, {
-    hint,
-    details: { option: name },
-  });
 }
 
 function query(fields: Readonly<Record<string, string | readonly string[] | number | undefined>>): string {

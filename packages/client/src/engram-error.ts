@@ -30,3 +30,30 @@ export class EngramError extends Error {
     this.details = options.details ?? {};
   }
 }
+
+export const notNodeHint = 'Check that the URL is that of an Engram node.';
+
+/** Refuses a time for which `setTimeout` would fire at once. */
+export function checkTimeout(timeoutMs: number, min = 0): void {
+  if (timeoutMs >= min && timeoutMs < 2 ** 31) return;
+  throw optionError(
+    'timeoutMs',
+    `must be milliseconds, 1 or more, not ${String(timeoutMs)}`,
+    'Give a number such as 10000.',
+  );
+}
+
+export function optionError(
+  name: string,
+  complaint: string,
+  hint = 'Correct it where the EngramClient is created.',
+): EngramError {
+  return new EngramError('invalid_options', `option ${name} ${complaint}`, {
+    hint,
+    details: { option: name },
+  });
+}
+
+export function fieldError(field: string, message: string, hint: string): EngramError {
+  return new EngramError('invalid_argument', message, { hint, details: { field } });
+}

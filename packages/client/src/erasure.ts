@@ -1,4 +1,4 @@
-import { EngramError } from './engram-error.js';
+import { EngramError, fieldError, notNodeHint, optionError } from './engram-error.js';
 import type { InSpace, MemoryFilter, WithinTime } from './memories.js';
 import type { Requests } from './requests.js';
 import { cueFields } from './wire.js';
@@ -52,10 +52,7 @@ export async function forgetMatching(
       ([, value]) => value === undefined || value === null,
     ) ?? [];
   if (unset !== undefined)
-    throw new EngramError('invalid_argument', `${unset} of the filter has no value`, {
-      hint: 'Give it one, or leave it out.',
-      details: { field: unset },
-    });
+    throw fieldError(unset, `${unset} of the filter has no value`, 'Give it one, or leave it out.');
   const path = `/api/v1/spaces/${encodeURIComponent(space)}/forget`;
   let sums: Forgotten = { matched: 0, forgotten: 0, missingNodes: [] };
   for (let cursor: string | undefined; ; ) {
@@ -70,7 +67,7 @@ export async function forgetMatching(
     if (step.next === undefined) return sums;
     if (cursor !== undefined && step.next <= cursor)
       throw new EngramError('internal', `the server returned the step after ${cursor} again`, {
-        hint: 'Check that the URL is that of an Engram node.',
+        hint: notNodeHint,
       });
     cursor = step.next;
   }
@@ -99,8 +96,5 @@ export async function deleteSpace(
 function refuseUnknown(call: string, unknown: object): void {
   const [name] = Object.keys(unknown);
   if (name === undefined) return;
-  throw new EngramError('invalid_options', `option ${name} is none of ${call}`, {
-    hint: 'Check its spelling. Nothing was changed.',
-    details: { option: name },
-  });
+  throw optionError(name, `is none of ${call}`, 'Check its spelling. Nothing was changed.');
 }

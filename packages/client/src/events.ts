@@ -1,4 +1,4 @@
-import { EngramError } from './engram-error.js';
+import { EngramError, notNodeHint } from './engram-error.js';
 import type { ClusterEvent } from './memories.js';
 import { pause, type Requests } from './requests.js';
 
@@ -33,7 +33,7 @@ export async function* readEvents(
         text = blocks.pop()!;
         if (text.length > eventMax)
           throw new EngramError('payload_too_large', 'a cluster event exceeds the size limit', {
-            hint: 'Check that the URL is that of an Engram node.',
+            hint: notNodeHint,
           });
         for (const block of blocks) {
           const field = (name: string): string | undefined => new RegExp(`^${name}: (.*)$`, 'm').exec(block)?.[1];

@@ -1,4 +1,4 @@
-import { EngramError } from './engram-error.js';
+import { checkTimeout, EngramError, fieldError, notNodeHint } from './engram-error.js';
 import { Primaries, primaryHeader } from './primaries.js';
 import { Session, sessionHeader } from './session.js';
 import { Turns } from './turns.js';
@@ -89,15 +89,19 @@ export class Requests {
    */
   async send(call: Call): Promise<Answer> {
     const { timeoutMs = this.#options.timeoutMs, signal } = call;
-    const late = AbortSignal.timeout(timeoutMs);
-    const ended = signal === undefined ? late : AbortSignal.any([late, signal]);
+    checkTimeout(timeoutMs);
+    const late = new AbortController();
+    const ended = signal === undefined ? late.signal : AbortSignal.any([late.signal, signal]);
+    const timer = abortAfter(late, timeoutMs);
     let last: EngramError | undefined;
     try {
       return await this.persist(call, ended, (error) => (last = error));
     } catch (error) {
       signal?.throwIfAborted();
-      if (error instanceof EngramError || !late.aborted) throw error;
+      if (error instanceof EngramError || !late.signal.aborted) throw error;
       throw tooLate(timeoutMs, last);
+    } finally {
+      clearTimeout(timer);
     }
   }
 
@@ -195,8 +199,7 @@ export class Requests {
       signal: ms ? AbortSignal.any([ended, late.signal]) : ended,
       ...(body !== undefined && { body: typeof body === 'function' ? (body as () => string)() : jsonOf(body) }),
     };
-    // `AbortSignal.timeout` cannot be cancelled: it would keep each finished request in memory, and then abort it.
-    const timer = ms && setTimeout(() => late.abort(new Error('timeout')), ms);
+    const timer = ms && abortAfter(late, ms);
     let response: Response;
     let text: string;
     try {
@@ -217,6 +220,11 @@ export class Requests {
   }
 }
 
+/** `AbortSignal.timeout` cannot be cancelled: it would keep each finished request in memory, and then abort it. */
+function abortAfter(late: AbortController, ms: number): ReturnType<typeof setTimeout> {
+  return setTimeout(() => late.abort(new Error('timeout')), ms);
+}
+
 /** Whether another attempt can succeed. */
 export function isTransient({ retryable, code }: EngramError): boolean {
   return retryable || code === 'deadline_exceeded';
@@ -225,19 +233,25 @@ export function isTransient({ retryable, code }: EngramError): boolean {
 export function jsonOf(body: unknown): string {
   try {
     return JSON.stringify(body);
-  } catch {
-    // Only a failure pays for the search of the field.
-    return JSON.stringify(body, (field, value: unknown) => {
-      if (typeof value !== 'bigint') return value;
-      throw new EngramError(
-        'invalid_argument',
-        `the field ${JSON.stringify(field)} is a bigint, which a JSON number would round`,
-        {
-          hint: `Send it as a string: "${value}".`,
-          details: { field },
-        },
-      );
-    });
+  } catch (cause) {
+    // Only a failure pays for the search of the field: it is the last one that is visited.
+    let field = '';
+    let value: unknown;
+    try {
+      JSON.stringify(body, (key, visited: unknown) => ((field = key), (value = visited)));
+    } catch {
+      // The same failure as before.
+    }
+    throw typeof value === 'bigint'
+      ? fieldError(
+          field,
+          `the field ${JSON.stringify(field)} is a bigint, which a JSON number would round`,
+          `Send it as a string: "${value}".`,
+        )
+      : new EngramError('invalid_argument', `the request cannot be written as JSON: ${String(cause)}`, {
+          hint: 'Send plain data, without circular references.',
+          cause,
+        });
   }
 }
 
@@ -287,7 +301,7 @@ function parsed(text: string, url: string): unknown {
 
 function notOfNode(url: string, what: string, cause?: unknown): EngramError {
   return new EngramError('internal', `${url} answered ${what}`, {
-    hint: 'Check that the URL is that of an Engram node.',
+    hint: notNodeHint,
     cause,
   });
 }

@@ -1,5 +1,5 @@
 /** Converts between the JSON of the server and the types of this package. */
-import { EngramError } from './engram-error.js';
+import { EngramError, fieldError } from './engram-error.js';
 import type {
   Cue,
   Draft,
@@ -126,10 +126,7 @@ export function filterFields({
 }: MemoryFilter): Record<string, string | string[] | undefined> {
   const values = Object.entries(metadata ?? {}).filter(([, value]) => value !== undefined);
   if (values.some(([key]) => key.includes('=')))
-    throw new EngramError('invalid_argument', 'a key of the metadata filter contains =', {
-      hint: 'Nothing can be filtered by such a key.',
-      details: { field: 'metadata' },
-    });
+    throw fieldError('metadata', 'a key of the metadata filter contains =', 'Nothing can be filtered by such a key.');
   return {
     ...unknown,
     after: timestamp('afterMs', afterMs),
@@ -146,10 +143,11 @@ function timestamp(field: string, ms: number | undefined): string | undefined {
   if (ms === undefined) return undefined;
   const date = new Date(ms);
   if (!Number.isNaN(date.getTime())) return date.toISOString();
-  throw new EngramError('invalid_argument', `${field} is ${String(ms)}, which is not a valid time`, {
-    hint: 'Give milliseconds since 1970, such as Date.now().',
-    details: { field },
-  });
+  throw fieldError(
+    field,
+    `${field} is ${String(ms)}, which is not a valid time`,
+    'Give milliseconds since 1970, such as Date.now().',
+  );
 }
 
 /** The error that the JSON of a server describes. Any other answer did not come from a node. */

@@ -57,6 +57,23 @@ describe('concurrent calls', () => {
     expect(await contents(memory, 'bounded')).toHaveLength(75);
   });
 
+  test('are stored although the metadata of others cannot be written as JSON', async () => {
+    const { memory } = start({ space: 'circular' });
+    const circular = {};
+    circular.self = circular;
+    const outcomes = await Promise.all(
+      [{}, circular, { count: 1n }, {}].map((metadata, at) =>
+        memory.remember(`${at}`, { metadata }).catch((error) => error),
+      ),
+    );
+    const refused = { code: 'invalid_argument', retryable: false, message: expect.stringMatching(/circular.*'self'/s) };
+    expect(outcomes.slice(1, 3)).toMatchObject([refused, { code: 'invalid_argument', details: { field: 'count' } }]);
+    await expect(memory.rememberMany([{ content: 'x', metadata: circular }])).rejects.toMatchObject(refused);
+    await expect(memory.recall({ text: 'x', metadata: circular })).rejects.toMatchObject(refused);
+    await expect(memory.forgetMatching({ metadata: circular })).rejects.toMatchObject(refused);
+    expect(await contents(memory, 'circular')).toEqual(['0', '3']);
+  });
+
   test('wait for no timer, and a few of them not for each other', async () => {
     const { memory, sent } = start({ fetch: hang });
     const stop = new AbortController();

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { EngramClient, EngramError, type EngramClientOptions, type Progress } from '@engram/client';
 import type { MemoryNode } from '@engram/engine';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { RoutedNodes } from '../../test/routed-nodes.js';
 
 let nodes: RoutedNodes | undefined;
@@ -258,4 +258,22 @@ describe('a server that means harm', () => {
     const { memory } = await clientOf((_, answer) => answer.writeHead(200, { link }).end('[]'));
     await expect(memory.all().next()).rejects.toThrow(/returned the page after abc again/);
   });
+});
+
+test('the timer of a call ends with the call', async () => {
+  const memory = new EngramClient({ fetch: async () => Response.json([]) });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  try {
+    const listed = memory.list();
+    expect(vi.getTimerCount()).toBe(1);
+    await listed;
+    expect(vi.getTimerCount()).toBe(0);
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+test.each([-1, Number.NaN, 2 ** 31, Infinity])('a read refuses a time limit of %d', async (timeoutMs) => {
+  const memory = new EngramClient({ fetch: () => expect.unreachable() });
+  await expect(memory.get('one', { timeoutMs })).rejects.toMatchObject({ code: 'invalid_options' });
 });
