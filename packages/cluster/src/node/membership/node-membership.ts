@@ -58,6 +58,11 @@ const idCheckMs = 5_000;
 /** Time for handing over partitions. It takes a few round trips. */
 const handOverMs = 2_000;
 const deregisterMs = 2_000;
+/** The pause before the seeds are contacted again doubles between these bounds. */
+const retrySeedsMs = 250;
+const retrySeedsMsMax = 1_000;
+/** About five minutes. After that, only SWIM tries, about once per `reconnectMs`. */
+const seedRetriesMax = 300;
 
 export class NodeMembership {
   readonly swim: SwimNode<MemberMetadata>;
@@ -70,6 +75,7 @@ export class NodeMembership {
   readonly #peers: KnownPeersFile | undefined;
   readonly #observers: MembershipObserver[] = [];
   readonly #stopFollowingKeys: (() => void) | undefined;
+  readonly #stopping = new AbortController();
   #services: NodeServices | undefined;
   #closed: Promise<unknown> | undefined;
 
@@ -201,7 +207,9 @@ export class NodeMembership {
   contactSeeds(): ReturnType<SwimNode['join']> {
     this.discovery?.start();
     void this.#register();
-    return this.swim.join({ signal: abortAfter(this.clock, this.#settings.joinTimeoutMs) });
+    return this.swim
+      .join({ signal: abortAfter(this.clock, this.#settings.joinTimeoutMs) })
+      .finally(() => void this.#retrySeeds());
   }
 
   /** Tells the other nodes that the state of this one has changed. A node that is stopping tells nothing more. */
@@ -216,15 +224,31 @@ export class NodeMembership {
 
   /** Announces to the other nodes and to the sources of discovery that this node leaves. `close` must follow. */
   async leave(limitMs: number, signal: AbortSignal): ReturnType<SwimNode['leave']> {
+    this.#stopping.abort();
     const deregistered = this.#deregister(Math.min(limitMs, deregisterMs));
     return this.swim.leave({ signal }).finally(() => deregistered);
   }
 
   /** Frees the port without announcing that this node leaves. */
   async close(): Promise<void> {
+    this.#stopping.abort();
     this.#stopFollowingKeys?.();
     this.cluster.close();
     await (this.#closed ??= Promise.all([this.swim.close(), this.discovery?.stop(), this.#peers?.flush()]));
+  }
+
+  /** Contacts the seeds until this node has met another one: they may start a moment later, and do not know of it. */
+  async #retrySeeds(): Promise<void> {
+    const { signal } = this.#stopping;
+    const isLooking = (): boolean => !signal.aborted && this.swim.members.reachable.length <= 1;
+    for (let retries = 0; retries < seedRetriesMax && isLooking(); retries++) {
+      await sleep(this.clock, Math.min(retrySeedsMs * 2 ** retries, retrySeedsMsMax), signal);
+      if (!isLooking()) return;
+      // The failure of the first attempt has been reported.
+      const joined = await this.swim.join({ signal }).catch(() => undefined);
+      // Discovery may name a seed later.
+      if (joined?.failed.length === 0 && !this.discovery) return;
+    }
   }
 
   async #register(): Promise<void> {

@@ -1,6 +1,6 @@
 /** What operators see of membership: the views of all nodes, a log of events, and log lines. */
 import type { DiscoveryHealth, DiscoveryMetrics } from '@engram/discovery';
-import { EngramError, type ClusterId, type Log, type NodeId } from '@engram/kernel';
+import { after, EngramError, type ClusterId, type Log, type NodeId } from '@engram/kernel';
 import { abortAfter } from '@engram/kernel/node';
 import type { MemberChange, SwimMember, SwimMetrics, SwimNode } from '@engram/swim';
 import { startupGraceMs, type FormationStatus, type JoinedHow } from '../../core/index.js';
@@ -37,6 +37,8 @@ const foreignEveryMs = 60_000;
  * often, whatever the preset.
  */
 const foreignNearMs = 60_000;
+/** Minimum time between two reports of a seed that cannot be resolved. */
+const unresolvedEveryMs = 10_000;
 const defaultSwimPort = 7946;
 
 export class ReportedMembership implements MembershipLifecycle {
@@ -56,6 +58,8 @@ export class ReportedMembership implements MembershipLifecycle {
   readonly #incompatible = new IncompatibleNodes(({ id, address }) =>
     this.#log.error({ peer: id, address }, incompatibleReason([id])),
   );
+  /** Seeds that were reported a moment ago. */
+  readonly #unresolved = new Set<string>();
   /** The last contact with another cluster of the same name. */
   #foreign: { readonly atMs: number; readonly toldAtMs: number; readonly detail: string } | undefined;
 
@@ -214,15 +218,20 @@ export class ReportedMembership implements MembershipLifecycle {
       if (reason === 'other-cluster-id') return this.#reportForeignCluster(from);
       this.#log.warn({ reason, from, count }, `packets were dropped: ${meaning}`);
     });
-    swim.on('seed-failed', ({ seed, reason }) =>
-      this.#log.warn({ seed, reason }, 'a seed cannot be resolved; retrying'),
-    );
+    swim.on('seed-failed', ({ seed, reason }) => this.#reportUnresolved(seed, reason));
     swim.on('generation-not-kept', ({ generation, error }) =>
       this.#log.error(
         { epoch: generation, err: error },
         'the generation could not be written to the data directory; check its disk',
       ),
     );
+  }
+
+  #reportUnresolved(seed: string, reason: string): void {
+    if (this.#unresolved.has(seed)) return;
+    this.#unresolved.add(seed);
+    after(this.#membership.clock, unresolvedEveryMs, () => this.#unresolved.delete(seed));
+    this.#log.warn({ seed, reason }, 'a seed cannot be resolved; retrying');
   }
 
   /** Two clusters have the same name: an address was reused, or the cluster was formed on two nodes independently. */
