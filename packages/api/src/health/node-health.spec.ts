@@ -80,3 +80,17 @@ test('a node whose coordinator makes no changes still takes writes, and is degra
   });
   expect(clusterSummaryOf(membership, placement).status).toBe('degraded');
 });
+
+test('a node whose copies do not count is called gone only if membership misses it', () => {
+  const [membership, placement] = [new FakeMembership(), new FakePlacement()];
+  placement.known = mapOf('the-cluster', ['node-2', 'node-1'].map(parseNodeId));
+  placement.gone = [parseNodeId('node-2')];
+  const reasonsWith = (peers: FakeMembership['peers']): readonly string[] => {
+    membership.peers = peers;
+    return nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement).reasons;
+  };
+  const awaited = ['the copies on node-2 do not count until this node hears from them'];
+  expect(reasonsWith({})).toEqual(awaited);
+  expect(reasonsWith({ 'node-2': 'alive' })).toEqual(awaited);
+  expect(reasonsWith({ 'node-2': 'dead' })).toEqual([expect.stringContaining('node-2 is gone')]);
+});

@@ -5,6 +5,7 @@ import {
   fewestCopies,
   fillingReason,
   minorityModeReason,
+  partitionsShortOf,
   type PlacementView,
   underReplicatedReason,
 } from '@engram/cluster/node';
@@ -17,6 +18,7 @@ import {
   type Membership,
 } from '@engram/cluster/internal/membership';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
+import { replicasOf } from '@engram/placement';
 import { nodesWithoutRoom } from './room.js';
 
 export interface NodeHealth {
@@ -43,7 +45,6 @@ function noQuorumReasonOf({ coordinator }: PlacementView): string {
 export function nodeHealthOf(engine: EngineHealth, membership: Membership, placement: PlacementView): NodeHealth {
   const trouble = membership.failure();
   const unready = reasonsUnready(membership, placement);
-  const short = underReplicatedReason(placement.map(), (node) => placement.isAlive(node));
   const reasons = [
     ...new Set([
       ...engine.reasons,
@@ -52,7 +53,7 @@ export function nodeHealthOf(engine: EngineHealth, membership: Membership, place
       ...unready,
       ...reasonsUncalled(membership, placement),
       ...(unready.length === 0 ? reasonsUncoordinated(placement) : []),
-      ...(short === undefined ? [] : [short]),
+      ...reasonsUnderReplicated(membership, placement),
       ...(placement.hasLostVote
         ? [
             'the node cannot vote on the map of the cluster, because its disk failed while it wrote a vote; restart it once the disk is healthy',
@@ -141,6 +142,22 @@ export function clusterSummaryOf(membership: Membership, placement: PlacementVie
   ];
   const status = (['critical', 'degraded'] as const).find((worst) => statuses.includes(worst)) ?? 'healthy';
   return { ...health, status, quorum: !isForming && !lacks, underReplicated };
+}
+
+/** A node is called gone only if membership misses it too. The copies of one that has just started count a moment later. */
+function reasonsUnderReplicated(membership: Membership, placement: PlacementView): readonly string[] {
+  const map = placement.map();
+  if (map === undefined || partitionsShortOf(map, (node) => placement.isAlive(node)).length === 0) return [];
+  const awaited = [...new Set(map.table.flatMap(replicasOf))]
+    .filter((node) => !placement.isAlive(node) && (membership.stateOf(node) ?? 'alive') === 'alive')
+    .sort();
+  const short = underReplicatedReason(map, (node) => placement.isAlive(node) || awaited.includes(node));
+  return [
+    ...(short === undefined ? [] : [short]),
+    ...(awaited.length === 0
+      ? []
+      : [`the copies on ${awaited.join(', ')} do not count until this node hears from them`]),
+  ];
 }
 
 function reasonsIncompatible(membership: Membership): readonly string[] {

@@ -71,6 +71,8 @@ export class ClusterMembership {
   readonly #swim: SwimNode<MemberMetadata>;
   readonly #clock: Clock;
   readonly #formation: FormationDriver;
+  /** The other members, as replication was last told. */
+  #met: ReadonlyMap<NodeId, SwimMember<MemberMetadata>> = new Map();
   #services: NodeServices | undefined;
   #failure: string | undefined;
   #isClosed = false;
@@ -135,9 +137,10 @@ export class ClusterMembership {
   /** Passes the members to formation and replication. */
   meet(): void {
     const others = this.#swim.members.all.filter(({ name }) => name !== this.#swim.name);
+    this.#met = new Map(others.map((member) => [member.name, withLastMetadata(member, this.#met.get(member.name))]));
     // A suspect may still refute the suspicion, so it counts as alive. Failover also waits until its lease has expired.
     this.#options.driver.members(
-      others.map(({ name, state, metadata, generation }) => {
+      [...this.#met.values()].map(({ name, state, metadata, generation }) => {
         const card = metadata && nodeInfoOf(name, metadata);
         return {
           id: name,
@@ -234,6 +237,16 @@ export class ClusterMembership {
       if (!this.#isClosed) this.meet();
     });
   }
+}
+
+/** SWIM has no metadata of a member while it pulls a new version. Until then, what the same process published before holds. */
+function withLastMetadata(
+  member: SwimMember<MemberMetadata>,
+  before: SwimMember<MemberMetadata> | undefined,
+): SwimMember<MemberMetadata> {
+  return member.metadata === undefined && before?.generation === member.generation
+    ? { ...member, metadata: before.metadata }
+    : member;
 }
 
 /** A generation is the Unix time of a start in seconds, unless the clock was set back since an earlier start. */
