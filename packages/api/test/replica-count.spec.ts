@@ -42,9 +42,9 @@ describe('missing replicas', () => {
 
   test('are reported with the solution: more nodes, or waiting', () => {
     expect(underReplicatedReason(wanting(1, 'a'), all)).toMatch(
-      /^1024 of 1024 partitions have fewer than the 2 copies .*1 node takes copies: start 1 more/,
+      /^1024 of 1024 partitions have fewer than the 2 copies .*1 node is active: start 1 more/,
     );
-    expect(underReplicatedReason(wanting(1, 'a', 'b'), all)).toMatch(/the missing ones are being made/);
+    expect(underReplicatedReason(wanting(1, 'a', 'b'), all)).toMatch(/the missing ones are being created/);
   });
 
   test('include those on dead nodes, which are named', () => {

@@ -10,7 +10,7 @@ const document = JSON.parse(readFileSync(new URL('../../../../docs/openapi.json'
 
 describe('hints of a node are translated to the command line', () => {
   test.each([
-    ['Add 1 more, or send force=true to live with 2 copies.', 'Add 1 more, or add --force to live with 2 copies.'],
+    ['Add 1 more, or send force=true to accept 2 replicas.', 'Add 1 more, or add --force to accept 2 replicas.'],
     ['GET /api/v1/cluster/nodes lists those it has.', '`engram members` lists those it has.'],
     ['POST /api/v1/cluster/rebalance/resume first.', '`engram cluster rebalance --resume` first.'],
     [

@@ -105,7 +105,7 @@ export class AdminCommandQueue {
         kind: 'refused',
         code: 'invalid_argument',
         message: `the map would be refused: ${outcome.problem}`,
-        hint: 'Ask for something that does not contradict it.',
+        hint: 'Change the request so that it meets this condition.',
       });
     }
     const isDone = outcome.kind === 'completed';

@@ -87,8 +87,8 @@ describe('an admin command', () => {
       { kind: 'decommission', node: node('c'), force: false },
       three,
       'precondition_failed',
-      /2 nodes for 3 copies of everything \(factor 2\)/,
-      /Add 1 more, or lower the factor to 1 \(then no node may be away\), or send force=true to live with 2 copies/,
+      /2 nodes for 3 replicas per partition \(factor 2\)/,
+      /Add 1 more, or lower the factor to 1 \(which tolerates no failure\), or send force=true to accept 2 replicas/,
     ],
     [
       'decommission of the last node, even forced',
@@ -179,7 +179,7 @@ describe('promoting a replica by hand', () => {
   test('is refused when the primary is not alive, with a hint at the automatic failover', () => {
     expect(promotionRefusal(three, 0, node('b'), (id) => id !== 'a')).toMatchObject({
       code: 'precondition_failed',
-      message: expect.stringContaining('not there to hand over') as string,
+      message: expect.stringContaining('unavailable for a handover') as string,
       hint: expect.stringContaining('automatically') as string,
     });
     expect(promotionRefusal(three, 0, undefined, (id) => id === 'a')).toMatchObject({

@@ -134,8 +134,8 @@ export function promotionRefusal(
   if (!isAlive(primary))
     return refused(
       'precondition_failed',
-      `the primary of partition ${partition}, ${describeValue(primary)}, is not there to hand over`,
-      'A replica takes over automatically once its lease has expired and a majority of the replicas can be reached. When that majority is gone for good, partition_policy available lets the best copy lead: POST /api/v1/cluster/replication/config.',
+      `the primary of partition ${partition}, ${describeValue(primary)}, is unavailable for a handover`,
+      'A replica takes over automatically once its lease has expired and a majority of the replicas can be reached. When that majority is gone for good, partition_policy available promotes the most advanced replica: POST /api/v1/cluster/replication/config.',
     );
   return refused(
     'precondition_failed',
@@ -209,14 +209,14 @@ function decommission(map: ClusterMap, node: NodeId, force: boolean): CommandPla
   if (left === 0)
     return refused(
       'precondition_failed',
-      `node ${describeValue(node)} is the last one that takes copies: nothing would be left`,
+      `node ${describeValue(node)} is the last active node, so no replica would be left`,
       'Add a node, or undrain one, and try again.',
     );
   if (left < wanted && !force) {
     return refused(
       'precondition_failed',
-      `without node ${describeValue(node)} there would be ${left} ${left === 1 ? 'node' : 'nodes'} for ${wanted} copies of everything (factor ${factor})`,
-      `Add ${wanted - left} more, or lower the factor to ${left - 1}${left < 3 ? ' (then no node may be away)' : ''}, or send force=true to live with ${left} ${left === 1 ? 'copy' : 'copies'}.`,
+      `without node ${describeValue(node)} there would be ${left} ${left === 1 ? 'node' : 'nodes'} for ${wanted} replicas per partition (factor ${factor})`,
+      `Add ${wanted - left} more, or lower the factor to ${left - 1}${left < 3 ? ' (which tolerates no failure)' : ''}, or send force=true to accept ${left} ${left === 1 ? 'replica' : 'replicas'}.`,
     );
   }
   return { kind: 'change', content: withState(map, node, 'decommissioning') };

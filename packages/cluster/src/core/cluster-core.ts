@@ -704,7 +704,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const { isLeaving } = this.#steppingDown;
     if (this.#map && this.#neighbours.isInRoster && !isLeaving)
       return this.#admin.dispatch(request, command, this.#map, now);
-    const why = this.#isRemoved ? 'was decommissioned' : isLeaving ? 'is stopping' : 'has no place in the cluster yet';
+    const why = this.#isRemoved ? 'was decommissioned' : isLeaving ? 'is stopping' : 'has not joined the cluster yet';
     this.#admin.refuseNotReady(request, `this node ${why}`);
   }
 

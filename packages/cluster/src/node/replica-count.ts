@@ -77,7 +77,7 @@ export function underReplicatedReason(
   const wanted = copiesWantedOf(map);
   const short = partitionsShortOf(map, isAlive).length;
   if (short === 0) return undefined;
-  return `${short} of ${map.partitions} partitions have fewer than the ${wanted} copies that the cluster wants; ${remediesFor(map, wanted, isAlive).join('; ')}`;
+  return `${short} of ${map.partitions} partitions have fewer than the ${wanted} copies that are configured; ${remediesFor(map, wanted, isAlive).join('; ')}`;
 }
 
 function remediesFor(map: ClusterMap, wanted: number, isAlive: (node: NodeId) => boolean): readonly string[] {
@@ -90,13 +90,13 @@ function remediesFor(map: ClusterMap, wanted: number, isAlive: (node: NodeId) =>
     );
   else if (takers < wanted)
     remedies.push(
-      `${takers} ${takers === 1 ? 'node takes' : 'nodes take'} copies: start ${wanted - takers} more, or ask for fewer with POST /api/v1/cluster/replication/config`,
+      `${takers} ${takers === 1 ? 'node is' : 'nodes are'} active: start ${wanted - takers} more, or ask for fewer with POST /api/v1/cluster/replication/config`,
     );
   if (map.movesPaused)
-    remedies.push('moves are paused, so no copy is made; POST /api/v1/cluster/rebalance/resume resumes them');
+    remedies.push('moves are paused, so no replica is created; POST /api/v1/cluster/rebalance/resume resumes them');
   else if (gone.length > 0)
     remedies.push('after five minutes their data is copied to other nodes, if enough nodes are left');
   else if (takers >= wanted)
-    remedies.push('the missing ones are being made; `engram cluster rebalance --status` shows their progress');
+    remedies.push('the missing ones are being created; `engram cluster rebalance --status` shows their progress');
   return remedies;
 }

@@ -77,7 +77,7 @@ export function checkEmbedding(embedding: Float32Array): void {
       refuse('embedding', `component ${i} is ${component}; every component must be a finite 32-bit float`);
     squares += component * component;
   }
-  if (squares === 0) refuse('embedding', 'is all zeros, so it points nowhere; leave it out instead');
+  if (squares === 0) refuse('embedding', 'is all zeros, so it has no direction; leave it out instead');
 }
 
 /**

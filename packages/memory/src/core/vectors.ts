@@ -74,7 +74,7 @@ export class Vectors implements ImagePart {
       'embedding_dimension_mismatch',
       `embedding has ${embedding.length} dimensions; the vectors of this space have ${this.#dimension}`,
       {
-        hint: 'Use the model the space was begun with, or another space for the new one.',
+        hint: 'Use the model of the stored vectors, or another space for the new one.',
         details: { expected: this.#dimension, given: embedding.length },
       },
     );

@@ -73,7 +73,7 @@ test('a recall with arguments of the wrong type names the mistake instead of fin
     opened.apply(logged([store('m1')]));
     expect(() => opened.recall('travel' as never, { text: 'ferry' }, { limit: 5 })).toThrow(/a list of spaces/);
     expect(() => opened.recall([travel], { text: 'ferry', tag: ['sea'] } as never, { limit: 5 })).toThrow(
-      /tag is no part of a cue/,
+      /tag is not a field of a cue/,
     );
   }));
 

@@ -234,7 +234,7 @@ describe('a node of a cluster', () => {
     placement.known = { ...known!, policies: { ...known!.policies, followersWanted: 2, ack: 'quorum' } };
     try {
       const reasons = [
-        '1024 of 1024 partitions have fewer than the 3 copies that the cluster wants; 1 node takes copies: start 2 more, or ask for fewer with POST /api/v1/cluster/replication/config',
+        '1024 of 1024 partitions have fewer than the 3 copies that are configured; 1 node is active: start 2 more, or ask for fewer with POST /api/v1/cluster/replication/config',
       ];
       expect(await get(node, '/readyz')).toMatchObject({ status: 200 });
       expect(await get(node, '/health')).toMatchObject({

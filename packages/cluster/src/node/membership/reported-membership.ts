@@ -165,7 +165,7 @@ export class ReportedMembership implements MembershipLifecycle {
         this.#log.info(
           { cluster, swim },
           this.#membership.discovery
-            ? 'discovery named no other node yet; retrying'
+            ? 'discovery has found no peers yet; retrying'
             : 'waiting for other nodes: no discovery source is configured',
         );
     } catch (error) {
@@ -207,9 +207,7 @@ export class ReportedMembership implements MembershipLifecycle {
   #listen(): void {
     const swim = this.#swim;
     swim.on('change', (change) => this.#changed(change));
-    swim.on('isolated', () =>
-      this.#ownChange('isolated', 'no other node is alive as far as this one knows; it keeps looking'),
-    );
+    swim.on('isolated', () => this.#ownChange('isolated', 'no other node is known to be alive; retrying'));
     swim.on('rejoined', () => this.#ownChange('rejoined', 'other nodes are alive again'));
     swim.on('refuted', ({ by, incarnation }) =>
       this.#log.info({ by, incarnation }, 'this node refuted a false claim about itself, such as that it is dead'),
