@@ -7,6 +7,7 @@ import { NumberedTerms, numberedMax } from './numbered-terms.js';
 import type { TermChoice } from './packed-memories.js';
 import { eachRelated, isEnglish } from './related-terms.js';
 import { kindOf } from './vocabulary.js';
+import { mayBeHash } from './word-term.js';
 
 /** Each day of the calendar occurs in this time. */
 const fourYearsMs = 4 * 366 * 86_400_000;
@@ -33,7 +34,8 @@ export class CueReach implements TermChoice {
     this.#leading = terms
       .filter(({ isExtra }) => !isExtra)
       .slice(0, cueWordsMax)
-      .map((term) => ({ text: term.text, likeness: isEnglish(term.text) ? 'beginning' : 'typo' }));
+      .flatMap((term) => [term.text, ...term.wholes.filter(mayBeHash)])
+      .map((term) => ({ text: term, likeness: isEnglish(term) ? 'beginning' : 'typo' }));
     for (const term of this.#leading) eachRelated(term.text, (other) => this.#named.add(other));
     this.needsWord = terms.length > 0 && namedRanges(text, 0, fourYearsMs).length === 0;
   }

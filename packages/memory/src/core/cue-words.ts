@@ -2,6 +2,7 @@ import { cueTerms, type CueTerm } from './cue-terms.js';
 import type { MemoryTable } from './memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
 import { eachRelated, isEnglish } from './related-terms.js';
+import { mayBeHash } from './word-term.js';
 
 /** Only this many words of a cue match by related terms and through neighbours. A 32-bit number has one bit for each. */
 export const cueWordsMax = 32;
@@ -134,6 +135,10 @@ function relatedTo(
   for (const whole of own.wholes) {
     const term = vocabulary.find('word', whole);
     if (term !== undefined && whole !== own.text) offer(term, 1);
+    // A shortened hash is split like "sha256sum", but the whole hash is not.
+    if (byLook > 0 && mayBeHash(whole))
+      for (const hash of vocabulary.lookAlikes.of(whole, 'beginning').keys())
+        if (vocabulary.key(hash) !== own.text) offer(hash, 1);
   }
   if (byMeaning > 0) {
     eachRelated(own.text, (word, closeness) => {

@@ -1,6 +1,7 @@
 import type { Letters, StringTable } from './string-table.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 import { TermChains } from './term-chains.js';
+import { mayBeHash } from './word-term.js';
 
 /** Which terms may stand for a word. Each kind includes the ones before it. With `beginning`, one of the two begins with
  * all of the other. */
@@ -75,7 +76,7 @@ export class LookAlikes implements ImagePart {
   /** The closeness of each such term, in (0,1]. */
   of(word: string, likeness: Likeness): ReadonlyMap<number, number> {
     const found = new Map<number, number>();
-    if (!isComparable(word)) return found;
+    if (!isSought(word)) return found;
     const own = this.#terms.find(this.#kind, word);
     if (own === undefined || likeness !== 'ending' || !this.#isIndexed || hasDigit(word)) {
       this.#search(word, own, likeness, found);
@@ -163,6 +164,7 @@ const comparable = /^(?:[a-z\u0080-\u0dff\u10a0-\u10ff\u1200-\u139f]{3,}|(?=.*[a
 const digit = /\d/;
 const isComparable = (text: string): boolean => comparable.test(text);
 const hasDigit = (text: string): boolean => digit.test(text);
+const isSought = (text: string): boolean => isComparable(text) || mayBeHash(text);
 
 const beginningOf = (text: string, letters: number): number => keyOf(text, 0, letters);
 const endingOf = (text: string, letters: number): number => keyOf(text, text.length - letters, text.length);
@@ -224,5 +226,5 @@ function earlySlips(word: string): string[] {
 export function looksLike(word: string, other: string, likeness: Likeness): boolean {
   const isHash = hasDigit(word);
   const closeness = isHash ? hashCloseness(word, other) : closenessOf(word, other, likeness);
-  return closeness > 0 && isComparable(word) && isComparable(other) && isHash === hasDigit(other);
+  return closeness > 0 && isSought(word) && isComparable(other) && isHash === hasDigit(other);
 }

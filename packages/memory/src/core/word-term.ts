@@ -19,9 +19,13 @@ export function wordOf(written: string): Analysed {
 /** Look-alikes need four shared letters, which short words lack: вода, воду. */
 const cyrillicEnding = /(?<=...)[аеиоуыэюяьіє]{1,2}$/;
 
+const hexadecimal = /^[\da-f]{7,}$/;
+/** Whether a term may be a hash or its beginning, which can consist of digits alone. */
+export const mayBeHash = (text: string): boolean => hexadecimal.test(text) && /\d/.test(text);
+
 /** The last letters of a hash are no ending. */
 function stemmed(word: string): string {
-  if (/\d[a-z]{0,3}$/.test(word)) return word;
+  if (/\d[a-z]{0,3}$/.test(word) || mayBeHash(word)) return word;
   if (isArabic.test(word)) return arabicStem(word);
   return word.charCodeAt(0) < 128 ? stemOf(irregularForms.get(word) ?? word) : word.replace(cyrillicEnding, '');
 }
