@@ -201,7 +201,7 @@ describe('store', () => {
   test('of different content with a known id prints a hint', async () => {
     const { code, out, err } = await engram(['store', 'something else', '--space', 'people', '--id', 'ada-1']);
     expect([code, out]).toEqual([1, '']);
-    expect(err).toMatch(/^error: .*ada-1.*\nhint: .*\n {6}\(request \S+ in the log of the server\)\n$/s);
+    expect(err).toMatch(/^error: .*ada-1.*\nhint: .*\n {6}\(request id \S+\)\n$/s);
     const forScripts = await engram(['store', 'something else', '--space', 'people', '--id', 'ada-1', '--json']);
     expect(JSON.parse(forScripts.err)).toMatchObject({ error: { code: 'id_conflict', retryable: false } });
   });

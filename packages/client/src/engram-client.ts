@@ -29,7 +29,7 @@ import type {
   StoredMemory,
   WithinTime,
 } from './memories.js';
-import { Requests, type Fetch } from './requests.js';
+import { jsonOf, Requests, type Fetch } from './requests.js';
 import { storeAll } from './store-all.js';
 import { Stores } from './stores.js';
 import { answerOf, cueFields, draftFields, filterFields, memoryOf, type WireAnswer, type WireMemory } from './wire.js';
@@ -119,7 +119,8 @@ export class EngramClient {
 
   /**
    * Stores any number of memories, several hundred in a request. Rejects when the server cannot be reached; repeat it with
-   * the same ids then, and nothing is stored twice. Memories that the server refuses are in the result.
+   * the same ids then, and nothing is stored twice. Memories that the server refuses are in the result. A draft that
+   * cannot be sent rejects the call, with its `index` and the number `stored` in the details.
    */
   rememberMany(
     drafts: Iterable<Draft> | AsyncIterable<Draft>,
@@ -128,9 +129,10 @@ export class EngramClient {
       WithinTime & { /** Called after each request. */ readonly onProgress?: (progress: Progress) => void } = {},
   ): Promise<Progress> {
     const { space, ack, timeoutMs, signal, onProgress } = options;
-    const complete = (draft: Draft): object =>
-      draftFields(this.#complete({ ...(space !== undefined && { space }), ...draft }));
-    const send = async (body: readonly object[]): Promise<unknown> => {
+    const complete = (draft: Draft): string =>
+      jsonOf(draftFields(this.#complete({ ...(space !== undefined && { space }), ...draft })));
+    const send = async (group: readonly string[]): Promise<unknown> => {
+      const body = (): string => `[${group.join()}]`;
       const path = `/api/v1/memory/batch${query({ ack })}`;
       return (await this.#requests.send({ method: 'POST', path, body, isStore: true, timeoutMs, signal })).body;
     };

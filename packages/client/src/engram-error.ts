@@ -38,7 +38,7 @@ export function checkTimeout(timeoutMs: number, min = 0): void {
   if (timeoutMs >= min && timeoutMs < 2 ** 31) return;
   throw optionError(
     'timeoutMs',
-    `must be milliseconds, 1 or more, not ${String(timeoutMs)}`,
+    `must be milliseconds, from 1 to 2147483647, not ${String(timeoutMs)}`,
     'Give a number such as 10000.',
   );
 }

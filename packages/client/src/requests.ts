@@ -328,7 +328,7 @@ export function tooLate(timeoutMs: number, last: EngramError | undefined): Engra
     'deadline_exceeded',
     `no node responded within ${timeoutMs} ms${last === undefined ? '' : `. The last attempt: ${last.message}`}`,
     {
-      hint: last?.hint ?? 'Give the client more time with `timeoutMs`, or store many memories with `rememberMany`.',
+      hint: last?.hint ?? 'Increase `timeoutMs`.',
       retryable: true,
       details: { ...last?.details },
       cause: last,

@@ -1,13 +1,13 @@
-import type { EngramError } from './engram-error.js';
+import { EngramError } from './engram-error.js';
 import type { Draft, Progress } from './memories.js';
 import { pause } from './requests.js';
 import { errorIn, type WireError } from './wire.js';
 
 export interface StoreAllOptions {
   /** The JSON of a draft, with an id. */
-  readonly complete: (draft: Draft) => object;
+  readonly complete: (draft: Draft) => string;
   /** Stores several, and returns a result for each. */
-  readonly send: (drafts: readonly object[]) => Promise<unknown>;
+  readonly send: (drafts: readonly string[]) => Promise<unknown>;
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
@@ -30,7 +30,7 @@ export async function storeAll(
   { complete, send, onProgress }: StoreAllOptions,
 ): Promise<Progress> {
   let progress: Progress = { stored: 0, refused: 0, refusals: [] };
-  let group: object[] = [];
+  let group: string[] = [];
   let characters = 0;
   const flush = async (): Promise<void> => {
     if (group.length === 0) return;
@@ -52,9 +52,15 @@ export async function storeAll(
     onProgress?.(progress);
   };
   for await (const draft of drafts) {
-    group.push(complete(draft));
-    // The server refuses a draft without a text, and says why.
-    characters += draft?.content?.length ?? 0;
+    try {
+      group.push(complete(draft));
+    } catch (error) {
+      const { stored, refused } = progress;
+      if (error instanceof EngramError)
+        Object.assign(error.details, { index: stored + refused + group.length, stored });
+      throw error;
+    }
+    characters += group.at(-1)!.length;
     if (group.length === draftsOfRequestMax || characters >= charactersOfRequestMax) await flush();
   }
   await flush();
@@ -66,7 +72,7 @@ export async function storeAll(
  * and the searchable characters of texts that are too long, by the position of the draft.
  */
 async function storeGroup(
-  drafts: readonly object[],
+  drafts: readonly string[],
   send: StoreAllOptions['send'],
 ): Promise<{ readonly refused: ReadonlyMap<number, EngramError>; readonly searchable: ReadonlyMap<number, number> }> {
   const searchable = new Map<number, number>();

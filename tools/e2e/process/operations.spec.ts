@@ -204,7 +204,7 @@ test('an operation that would do harm is refused, with what is missing', async (
     body: {
       error: {
         code: 'precondition_failed',
-        message: expect.stringContaining('2 nodes for 3 copies') as string,
+        message: expect.stringContaining('2 nodes for 3 replicas') as string,
         hint: expect.stringContaining('Add 1 more') as string,
       },
     },

@@ -68,7 +68,11 @@ describe('concurrent calls', () => {
     );
     const refused = { code: 'invalid_argument', retryable: false, message: expect.stringMatching(/circular.*'self'/s) };
     expect(outcomes.slice(1, 3)).toMatchObject([refused, { code: 'invalid_argument', details: { field: 'count' } }]);
-    await expect(memory.rememberMany([{ content: 'x', metadata: circular }])).rejects.toMatchObject(refused);
+    const drafts = Array.from({ length: 300 }, (_, at) => ({ content: 'x', metadata: at === 260 ? circular : {} }));
+    await expect(memory.rememberMany(drafts, { space: 'many-circular' })).rejects.toMatchObject({
+      ...refused,
+      details: { index: 260, stored: 256 },
+    });
     await expect(memory.recall({ text: 'x', metadata: circular })).rejects.toMatchObject(refused);
     await expect(memory.forgetMatching({ metadata: circular })).rejects.toMatchObject(refused);
     expect(await contents(memory, 'circular')).toEqual(['0', '3']);

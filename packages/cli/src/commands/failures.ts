@@ -67,7 +67,7 @@ function reportParsing(cli: Cli, error: CommanderError): number {
 
 function hintLines(error: EngramError): string {
   const requestId = error.details['requestId'];
-  return `hint: ${hintForPeople(error)}${typeof requestId === 'string' ? `\n      (request ${requestId} in the log of the server)` : ''}`;
+  return `hint: ${hintForPeople(error)}${typeof requestId === 'string' ? `\n      (request id ${requestId})` : ''}`;
 }
 
 function wireDetails({ details }: EngramError): Record<string, unknown> {

@@ -95,7 +95,7 @@ describe('an admin command', () => {
       { kind: 'decommission', node: node('a'), force: true },
       mapOf(['a'], [placed('a', [])]),
       'precondition_failed',
-      /nothing would be left/,
+      /no replica would be left/,
       /Add a node/,
     ],
     [

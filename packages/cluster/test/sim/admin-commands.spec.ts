@@ -135,7 +135,7 @@ describe('decommissioning a node', () => {
     expect(await ask(cluster, { kind: 'decommission', node: id('n2'), force: false })).toMatchObject({
       kind: 'refused',
       code: 'precondition_failed',
-      message: expect.stringContaining('2 nodes for 3 copies') as string,
+      message: expect.stringContaining('2 nodes for 3 replicas') as string,
       hint: expect.stringContaining('Add 1 more') as string,
     });
     expect(stateOf(cluster, 'n2')).toBe('active');
