@@ -215,19 +215,24 @@ describe('nodes that never return', () => {
 });
 
 test('a new node interrupts the writes of any partition only for a moment', async () => {
+  const longest = [];
+  for (const seed of [1, 2, 3]) {
+    const cluster = await formed({
+      seed,
+      nodes: 5,
+      partitions: 96,
+      stabilizationMs: 500,
+      link: { delay: { minMs: 0.5, medianMs: 1, p99Ms: 2, maxMs: 3 } },
+    });
+    cluster.join();
+    const gaps = await gapsWithin(cluster, 8_000);
+    expect(gaps.length).toBeGreaterThan(5);
+    expect(gaps.toSorted((a, b) => a - b)[gaps.length >> 1]).toBeLessThan(100);
+    longest.push(Math.max(...gaps));
+  }
   // In about one of twenty seeds, the longest gap is a little more than a second.
-  const cluster = await formed({
-    seed: 3,
-    nodes: 5,
-    partitions: 96,
-    stabilizationMs: 500,
-    link: { delay: { minMs: 0.5, medianMs: 1, p99Ms: 2, maxMs: 3 } },
-  });
-  cluster.join();
-  const gaps = await gapsWithin(cluster, 8_000);
-  expect(gaps.length).toBeGreaterThan(5);
-  expect(gaps.toSorted((a, b) => a - b)[gaps.length >> 1]).toBeLessThan(100);
-  expect(Math.max(...gaps)).toBeLessThan(1_000);
+  expect(longest.filter((ms) => ms >= 1_000).length).toBeLessThanOrEqual(1);
+  expect(Math.max(...longest)).toBeLessThan(1_500);
 });
 
 test('a decommissioned node that keeps running sends only a rare request for the map', async () => {
