@@ -2,8 +2,8 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { JobMessage } from './core/pool/messages.js';
 import { TableCopies } from './core/pool/table-copies.js';
-import { isEnglish } from './core/related-terms.js';
-import { useScratchArea } from './core/scratch-areas.js';
+import { isEnglish } from './core/text/related-terms.js';
+import { useScratchArea } from './core/vectors/scratch-areas.js';
 import { avoidWebAssembly } from './core/web-assembly.js';
 import { committedVectors } from './node/committed-vectors.js';
 import { JobSignals } from './node/job-signals.js';

@@ -1,13 +1,13 @@
-import { cueTerms } from './cue-terms.js';
-import { cueWordsMax } from './cue-words.js';
-import { namedRanges } from './dates.js';
+import { cueTerms } from './text/cue-terms.js';
+import { cueWordsMax } from './ranking/cue-words.js';
+import { namedRanges } from './text/dates.js';
 import { withLastResult } from './last-result.js';
-import { looksLike } from './look-alikes.js';
-import { NumberedTerms, numberedMax } from './numbered-terms.js';
+import { looksLike } from './postings/look-alikes.js';
+import { NumberedTerms, numberedMax } from './text/numbered-terms.js';
 import type { TermChoice } from './packed-memories.js';
-import { eachRelated, isEnglish } from './related-terms.js';
-import { kindOf } from './vocabulary.js';
-import { mayBeHash } from './word-term.js';
+import { eachRelated, isEnglish } from './text/related-terms.js';
+import { kindOf } from './postings/vocabulary.js';
+import { mayBeHash } from './text/word-term.js';
 
 /** Each day of the calendar occurs in this time. */
 const fourYearsMs = 4 * 366 * 86_400_000;

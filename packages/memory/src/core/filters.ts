@@ -2,7 +2,7 @@ import type { Cue, MemoryFilter } from './cue.js';
 import type { Memory } from './memory.js';
 import { fieldsOf } from './metadata.js';
 import type { MemoryTable } from './memory-table.js';
-import { ordinalIn } from './postings.js';
+import { ordinalIn } from './postings/postings.js';
 
 export type Filter = (ordinal: number) => boolean;
 

@@ -2,7 +2,7 @@ import type { MemoryId } from '@engram/kernel';
 import type { Memory } from './memory.js';
 import type { MemoryTable } from './memory-table.js';
 import { supersededBy } from './metadata.js';
-import { addVector, hasVector } from './table-vectors.js';
+import { addVector, hasVector } from './vectors/table-vectors.js';
 
 /** Reads a table over several turns of the event loop, or on another thread. */
 export interface TableReader {

@@ -27,11 +27,11 @@ export {
   type RecallResult,
   type ScoreParts,
 } from './cue.js';
-export { matchedWords, type Matched, type MatchedWord } from './matched-words.js';
-export { reranked, rerankLimits, textsToRerank, type RankedMemory } from './rerank.js';
+export { matchedWords, type Matched, type MatchedWord } from './text/matched-words.js';
+export { reranked, rerankLimits, textsToRerank, type RankedMemory } from './ranking/rerank.js';
 export { SpaceIndex } from './space-index.js';
 export { UnreadTexts, type TextReader } from './unread-texts.js';
 export { PatternIndex, type Pattern, type PatternMemory } from './patterns/pattern-index.js';
-export { analyse, searchableCharacters, type Analysis } from './analysis.js';
+export { analyse, searchableCharacters, type Analysis } from './text/analysis.js';
 export { resolveRecallTuning, type RecallTuning, type ResolvedRecallTuning } from './options.js';
 export { avoidWebAssembly } from './web-assembly.js';

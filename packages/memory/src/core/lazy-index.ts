@@ -1,5 +1,5 @@
 import type { MemoryId } from '@engram/kernel';
-import { analysed, type AnalysedMemory } from './analysed-memory.js';
+import { analysed, type AnalysedMemory } from './text/analysed-memory.js';
 import type { Cue, RecallOptions, RecallResult } from './cue.js';
 import { reachOfCue } from './cue-reach.js';
 import { GuardedTable, type IndexOwner } from './guarded-table.js';
@@ -8,9 +8,9 @@ import { MemoryTable } from './memory-table.js';
 import { defaultRecallTuning } from './options.js';
 import { noTerms, PackedMemories } from './packed-memories.js';
 import { recall } from './recall.js';
-import { idsWithoutVector, removeVectors } from './table-vectors.js';
+import { idsWithoutVector, removeVectors } from './vectors/table-vectors.js';
 import type { UnreadTexts } from './unread-texts.js';
-import { keyOfTerm, kindOf } from './vocabulary.js';
+import { keyOfTerm, kindOf } from './postings/vocabulary.js';
 
 /** Up to these limits, reading all terms of a space takes about as long as the rest of a recall. */
 export const smallSpace = { memoriesMax: 32, charactersMax: 8_192 } as const;

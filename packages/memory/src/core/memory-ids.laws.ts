@@ -3,7 +3,7 @@ import { parseMemoryId, type MemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MemoryIds } from './memory-ids.js';
-import { Slices } from './slices.js';
+import { Slices } from './postings/slices.js';
 
 /** Few short ids, so that they are removed and added again, and some that differ only at their end. */
 const id = fc

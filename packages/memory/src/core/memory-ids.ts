@@ -1,6 +1,6 @@
 import { mix32, type MemoryId } from '@engram/kernel';
 import { grown, isShared, rowsAtFirst, zeros } from './growable.js';
-import { offsetOf, sliceClassFor, type Slices } from './slices.js';
+import { offsetOf, sliceClassFor, type Slices } from './postings/slices.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 /** An id has at most 128 ASCII characters. A zero follows them. */

@@ -1,6 +1,6 @@
 import type { MemoryId } from '@engram/kernel';
-import type { AnalysedMemory, CountedTerm } from './analysed-memory.js';
-import { NumberedTerms } from './numbered-terms.js';
+import type { AnalysedMemory, CountedTerm } from './text/analysed-memory.js';
+import { NumberedTerms } from './text/numbered-terms.js';
 
 /** Chooses among terms, by their keys or by their numbers. */
 export interface TermChoice {

@@ -1,8 +1,8 @@
-import { spread } from './activation.js';
-import { hasTerms } from './analysis.js';
-import { fittedTo, matchStopWords, matchWords } from './bm25.js';
-import { linkageOf } from './linkage.js';
-import { hitConfidence, resultConfidence } from './confidence.js';
+import { spread } from './ranking/activation.js';
+import { hasTerms } from './text/analysis.js';
+import { fittedTo, matchStopWords, matchWords } from './ranking/bm25.js';
+import { linkageOf } from './ranking/linkage.js';
+import { hitConfidence, resultConfidence } from './ranking/confidence.js';
 import {
   checkCue,
   checkRecallOptions,
@@ -13,21 +13,21 @@ import {
   type RecallResult,
   type ScoreParts,
 } from './cue.js';
-import { bitOf, cueWords, cueWordsMax, shortCueCharactersMax, type CueWord } from './cue-words.js';
-import { datesOf, matchDates } from './date-match.js';
+import { bitOf, cueWords, cueWordsMax, shortCueCharactersMax, type CueWord } from './ranking/cue-words.js';
+import { datesOf, matchDates } from './ranking/date-match.js';
 import { withAssociations } from './deprecated.js';
-import { vectorMatchesOf } from './estimated-matches.js';
-import { Evidence } from './evidence.js';
+import { vectorMatchesOf } from './vectors/estimated-matches.js';
+import { Evidence } from './ranking/evidence.js';
 import { filterOf, rarestTermOf, type Filter } from './filters.js';
-import { noLateMatches, type Bar, type LateMatches } from './late-matches.js';
+import { noLateMatches, type Bar, type LateMatches } from './ranking/late-matches.js';
 import type { MemoryTable } from './memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
-import { ordinalIn } from './postings.js';
-import { noPrior } from './prior.js';
-import { TopK, type RanksBefore } from './ranking.js';
-import { recencyOf } from './recency.js';
-import { weightsOf, type Weights } from './weights.js';
-import { WordMatches } from './word-matches.js';
+import { ordinalIn } from './postings/postings.js';
+import { noPrior } from './ranking/prior.js';
+import { TopK, type RanksBefore } from './ranking/ranking.js';
+import { recencyOf } from './ranking/recency.js';
+import { weightsOf, type Weights } from './ranking/weights.js';
+import { WordMatches } from './postings/word-matches.js';
 
 /**
  * Recall: match the cue, activate the neighbours of the best matches, combine the evidence into one score, return the

@@ -4,7 +4,7 @@ import type { Memory } from './memory.js';
 import { MemoryTable } from './memory-table.js';
 import { resolveRecallTuning, type RecallTuning, type ResolvedRecallTuning } from './options.js';
 import { recall } from './recall.js';
-import { addVector, hasVector, idsWithoutVector, removeVectors } from './table-vectors.js';
+import { addVector, hasVector, idsWithoutVector, removeVectors } from './vectors/table-vectors.js';
 import { UnreadTexts } from './unread-texts.js';
 
 /**

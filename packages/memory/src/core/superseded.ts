@@ -1,6 +1,6 @@
 import type { MemoryId } from '@engram/kernel';
 import { grown } from './growable.js';
-import { StringTable } from './string-table.js';
+import { StringTable } from './postings/string-table.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
 
 /**

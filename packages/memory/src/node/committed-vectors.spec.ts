@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { memoryWith, someSpace as space } from '../../test/memory-fixtures.js';
 import { watched } from '../../test/watched-threads.js';
 import type { Cue, Memory } from '../core/index.js';
-import { exactVectorsMax } from '../core/vectors.js';
+import { exactVectorsMax } from '../core/vectors/vectors.js';
 import { Database } from './database.js';
 import { openMemoryStore } from './memory-store.js';
 import { workerThreads } from './worker-threads.js';

@@ -1,5 +1,5 @@
 import type { SpaceId } from '@engram/kernel';
-import type { StoredVectors } from '../core/vectors.js';
+import type { StoredVectors } from '../core/vectors/vectors.js';
 import { memoryRecord } from './record-codec.js';
 import { UnmappedTable } from './unmapped-table.js';
 

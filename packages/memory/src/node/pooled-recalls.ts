@@ -5,7 +5,7 @@ import type { RecallOptions, RecallResult } from '../core/index.js';
 import type { RecallThread, RecallThreadEvents, VectorAccess } from '../core/pool/messages.js';
 import type { PoolThread } from '../core/pool/pool-worker.js';
 import { RecallPool, tickMs } from '../core/pool/recall-pool.js';
-import { scratchAreas } from '../core/scratch-areas.js';
+import { scratchAreas } from '../core/vectors/scratch-areas.js';
 import type { RamKeeper } from './recall-indexes.js';
 import type { Search } from './recall-spaces.js';
 

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { parseMemoryId, parseSpaceId, type SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { expect, test } from 'vitest';
-import { NumberedTerms } from '../core/numbered-terms.js';
+import { NumberedTerms } from '../core/text/numbered-terms.js';
 import { simulatedDatabase, SimulatedTables } from '../testing/index.js';
 import { completeDraft } from './draft.js';
 import { openMemoryStore } from './memory-store.js';

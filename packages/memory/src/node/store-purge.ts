@@ -1,7 +1,7 @@
 import { EngramError, type Clock, type SpaceId } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import type { Memory } from '../core/index.js';
-import { clearWordCaches } from '../core/word-caches.js';
+import { clearWordCaches } from '../core/text/word-caches.js';
 import type { StoreDatabase } from './database.js';
 import type { IdempotencyTable } from './idempotency-table.js';
 import type { PooledRecalls } from './pooled-recalls.js';

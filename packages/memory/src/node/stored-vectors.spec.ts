@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { memoryWith } from '../../test/memory-fixtures.js';
 import { inTempDirectory } from '../../test/temp-directory.js';
 import { SpaceIndex, type Memory } from '../core/index.js';
-import { exactVectorsMax } from '../core/vectors.js';
+import { exactVectorsMax } from '../core/vectors/vectors.js';
 import { openMemoryStore } from './memory-store.js';
 import type { MemoryStore } from './store-contract.js';
 

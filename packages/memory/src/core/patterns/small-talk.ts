@@ -1,4 +1,4 @@
-import { analyse } from '../analysis.js';
+import { analyse } from '../text/analysis.js';
 
 /**
  * Words that people say about everything. Two of them together, such as "hard work" or "great idea", are an idiom and no

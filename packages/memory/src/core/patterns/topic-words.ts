@@ -1,4 +1,4 @@
-import { readWhole } from '../analysis.js';
+import { readWhole } from '../text/analysis.js';
 import { smallTalk } from './small-talk.js';
 
 /** Letters only, so that numbers, dates and code are no topics. Not Chinese or Japanese, where a run of letters is a clause. */

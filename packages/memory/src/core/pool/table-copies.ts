@@ -1,12 +1,12 @@
 /** Both ends of keeping a thread's view of the tables current. */
 import type { SpaceId } from '@engram/kernel';
-import { adoptKernels, kernelsOf } from '../code-memory.js';
+import { adoptKernels, kernelsOf } from '../vectors/code-memory.js';
 import type { RecallResult } from '../cue.js';
 import { MemoryTable } from '../memory-table.js';
 import { defaultRecallTuning } from '../options.js';
 import { recall } from '../recall.js';
 import type { TableImage } from '../table-image.js';
-import type { StoredVectors } from '../vectors.js';
+import type { StoredVectors } from '../vectors/vectors.js';
 import type { ImageUpdate, JobAnswer, JobMessage, Task } from './messages.js';
 
 type Arrays = TableImage['arrays'];

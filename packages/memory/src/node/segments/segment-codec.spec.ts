@@ -1,9 +1,9 @@
 import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { kernelsOf } from '../../core/code-memory.js';
+import { kernelsOf } from '../../core/vectors/code-memory.js';
 import { ImageReader, ImageWriter } from '../../core/table-image.js';
-import { VectorCodes } from '../../core/vector-codes.js';
-import { normalised } from '../../core/vectors.js';
+import { VectorCodes } from '../../core/vectors/vector-codes.js';
+import { normalised } from '../../core/vectors/vectors.js';
 import { beginDecoding, SegmentEncoder } from './segment-codec.js';
 
 function imageOf(codes: VectorCodes): ImageWriter {

@@ -4,9 +4,9 @@
  */
 import { crc32 } from 'node:zlib';
 import type { MemoryId } from '@engram/kernel';
-import { kernelsOf, newKernels } from '../../core/code-memory.js';
+import { kernelsOf, newKernels } from '../../core/vectors/code-memory.js';
 import { zeros, type Column, type ColumnType } from '../../core/growable.js';
-import { pageWordsMax } from '../../core/slices.js';
+import { pageWordsMax } from '../../core/postings/slices.js';
 import type { TableImage } from '../../core/table-image.js';
 import type { Decoding, ReadInto } from './segment-files.js';
 

@@ -46,7 +46,7 @@ test('the edition of segments changes with the code that fills them', () => {
   const current = readFileSync(path, 'utf8').replace(/sourceHash = '\w*'/, `sourceHash = '${edition}'`);
   if (process.env['UPDATE']) writeFileSync(path, current);
 
-  expect([...code.keys()]).toContain(here('../../core/stem.ts'));
+  expect([...code.keys()]).toContain(here('../../core/text/stem.ts'));
   expect(readFileSync(path, 'utf8'), 'run `UPDATE=1 npx vitest run segment-edition`').toBe(current);
 });
 

@@ -1,0 +1,122 @@
+import { deepStrictEqual } from 'node:assert';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { lengthFactor } from '../ranking/bm25.js';
+import { rangeSize } from './count-column.js';
+import { defaultRecallTuning } from '../options.js';
+import { columnHoldersMin, countIn, ordinalIn, packPosting, Postings, termCountMax } from './postings.js';
+import { Slices } from './slices.js';
+
+const tenWords = (): number => 10;
+const listsOnly = (slices = new Slices()): Postings => new Postings(slices, tenWords, Infinity);
+const termOf = (postings: Postings, term: number): number[] => [...postings.of(term)].sort((a, b) => a - b);
+
+test('postings have what was added and not removed, in any order of the operations', () => {
+  const step = fc.record({
+    term: fc.nat(3),
+    ordinal: fc.nat(60),
+    count: fc.integer({ min: 1, max: 4 }),
+    remove: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(
+      fc.array(step, { maxLength: 400, size: 'max' }),
+      fc.constantFrom(1, 10, Infinity),
+      (steps, holdersMin) => {
+        const postings = new Postings(new Slices(), tenWords, holdersMin);
+        const model = new Map<number, Map<number, number>>();
+        for (const { term, ordinal, count, remove } of steps) {
+          const held = model.get(term) ?? new Map<number, number>();
+          model.set(term, held);
+          if (remove && held.delete(ordinal)) postings.remove(term, ordinal);
+          else if (!remove && !held.has(ordinal)) {
+            held.set(ordinal, count);
+            postings.append(term, packPosting(ordinal, count), 10);
+          }
+        }
+        for (const [term, held] of model) {
+          expect(postings.count(term)).toBe(held.size);
+          expect(termOf(postings, term)).toEqual(
+            [...held].sort(([a], [b]) => a - b).map(([ordinal, count]) => packPosting(ordinal, count)),
+          );
+        }
+      },
+    ),
+    { numRuns: 200 },
+  );
+});
+
+test('no memory gives a common term more weight than the bound of its range', () => {
+  const count = fc.oneof(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: termCountMax }));
+  const words = fc.oneof(fc.nat(20), fc.nat(9_000));
+  const step = fc.record({ ordinal: fc.nat(40), count, words, remove: fc.boolean() });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 150, size: 'max' }), fc.integer({ min: 1, max: 300 }), (steps, mean) => {
+      const lengths = new Map<number, number>();
+      const postings = new Postings(new Slices(), (ordinal) => lengths.get(ordinal)!, 1);
+      const weight = (times: number, length: number): number =>
+        times / (times + lengthFactor(defaultRecallTuning, length, mean));
+      for (const { ordinal, count, words, remove } of steps) {
+        if (!lengths.has(ordinal)) {
+          lengths.set(ordinal, words);
+          postings.append(0, packPosting(ordinal, count), words);
+        } else if (remove) {
+          postings.remove(0, ordinal);
+          lengths.delete(ordinal);
+        }
+        const column = postings.column(0);
+        const above = [...postings.of(0)].filter((posting) => {
+          const range = Math.floor(ordinalIn(posting) / rangeSize);
+          const bound = column === undefined ? 1 : weight(column.most[range]!, column.words[range]!);
+          return weight(countIn(posting), lengths.get(ordinalIn(posting))!) > bound;
+        });
+        deepStrictEqual(above, []);
+      }
+    }),
+    { numRuns: 200 },
+  );
+});
+
+test('long lists keep every posting while they grow beyond the largest slice and shrink to zero', () => {
+  const slices = new Slices();
+  const postings = listsOnly(slices);
+  const many = 30_000;
+  for (let ordinal = 0; ordinal < many; ordinal++) postings.append(0, packPosting(ordinal, 1), 10);
+  expect(termOf(postings, 0)).toEqual(Array.from({ length: many }, (_, ordinal) => packPosting(ordinal, 1)));
+  const { bytes } = slices;
+  for (let ordinal = 0; ordinal < many; ordinal++) if (ordinal % 1_000 !== 7) postings.remove(0, ordinal);
+  expect(termOf(postings, 0)).toEqual(Array.from({ length: 30 }, (_, i) => packPosting(i * 1_000 + 7, 1)));
+  for (let i = 0; i < 30; i++) postings.remove(0, i * 1_000 + 7);
+  expect(termOf(postings, 0)).toEqual([]);
+  for (let ordinal = 0; ordinal < many; ordinal++) postings.append(1, packPosting(ordinal, 1), 10);
+  expect(slices.bytes).toBe(bytes);
+});
+
+test('a term has a column while it is common', () => {
+  const postings = new Postings(new Slices(), tenWords, columnHoldersMin);
+  const add = (term: number, from: number, to: number): void => {
+    for (let ordinal = from; ordinal < to; ordinal++) postings.append(term, packPosting(ordinal, 1), 10);
+  };
+  add(0, 0, 900);
+  expect(postings.column(0)).toBeUndefined();
+  add(0, 900, 2_100);
+  expect(postings.column(0)).toBeDefined();
+  // Many memories without the term, then one with it.
+  add(0, 100_000, 100_001);
+  expect(postings.column(0)).toBeUndefined();
+  expect(postings.of(0)).toHaveLength(2_101);
+});
+
+test('a count stops at the maximum that a posting can store', () => {
+  expect(packPosting(5, 9_999)).toBe(packPosting(5, termCountMax));
+  expect(packPosting(2 ** 24 - 1, 255)).toBe(2 ** 32 - 1);
+});
+
+test('removing a missing posting changes nothing', () => {
+  for (const holdersMin of [1, Infinity]) {
+    const postings = new Postings(new Slices(), tenWords, holdersMin);
+    for (const ordinal of [1, 2, 3]) postings.append(0, packPosting(ordinal, 1), 10);
+    expect([postings.remove(0, 4), postings.remove(7, 1), postings.remove(0, 2)]).toEqual([false, false, true]);
+    expect([...postings.of(0)].sort()).toEqual([packPosting(1, 1), packPosting(3, 1)]);
+  }
+});

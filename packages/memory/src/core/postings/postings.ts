@@ -1,0 +1,305 @@
+import { CountColumn } from './count-column.js';
+import { FreeNumbers } from '../free-numbers.js';
+import { grown, isShared, rowsAtFirst } from '../growable.js';
+import { offsetOf, type Slices } from './slices.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+
+/**
+ * A posting is one 32-bit word: the ordinal of the memory in the upper 24 bits, the count of the term in that memory,
+ * up to 255, in the lower 8.
+ */
+export const ordinalsMax = 2 ** 24;
+export const termCountMax = 255;
+
+export function packPosting(ordinal: number, count: number): number {
+  return ((ordinal << 8) | (count < termCountMax ? count : termCountMax)) >>> 0;
+}
+
+export function ordinalIn(posting: number): number {
+  return posting >>> 8;
+}
+
+export function countIn(posting: number): number {
+  return posting & termCountMax;
+}
+
+const largestClass = 12;
+
+/** A term with fewer memories always has a list, which is read in microseconds. */
+export const columnHoldersMin = 1_000;
+/** A term gets a column if more than this share of the memories contain it. All columns then take less than lists. */
+const columnShare = 1 / 8;
+/** It gets a list again if less than this share of its column is in use. */
+const listShare = 1 / 32;
+
+/**
+ * For each term, the memories that contain it. The postings of a term are stored in a chain of slices that double in
+ * size (2, 4, 8 … 4096 words), so a rare term needs only 8 bytes and a frequent one little more than its postings. The
+ * first word of a slice is the address of the previous slice. The order of postings carries no meaning: when one is
+ * removed, the last one moves into its place.
+ *
+ * A common term has a `CountColumn` instead, which recalls can search without reading all of it.
+ */
+export class Postings implements ImagePart {
+  readonly #slices: Slices;
+  readonly #wordCount: (ordinal: number) => number;
+  readonly #holdersMin: number;
+  /**
+   * Two words per term, next to each other because they are read together: the number of memories that contain the
+   * term, and the address of its newest slice, 0 if there is none. Addresses of slices are even. For a term with a
+   * column, the second word is odd: twice the number of the column, plus 1.
+   */
+  #heads = new Uint32Array(2 * rowsAtFirst);
+  readonly #columns: CountColumn[] = [];
+  readonly #columnNumbers = new FreeNumbers();
+  /** About the number of memories: one more than the largest ordinal with which a list or a column grew. */
+  #ordinalsEnd = 0;
+
+  /** `wordCount` returns the length of a memory. */
+  constructor(slices: Slices, wordCount: (ordinal: number) => number, holdersMin: number) {
+    this.#slices = slices;
+    this.#wordCount = wordCount;
+    this.#holdersMin = holdersMin;
+  }
+
+  /** Whether any term is common. */
+  get hasColumns(): boolean {
+    return this.#columnNumbers.taken > 0;
+  }
+
+  /** The column of a common term; undefined for any other. */
+  column(term: number): CountColumn | undefined {
+    const address = this.#heads[2 * term + 1]!;
+    return isColumn(address) ? this.#columns[address >>> 1] : undefined;
+  }
+
+  /** Exact number of memories that contain the term. */
+  count(term: number): number {
+    return this.#heads[2 * term] ?? 0;
+  }
+
+  /** Adds a posting of a memory with `words` words. */
+  append(term: number, posting: number, words: number): void {
+    const head = 2 * term;
+    if (head >= this.#heads.length) this.#heads = grown(this.#heads, head + 2);
+    const heads = this.#heads;
+    const count = heads[head]! + 1;
+    let tail = heads[head + 1]!;
+    if (isColumn(tail)) {
+      const column = this.#columns[tail >>> 1]!;
+      const ordinal = ordinalIn(posting);
+      if (ordinal >= column.counts.length) {
+        this.#ordinalsEnd = Math.max(this.#ordinalsEnd, ordinal + 1);
+        if (count < listShare * ordinal) {
+          this.#toList(term);
+          return this.append(term, posting, words);
+        }
+      }
+      heads[head] = count;
+      return column.set(ordinal, countIn(posting), words);
+    }
+    const sliceClass = newestClass(count);
+    const fill = newestFill(count, sliceClass);
+    if (fill === 1) {
+      this.#ordinalsEnd = Math.max(this.#ordinalsEnd, ordinalIn(posting) + 1);
+      if (count >= this.#holdersMin && count > columnShare * this.#ordinalsEnd) {
+        this.#toColumn(term);
+        return this.append(term, posting, words);
+      }
+      const next = this.#slices.allocate(sliceClass);
+      this.#slices.pageOf(next)[offsetOf(next)] = tail;
+      heads[head + 1] = tail = next;
+    }
+    this.#slices.pageOf(tail)[offsetOf(tail) + fill] = posting;
+    heads[head] = count;
+  }
+
+  /**
+   * Removes the memory from the postings of the term. Returns false if it is not there. For a list, this takes time
+   * proportional to its length.
+   */
+  remove(term: number, ordinal: number): boolean {
+    const heads = this.#heads;
+    const head = 2 * term;
+    const count = heads[head] ?? 0;
+    const tail = heads[head + 1] ?? 0;
+    if (isColumn(tail)) return this.#removeFromColumn(term, ordinal);
+    if (count === 0) return false;
+    const sliceClass = newestClass(count);
+    const fill = newestFill(count, sliceClass);
+    const last = this.#slices.pageOf(tail)[offsetOf(tail) + fill]!;
+    if (!this.#replace(term, ordinal, last)) return false;
+    heads[head] = count - 1;
+    if (fill > 1) return true;
+    heads[head + 1] = this.#slices.pageOf(tail)[offsetOf(tail)]!;
+    this.#slices.free(tail, sliceClass);
+    return true;
+  }
+
+  /**
+   * Removes many memories from the postings of a term, in one pass over a list.
+   *
+   * @param isGone 1 for each of `ordinals`, and 0 for all other memories.
+   */
+  removeAll(term: number, ordinals: readonly number[], isGone: Uint8Array): void {
+    for (let at = 0; at < ordinals.length && this.column(term) !== undefined; at++) this.remove(term, ordinals[at]!);
+    if (this.column(term) !== undefined) return;
+    let gone = 0;
+    this.eachRun(term, (words, from, to) => {
+      let found = 0;
+      for (let i = from; i < to; i++) found += isGone[ordinalIn(words[i]!)]!;
+      gone += found;
+    });
+    if (gone === 0) return;
+    const postings = this.of(term).slice();
+    this.#freeList(term);
+    this.#heads[2 * term] = 0;
+    for (const posting of postings)
+      if (isGone[ordinalIn(posting)] === 0) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
+  }
+
+  /**
+   * The postings of a term, in no particular order; none for an undefined term. Valid until the next call. A copy,
+   * because a loop over one array is several times as fast as a function call for each posting.
+   */
+  of(term: number | undefined): Uint32Array {
+    const count = term === undefined ? 0 : this.count(term);
+    copied = grown(copied, count);
+    if (count === 0) return copied.subarray(0, 0);
+    let next = 0;
+    const column = this.column(term!);
+    if (column === undefined) {
+      this.eachRun(term!, (words, from, to) => {
+        for (let i = from; i < to; i++) copied[next++] = words[i]!;
+      });
+    } else {
+      for (let ordinal = 0; next < count; ordinal++) {
+        if (column.counts[ordinal] !== 0) copied[next++] = packPosting(ordinal, column.counts[ordinal]!);
+      }
+    }
+    return copied.subarray(0, count);
+  }
+
+  get bytes(): number {
+    return this.#columns.reduce((sum, column) => sum + column.bytes, this.#heads.byteLength);
+  }
+
+  /** Without the slices. */
+  writeTo(image: ImageWriter): void {
+    image.addNumbers(this.#ordinalsEnd);
+    image.addArrays(this.#heads);
+    this.#columnNumbers.writeTo(image);
+    for (const column of this.#columns) column.writeTo(image);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#ordinalsEnd = image.number();
+    this.#heads = image.array(this.#heads);
+    this.#columnNumbers.readFrom(image);
+    this.#columns.length = this.#columnNumbers.end;
+    for (let at = 0; at < this.#columns.length; at++) (this.#columns[at] ??= new CountColumn()).readFrom(image);
+  }
+
+  /** Writes a posting over that of a memory. Returns false if the list has none. */
+  #replace(term: number, ordinal: number, posting: number): boolean {
+    let left = this.count(term);
+    let address = this.#heads[2 * term + 1]!;
+    while (left > 0) {
+      const fill = newestFill(left, newestClass(left));
+      const words = this.#slices.pageOf(address);
+      const offset = offsetOf(address);
+      for (let i = offset + 1; i <= offset + fill; i++) {
+        if (ordinalIn(words[i]!) !== ordinal) continue;
+        words[i] = posting;
+        return true;
+      }
+      address = words[offset]!;
+      left -= fill;
+    }
+    return false;
+  }
+
+  #removeFromColumn(term: number, ordinal: number): boolean {
+    const column = this.column(term)!;
+    if (column.count(ordinal) === 0) return false;
+    column.remove(ordinal, this.#wordCount);
+    const left = --this.#heads[2 * term]!;
+    if (left < listShare * column.counts.length) this.#toList(term);
+    return true;
+  }
+
+  #toColumn(term: number): void {
+    const column = new CountColumn(isShared(this.#heads));
+    for (const posting of this.of(term)) {
+      column.set(ordinalIn(posting), countIn(posting), this.#wordCount(ordinalIn(posting)));
+    }
+    this.#freeList(term);
+    const number = this.#columnNumbers.take();
+    this.#columns[number] = column;
+    this.#heads[2 * term + 1] = 2 * number + 1;
+  }
+
+  /** Leaves the count of the term as it is. */
+  #freeList(term: number): void {
+    const head = 2 * term;
+    for (let left = this.#heads[head]!; left > 0; ) {
+      const address = this.#heads[head + 1]!;
+      const sliceClass = newestClass(left);
+      left -= newestFill(left, sliceClass);
+      this.#heads[head + 1] = this.#slices.pageOf(address)[offsetOf(address)]!;
+      this.#slices.free(address, sliceClass);
+    }
+  }
+
+  #toList(term: number): void {
+    const postings = this.of(term).slice();
+    const head = 2 * term;
+    const number = this.#heads[head + 1]! >>> 1;
+    this.#columns[number] = new CountColumn(isShared(this.#heads));
+    this.#columnNumbers.giveBack(number);
+    this.#heads.fill(0, head, head + 2);
+    for (const posting of postings) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
+  }
+
+  /** Visits the postings of a list in runs: `words[from]` up to but not including `words[to]`. */
+  eachRun(term: number, visit: (words: Uint32Array, from: number, to: number) => void): void {
+    let left = this.count(term);
+    let address = this.#heads[2 * term + 1] ?? 0;
+    while (left > 0) {
+      const fill = newestFill(left, newestClass(left));
+      const words = this.#slices.pageOf(address);
+      const offset = offsetOf(address);
+      visit(words, offset + 1, offset + 1 + fill);
+      address = words[offset]!;
+      left -= fill;
+    }
+  }
+}
+
+function isColumn(address: number): boolean {
+  return (address & 1) === 1;
+}
+
+/** What `of` returned last. */
+let copied = new Uint32Array(64);
+
+/** The capacity of all slices up to and including a class: the sum of 2^c − 1 over the classes. */
+function heldThrough(sliceClass: number): number {
+  return (1 << (sliceClass + 1)) - 2 - sliceClass;
+}
+
+const heldBelowLargest = heldThrough(largestClass - 1);
+
+/** The class of the newest slice in a chain of `count` postings, 1 or more. */
+function newestClass(count: number): number {
+  if (count > heldBelowLargest) return largestClass;
+  // Up to a class, the slices hold 2^(class + 1) − 2 − class postings. The logarithm of the count is the class or 1 less.
+  return 31 - Math.clz32(count + 32 - Math.clz32(count));
+}
+
+/** How many postings the newest slice of such a chain holds, 1 or more; all before it are full. */
+function newestFill(count: number, sliceClass: number): number {
+  if (sliceClass < largestClass) return count - heldThrough(sliceClass - 1);
+  // The first word of a slice is the address of the previous slice, not a posting.
+  return ((count - heldBelowLargest - 1) % ((1 << largestClass) - 1)) + 1;
+}

@@ -1,0 +1,178 @@
+import { FreeNumbers } from '../free-numbers.js';
+import { grown, isShared, zeros } from '../growable.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import { noTerm, TermChains } from './term-chains.js';
+
+/** A string, or a place in a table that can be read like one without creating it. */
+export type Letters = Pick<string, 'length' | 'charCodeAt'>;
+
+class StoredLetters implements Letters {
+  characters: Uint16Array = new Uint16Array(0);
+  start = 0;
+  length = 0;
+
+  charCodeAt(at: number): number {
+    return at < this.length ? this.characters[this.start + at]! : Number.NaN;
+  }
+}
+
+let seedOfNewTables = 0;
+
+/** With a random seed, nobody who supplies the strings can choose many with one hash. No result depends on it. */
+export function seedStringTables(seed: number): void {
+  seedOfNewTables = seed | 0;
+}
+
+export const stringLengthMax = 0xffff;
+/** Before the characters of a string: its kind and its length. */
+const headerLength = 2;
+
+/**
+ * Numbers distinct strings of up to `stringLengthMax` characters, each of a kind from 0 to 65 535. It consists of arrays only, which
+ * the garbage collector need not visit. Nothing of a string remains after it is removed.
+ */
+export class StringTable implements ImagePart {
+  readonly #numbers = new FreeNumbers();
+  readonly #byHash = new TermChains();
+  #seed = seedOfNewTables;
+  #characters = new Uint16Array(0);
+  #charactersEnd = 0;
+  #charactersInUse = 0;
+  /** By number, where the characters begin. 0 for a number that is not in use. */
+  #starts = new Uint32Array(0);
+  readonly #letters = new StoredLetters();
+
+  get size(): number {
+    return this.#numbers.taken;
+  }
+
+  /** One more than the largest number ever used. */
+  get end(): number {
+    return this.#numbers.end;
+  }
+
+  find(kind: number, text: string): number | undefined {
+    const byHash = this.#byHash;
+    for (let number = byHash.first(this.#hashOf(kind, text)); number !== noTerm; number = byHash.next(number))
+      if (this.#is(number, kind, text)) return number;
+    return undefined;
+  }
+
+  /** Adds a string that the table does not have, and returns its number. */
+  add(kind: number, text: string): number {
+    const length = headerLength + text.length;
+    if (this.#charactersEnd + length > this.#characters.length) this.#makeRoom(length);
+    const characters = this.#characters;
+    const start = this.#charactersEnd + headerLength;
+    characters[start - 2] = kind;
+    characters[start - 1] = text.length;
+    for (let at = 0; at < text.length; at++) characters[start + at] = text.charCodeAt(at);
+    this.#charactersEnd += length;
+    this.#charactersInUse += length;
+    const number = this.#numbers.take();
+    this.#starts = grown(this.#starts, number + 1);
+    this.#starts[number] = start;
+    this.#byHash.add(this.#hashOf(kind, text), number);
+    return number;
+  }
+
+  remove(number: number): void {
+    const start = this.#starts[number]!;
+    const length = this.#characters[start - 1]!;
+    this.#byHash.remove(this.#hashOf(this.kind(number)!, this.text(number)), number);
+    this.#characters.fill(0, start - headerLength, start + length);
+    this.#charactersInUse -= headerLength + length;
+    this.#starts[number] = 0;
+    this.#numbers.giveBack(number);
+  }
+
+  /** Undefined for a number that is not in use. */
+  kind(number: number): number | undefined {
+    const start = this.#starts[number]!;
+    return start === 0 ? undefined : this.#characters[start - 2];
+  }
+
+  text(number: number): string {
+    const characters = this.#characters;
+    const start = this.#starts[number]!;
+    const codes = new Array<number>(characters[start - 1]!);
+    for (let at = 0; at < codes.length; at++) codes[at] = characters[start + at]!;
+    return String.fromCharCode(...codes);
+  }
+
+  /** Below 0 if the text of the first precedes that of the second, and 0 if they are equal. */
+  compare(a: number, b: number): number {
+    const characters = this.#characters;
+    const startA = this.#starts[a]!;
+    const startB = this.#starts[b]!;
+    const shorter = Math.min(characters[startA - 1]!, characters[startB - 1]!);
+    for (let at = 0; at < shorter; at++) {
+      const difference = characters[startA + at]! - characters[startB + at]!;
+      if (difference !== 0) return difference;
+    }
+    return characters[startA - 1]! - characters[startB - 1]!;
+  }
+
+  /** Valid until the next call. */
+  letters(number: number): Letters {
+    const letters = this.#letters;
+    letters.characters = this.#characters;
+    letters.start = this.#starts[number]!;
+    letters.length = this.#characters[letters.start - 1]!;
+    return letters;
+  }
+
+  get bytes(): number {
+    return this.#characters.byteLength + this.#starts.byteLength + this.#byHash.bytes;
+  }
+
+  writeTo(image: ImageWriter): void {
+    this.#numbers.writeTo(image);
+    this.#byHash.writeTo(image);
+    image.addNumbers(this.#seed, this.#charactersEnd, this.#charactersInUse);
+    image.addArrays(this.#characters, this.#starts);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#numbers.readFrom(image);
+    this.#byHash.readFrom(image);
+    [this.#seed, this.#charactersEnd, this.#charactersInUse] = [image.number(), image.number(), image.number()];
+    [this.#characters, this.#starts] = [image.array(this.#characters), image.array(this.#starts)];
+  }
+
+  #hashOf(kind: number, text: string): number {
+    let hash = this.#seed ^ (kind << 16);
+    for (let at = 0; at < text.length; at++) {
+      hash = Math.imul(hash ^ text.charCodeAt(at), 0x9e3779b1);
+      hash ^= hash >>> 15;
+    }
+    return hash;
+  }
+
+  #is(number: number, kind: number, text: string): boolean {
+    const characters = this.#characters;
+    const start = this.#starts[number]!;
+    if (characters[start - 1] !== text.length || characters[start - 2] !== kind) return false;
+    for (let at = 0; at < text.length; at++) if (characters[start + at] !== text.charCodeAt(at)) return false;
+    return true;
+  }
+
+  /** Closes the gaps of removed strings if they take half of the room. */
+  #makeRoom(length: number): void {
+    const before = this.#characters;
+    if (2 * this.#charactersInUse >= this.#charactersEnd) {
+      this.#characters = grown(before, this.#charactersEnd + length);
+      return;
+    }
+    // Room for one character per number, so that this walk is rare even if few numbers are in use.
+    this.#characters = zeros(Uint16Array, 2 * (this.#charactersInUse + length) + this.end + 1_024, isShared(before));
+    this.#charactersEnd = 0;
+    for (let number = 0; number < this.end; number++) {
+      const start = this.#starts[number]!;
+      if (start === 0) continue;
+      this.#starts[number] = this.#charactersEnd + headerLength;
+      for (let at = start - headerLength, end = start + before[start - 1]!; at < end; at++)
+        this.#characters[this.#charactersEnd++] = before[at]!;
+    }
+  }
+}

@@ -1,0 +1,107 @@
+import { LookAlikes } from './look-alikes.js';
+import { stringLengthMax, StringTable } from './string-table.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { Word } from '../text/words.js';
+
+/** What a term stands for. A field is a key of the metadata with its value. */
+export type TermKind = 'word' | 'tag' | 'field';
+
+/** All kinds share one numbering. A prefix that no analysed word can begin with keeps their keys apart. */
+const prefixes: Record<TermKind, string> = { word: '', tag: '\u0001', field: '\u0002' };
+const codes: Record<TermKind, number> = { word: 0, tag: 1, field: 2 };
+
+let editions = 0;
+
+export const vocabularyMax = 2 ** 24 - 1;
+
+/**
+ * Numbers the distinct terms of a space. A number is reused after the last memory with its term is removed, so the
+ * vocabulary does not grow beyond the terms in use.
+ */
+export class Vocabulary implements ImagePart {
+  readonly #terms = new StringTable();
+  readonly lookAlikes = new LookAlikes(this.#terms, codes.word);
+  /** Unique among all vocabularies. A new one for each number that is released, because words may remember it. */
+  #edition = ++editions;
+
+  get size(): number {
+    return this.#terms.size;
+  }
+
+  /** Changes whenever a number may come to mean another term. No other vocabulary ever has the same. */
+  get edition(): number {
+    return this.#edition;
+  }
+
+  /** One more than the largest number ever used. */
+  get end(): number {
+    return this.#terms.end;
+  }
+
+  find(kind: TermKind, text: string): number | undefined {
+    return this.#terms.find(codes[kind], text);
+  }
+
+  /** The number of a term, which may be new. Undefined for a new one once there are `vocabularyMax`. */
+  number(kind: TermKind, text: string): number | undefined {
+    const known = this.find(kind, text);
+    if (known !== undefined || this.size >= vocabularyMax || text.length > stringLengthMax) return known;
+    const number = this.#terms.add(codes[kind], text);
+    if (kind === 'word') this.lookAlikes.added(number, text);
+    return number;
+  }
+
+  /** The number of the term with this `key`, which may be new. */
+  numberOfKey(key: string): number {
+    const kind = kindOf(key);
+    return this.number(kind, key.slice(prefixes[kind].length))!;
+  }
+
+  /** The number of a word's term. Words remember it, because consecutive look-ups usually use the same vocabulary. */
+  numberOfWord(word: Word): number | undefined {
+    const known = word.numberIn(this.#edition);
+    if (known !== undefined) return known;
+    const number = this.number('word', word.term);
+    if (number !== undefined) word.noteNumber(this.#edition, number);
+    return number;
+  }
+
+  release(number: number): void {
+    if (this.#terms.kind(number) === codes.word) this.lookAlikes.removed(number);
+    this.#terms.remove(number);
+    this.#edition = ++editions;
+  }
+
+  /** The term with the prefix of its kind. Ordering terms by this key gives the same order in every index. */
+  key(number: number): string {
+    const code = this.#terms.kind(number);
+    const text = this.#terms.text(number);
+    return code === codes.word ? text : (code === codes.tag ? prefixes.tag : prefixes.field) + text;
+  }
+
+  /** Orders two words like their keys, without creating strings. */
+  compareWords(a: number, b: number): number {
+    return this.#terms.compare(a, b);
+  }
+
+  get bytes(): number {
+    return this.#terms.bytes + this.lookAlikes.bytes;
+  }
+
+  writeTo(image: ImageWriter): void {
+    this.#terms.writeTo(image);
+    this.lookAlikes.writeTo(image);
+  }
+
+  readFrom(image: ImageReader): void {
+    this.#terms.readFrom(image);
+    this.lookAlikes.readFrom(image);
+    this.#edition = ++editions;
+  }
+}
+
+export const keyOfTerm = (kind: TermKind, text: string): string => prefixes[kind] + text;
+
+export function kindOf(key: string): TermKind {
+  return key.startsWith(prefixes.tag) ? 'tag' : key.startsWith(prefixes.field) ? 'field' : 'word';
+}

@@ -1,0 +1,54 @@
+import type { MemoryId } from '@engram/kernel';
+import type { Memory } from '../memory.js';
+import { MemoryTerms } from './memory-terms.js';
+import { traitsOf } from '../memory-table.js';
+import { fieldsOf, supersededBy } from '../metadata.js';
+import { termCountMax } from '../postings/postings.js';
+import { Vocabulary } from '../postings/vocabulary.js';
+
+/** All that an index reads of a memory without a vector, independent of any vocabulary. */
+export interface AnalysedMemory {
+  readonly id: MemoryId;
+  readonly whenMs: number;
+  readonly confidence: number;
+  /** The memory that it supersedes. */
+  readonly older: MemoryId | undefined;
+  readonly words: number;
+  readonly traits: number;
+  readonly stopWords: ArrayLike<number>;
+  readonly terms: readonly CountedTerm[];
+}
+
+/** A term as `Vocabulary.key` has it, and how often the memory contains it. */
+export type CountedTerm = readonly [key: string, count: number];
+
+const reader = new MemoryTerms();
+/** Words remember their number in it, which makes reading several times as fast. It is replaced when it is large. */
+let vocabulary = new Vocabulary();
+const vocabularySizeMax = 65_536;
+
+export function renewVocabulary(): void {
+  vocabulary = new Vocabulary();
+}
+
+export function analysed(memory: Memory): AnalysedMemory {
+  const { id, whenMs, confidence, content, tags, metadata } = memory;
+  if (vocabulary.size > vocabularySizeMax) renewVocabulary();
+  const read = reader.read({ content, tags, fields: fieldsOf(metadata) }, vocabulary);
+  const terms: CountedTerm[] = [];
+  let repetitions = 0;
+  read.counts.drain((term, count) => {
+    repetitions += count - 1;
+    terms.push([vocabulary.key(term), Math.min(count, termCountMax)]);
+  });
+  return {
+    id,
+    whenMs,
+    confidence,
+    older: supersededBy(memory),
+    words: read.words,
+    traits: traitsOf(read, tags, repetitions),
+    stopWords: [...read.stopWords],
+    terms,
+  };
+}

@@ -1,0 +1,46 @@
+import { readText } from './analysis.js';
+import { withLastResult } from '../last-result.js';
+
+/** A distinct term of a cue. */
+export interface CueTerm {
+  readonly text: string;
+  /** It only ever occurs as an extra (see `VisitWord`). */
+  isExtra: boolean;
+  /** The compounds of the cue that it is a part of: "github" for the "git" of "GitHub". */
+  readonly wholes: string[];
+}
+
+/** The terms of a cue, in the order of their first occurrence. */
+export const cueTerms: (text: string) => readonly CueTerm[] = withLastResult(readTerms);
+
+function readTerms(text: string): CueTerm[] {
+  const terms = new Map<string, CueTerm>();
+  /** The words so far; undefined for a stop word. */
+  const read: (CueTerm | undefined)[] = [];
+  readText(withoutRuntimeFrames(text), ({ term: text, stopWord }, parts) => {
+    let term = terms.get(text);
+    if (term === undefined && stopWord === undefined) terms.set(text, (term = { text, isExtra: true, wholes: [] }));
+    if (parts === undefined) {
+      read.push(term);
+      if (term !== undefined) term.isExtra = false;
+    } else if (term !== undefined && parts > 0) {
+      for (const part of read.slice(-parts))
+        if (part !== undefined && part.wholes.length < wholesMax) part.wholes.push(text);
+    }
+  });
+  return [...terms.values()];
+}
+
+const wholesMax = 4;
+
+const runtimeFrame = /^\s*at .{0,200}?(?:\bnode:|java\.base\/)/;
+
+/** Every trace of Node or Java has these frames, so their words would find the same memories for any error. */
+function withoutRuntimeFrames(text: string): string {
+  if (!text.includes('\n')) return text;
+  const rest = text
+    .split('\n')
+    .filter((line) => !runtimeFrame.test(line))
+    .join('\n');
+  return rest.trim() === '' ? text : rest;
+}

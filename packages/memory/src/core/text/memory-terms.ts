@@ -1,0 +1,119 @@
+import { countWords, readText, type WordCounter } from './analysis.js';
+import type { Memory } from '../memory.js';
+import { stopWordSetWords } from '../postings/stop-word-sets.js';
+import { TermCounts } from './term-counts.js';
+import { Vocabulary } from '../postings/vocabulary.js';
+import { ownCopy } from './own-copy.js';
+import type { Word } from './words.js';
+
+/** What the index reads of a memory. */
+export interface Text extends Pick<Memory, 'content' | 'tags'> {
+  /** The values of its metadata that a filter can find. */
+  readonly fields: readonly string[];
+}
+
+/**
+ * The distinct terms of one memory: the words of its content, its tags and its fields. The words of tags are searchable too, but a
+ * word that the content already has is not counted again, and numbers in tags are not searchable as words. Terms beyond
+ * `termsOfMemoryMax` are left out: a memory in the log must always fit.
+ */
+export class MemoryTerms implements WordCounter {
+  /** Must be drained before the next memory is read. */
+  readonly counts = new TermCounts();
+  /** One bit for each. */
+  readonly stopWords = new Int32Array(stopWordSetWords);
+  /** Of the content, with repetitions and without stop words. */
+  words = 0;
+  asks = false;
+  tellsWhen = false;
+  #vocabulary = noVocabulary;
+
+  /** Adds the terms to the vocabulary. */
+  read({ content, tags, fields }: Text, vocabulary: Vocabulary): this {
+    this.#vocabulary = vocabulary;
+    this.words = 0;
+    this.tellsWhen = false;
+    for (let i = 0; i < stopWordSetWords; i++) this.stopWords[i] = 0;
+    this.asks = countWords(content, vocabulary.edition, this);
+    for (const tag of tags) if (this.counts.size < termsOfMemoryMax) this.#addTag(tag);
+    for (const field of fields) {
+      const term = this.counts.size < termsOfMemoryMax ? vocabulary.number('field', field) : undefined;
+      if (term !== undefined) this.counts.addOnce(term);
+    }
+    // A space that is removed must not stay in memory.
+    this.#vocabulary = noVocabulary;
+    return this;
+  }
+
+  addKnown({ terms, termsEnd, stopWords, tellsWhen }: Parameters<WordCounter['addKnown']>[0]): void {
+    for (let i = 0; i < termsEnd; i++) this.counts.add(terms[i]!);
+    for (let i = 0; i < stopWordSetWords; i++) this.stopWords[i]! |= stopWords[i]!;
+    this.words += termsEnd;
+    this.tellsWhen ||= tellsWhen;
+  }
+
+  readonly add = (word: Word): void => {
+    if (word.stopWord !== undefined) return this.#addStopWord(word.stopWord);
+    this.words++;
+    this.tellsWhen ||= word.tellsWhen;
+    const term = this.#vocabulary.numberOfWord(word);
+    if (term !== undefined) this.counts.add(term);
+  };
+
+  #addTag(tag: string): void {
+    const { counts } = this;
+    const vocabulary = this.#vocabulary;
+    const kept = keptTags.get(tag) ?? this.#readTag(tag);
+    const { texts, terms } = kept;
+    const isNumbered = kept.edition === vocabulary.edition;
+    let at = 0;
+    for (; at < texts.length && counts.size < termsOfMemoryMax; at++) {
+      if (!isNumbered) terms[at] = vocabulary.number(at === 0 ? 'tag' : 'word', texts[at]!);
+      const term = terms[at];
+      if (term !== undefined) counts.addOnce(term);
+    }
+    kept.edition = at === texts.length ? vocabulary.edition : undefined;
+    for (const stopWord of kept.stopWords) this.#addStopWord(stopWord);
+  }
+
+  #readTag(given: string): TagTerms {
+    const tag = ownCopy(given);
+    const found: TagTerms = { texts: [tag], stopWords: [], edition: undefined, terms: [] };
+    readText(tag, (word) => {
+      if (word.stopWord !== undefined) found.stopWords.push(word.stopWord);
+      else if (!onlyDigits.test(word.term)) found.texts.push(word.term);
+    });
+    if (keptTags.size === tagsKeptMax) keptTags.clear();
+    keptTags.set(tag, found);
+    return found;
+  }
+
+  #addStopWord(stopWord: number): void {
+    this.stopWords[stopWord >>> 5]! |= 1 << (stopWord & 31);
+  }
+}
+
+/** The analysis of a tag, which all spaces share. */
+interface TagTerms {
+  /** The tag, then the terms of its words. */
+  readonly texts: string[];
+  readonly stopWords: number[];
+  /** Of the vocabulary in which `terms` are the numbers of `texts`. */
+  edition: number | undefined;
+  readonly terms: (number | undefined)[];
+}
+
+/** Memories share few tags, so their terms are kept. */
+const keptTags = new Map<string, TagTerms>();
+const tagsKeptMax = 4_096;
+
+export function clearKeptTags(): void {
+  keptTags.clear();
+}
+
+/** Bounds the time to add or remove a memory. The content alone has at most half as many. */
+const termsOfMemoryMax = 2 ** 16 - 1;
+
+const onlyDigits = /^\p{N}+$/u;
+
+const noVocabulary = new Vocabulary();

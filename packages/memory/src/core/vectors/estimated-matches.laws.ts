@@ -1,0 +1,157 @@
+import { Random, type MemoryId } from '@engram/kernel';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { memoryWith } from '../../../test/memory-fixtures.js';
+import type { Cue } from '../cue.js';
+import type { Memory } from '../memory.js';
+import { MemoryTable } from '../memory-table.js';
+import { defaultRecallTuning } from '../options.js';
+import { recall } from '../recall.js';
+import { addVector } from './table-vectors.js';
+
+const dayMs = 86_400_000;
+const words = ['tea', 'boat', 'garden', 'ferry', 'rent', 'piano', 'winter', 'sold?'];
+
+/** @param common How strong a direction is that all vectors share: at 2, any two have a cosine of about 0.8. */
+function worldOf(seed: string, count: number, dimension: number, common: number) {
+  const random = Random.fromSeed(seed);
+  const pick = <T>(list: readonly T[]): T => list[Math.floor(random.float() * list.length)]!;
+  const noise = () => Float32Array.from({ length: dimension }, () => random.float() - 0.5);
+  const [shared, ...topics] = Array.from({ length: 21 }, noise);
+  const vector = (topic = pick(topics)) => noise().map((own, i) => 0.8 * own + 0.6 * topic[i]! + common * shared![i]!);
+  const memories = Array.from({ length: count }, (_, at) =>
+    memoryWith(`m${at}`, `${pick(words)} ${pick(words)} note${at % 97}`, {
+      tags: [at % 2 === 0 ? 'even' : 'odd', ...(at % 100 === 7 ? ['rare'] : [])],
+      whenMs: at * (dayMs / 24),
+      confidence: at % 10 === 0 ? 1 : 0.2,
+      embedding: vector(),
+    }),
+  );
+  return { memories, vector };
+}
+
+function tableOf(memories: readonly Memory[], exactMax: number, store?: readonly Memory[]): MemoryTable {
+  const table = new MemoryTable();
+  table.vectors.exactMax = exactMax;
+  const embeddings = new Map<MemoryId, Memory['embedding']>(store?.map(({ id, embedding }) => [id, embedding]));
+  if (store) table.vectors.stored = (id) => embeddings.get(id);
+  for (const memory of memories) table.add(memory);
+  return table;
+}
+
+const withoutVector = ({ embedding: _, ...memory }: Memory): Memory => memory;
+
+test('a result depends only on the set of memories: not on their order, on removed ones, or on where the floats are', () => {
+  const kept = fc.oneof(fc.integer({ min: 1, max: 120 }), fc.integer({ min: 600, max: 1_200 }));
+  const shape = fc.record({ dimension: fc.integer({ min: 32, max: 70 }), common: fc.constantFrom(0, 2), kept });
+  fc.assert(
+    fc.property(fc.string(), shape, fc.constantFrom(1, 10, 300), (seed, { dimension, common, kept }, limit) => {
+      const world = worldOf(seed, kept + 300, dimension, common);
+      // Some have no vector, and some have the same.
+      const all = world.memories.map((memory, at) =>
+        at % 11 === 5
+          ? withoutVector(memory)
+          : at % 7 === 3
+            ? { ...memory, embedding: world.memories[0]!.embedding! }
+            : memory,
+      );
+      const isLate = ({ id }: Memory) => id.endsWith('4');
+      const stored = all.map((memory) => (isLate(memory) ? withoutVector(memory) : memory));
+      const random = Random.fromSeed(`${seed} order`);
+      const shuffled = stored.map((memory) => [random.float(), memory] as const).sort(([a], [b]) => a - b);
+      const changed = tableOf(
+        shuffled.map(([, memory]) => memory),
+        60,
+        stored,
+      );
+      for (const { id, embedding } of all.filter(isLate)) if (embedding) addVector(changed, id, embedding);
+      for (const memory of stored.slice(kept)) changed.remove(memory.id, memory);
+      const loaded = changed.shared();
+      loaded.vectors.exactMax = 60;
+
+      const plain = tableOf(all.slice(0, kept), 60);
+      const cues: Cue[] = [
+        {},
+        { text: 'tea boat' },
+        { text: 'rent on 5 January 1970' },
+        { tags: ['even'] },
+        { tags: ['rare'] },
+      ];
+      for (const [at, cue] of cues.entries()) {
+        const embedding = at % 2 === 0 ? world.vector() : all[0]!.embedding!;
+        const [expected, ...others] = [plain, changed, loaded].map((table) =>
+          recall(table, defaultRecallTuning, { ...cue, embedding }, { limit, explain: true }),
+        );
+        expect(others).toEqual([expected, expected]);
+      }
+    }),
+    { numRuns: 15 },
+  );
+});
+
+describe.each([
+  ['without', 0],
+  ['with', 2],
+])('codes of vectors %s a common direction find what all floats find', (_, common) => {
+  const { memories, vector } = worldOf('quality', 4_000, 100, common);
+  const [exact, coded] = [tableOf(memories, Infinity), tableOf(memories, 100, memories)];
+
+  test.each<[string, Cue, { limit?: number; minConfidence?: number }, number]>([
+    ['by the vector alone', {}, {}, 0.98],
+    ['with a large limit', {}, { limit: 1_000 }, 0.98],
+    ['with a tag that half of them have', { tags: ['even'] }, {}, 0.98],
+    ['with a rare tag', { tags: ['rare'] }, {}, 0.98],
+    ['in a short time', { afterMs: 3 * dayMs, beforeMs: 4 * dayMs }, {}, 0.98],
+    ['with words', { text: 'tea ferry note5' }, {}, 0.95],
+    ['if most memories have too little confidence', {}, { minConfidence: 0.2 }, 0.98],
+  ])('%s', (_, cue, options, share) => {
+    const tuning = { ...defaultRecallTuning, neighbourWeight: 0 };
+    let [wanted, found] = [0, 0];
+    for (let round = 0; round < 25; round++) {
+      const asked = { ...cue, embedding: vector() };
+      const [expected, actual] = [exact, coded].map(
+        (table) => new Set(recall(table, tuning, asked, { limit: 10, ...options }).hits.map(({ id }) => id)),
+      );
+      wanted += expected!.size;
+      found += [...expected!].filter((id) => actual!.has(id)).length;
+    }
+    expect(wanted).toBeGreaterThan(200);
+    expect(found / wanted).toBeGreaterThanOrEqual(share);
+  });
+
+  test('in a quarter of the RAM', () => {
+    expect(coded.vectors.bytes).toBeLessThan(exact.vectors.bytes / 4);
+  });
+});
+
+describe('a search by codes ends with valid scores', () => {
+  const { memories, vector } = worldOf('extremes', 1_000, 64, 0);
+  const axis = (at, length = 1) => new Float32Array(64).fill(length, at, at + 1);
+  const plain = memoryWith('plain', 'tea', { tags: ['plain'] });
+
+  test.each([
+    ['among ordinary vectors', (at) => memories[at].embedding],
+    ['among equal vectors', () => axis(0)],
+    ['among opposite vectors of extreme lengths', (at) => axis(0, at % 2 === 0 ? 3e38 : -1e-44)],
+  ])('%s, and equals the exact one if a filter leaves no vector', (_, embeddingOf) => {
+    const all = [...memories.map((memory, at) => ({ ...memory, embedding: embeddingOf(at) })), plain];
+    const tables = [tableOf(all, Infinity), tableOf(all, 100, all)];
+    const filters = [{ tags: ['unknown'] }, { tags: ['even', 'odd'] }, { tags: ['plain'] }, { beforeMs: -1 }];
+    for (const text of ['', 'tea', 'tea on 1 January 1970'])
+      for (const embedding of [vector(), axis(0), axis(1), new Float32Array(64).fill(1)])
+        for (const filter of [...filters, { beforeMs: 1 }, {}]) {
+          const [exact, coded] = tables.map(
+            (table) => recall(table, defaultRecallTuning, { ...filter, text, embedding }, { limit: 10 }).hits,
+          );
+          if (filters.includes(filter)) expect(coded).toEqual(exact);
+          expect(coded.filter(({ score }) => !(score > 0 && score <= 1))).toEqual([]);
+        }
+  });
+});
+
+test('a memory whose record cannot be read is ranked by its code', () => {
+  const { memories } = worldOf('damage', 300, 64, 0);
+  const table = tableOf(memories, 100, memories.slice(1));
+  const { hits } = recall(table, defaultRecallTuning, { embedding: memories[0]!.embedding! }, { limit: 1 });
+  expect(hits.map(({ id }) => id)).toEqual(['m0']);
+});
