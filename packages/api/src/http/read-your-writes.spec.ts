@@ -115,8 +115,9 @@ test('a replica that lags behind forwards the reads of the writing client to the
 
   const session = await wrote(n1, 'm');
 
-  // A client that accepts any replica and sends no token gets the current state of the replica, which is empty.
-  expect((await n2.request('GET', '/api/v1/memory/m?space=notes', undefined, any)).status).toBe(404);
+  // The replica is empty, and does not know that it has every write.
+  const here = { ...any, 'x-engram-no-forward': '1' };
+  expect((await n2.request('GET', '/api/v1/memory/m?space=notes', undefined, here)).status).toBe(503);
   const headers = { ...any, ...json, 'x-engram-session': session };
   expect(await get(n2, 'm', session)).toMatchObject({ status: 200, body: { id: 'm' } });
   expect(await n2.request('GET', '/api/v1/memory?space=notes', undefined, headers)).toMatchObject({

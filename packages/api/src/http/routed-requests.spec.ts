@@ -363,7 +363,7 @@ test('a recall of several spaces reports what their replicas here may lack, like
   expect(missing).toHaveLength(2);
   for (const space of spaces)
     expect(missing).toContainEqual({ partition: expect.any(Number) as number, space, ...lacks });
-  expect(await recall({ 'x-engram-consistency': 'any' })).toMatchObject({ partial: false });
+  expect(await recall({ 'x-engram-consistency': 'any' })).toMatchObject({ partial: true, penalty: 0.5 * (3 / 4) });
 });
 
 test('a primary without a lease still answers reads, with a lower confidence', async () => {
@@ -385,8 +385,10 @@ test('a primary without a lease still answers reads, with a lower confidence', a
 });
 
 test('with consistency any the local replica answers, and the primary is not asked', async () => {
-  const { place, get } = bound(await start(['n1', 'n2']));
+  const all = await start(['n1', 'n2']);
+  const { place, get } = bound(all);
   const notes = place('notes', 'n2', ['n1']);
+  all.setMissingEntries(notes, 0);
   await get('n1').engine.store(draft(notes, 'Ada likes tea.', { id: id('m') }));
   const any = { 'x-engram-consistency': 'any' };
 

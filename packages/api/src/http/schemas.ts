@@ -92,7 +92,7 @@ export const tellsPartial = {
     [partialHeader]: {
       type: 'string',
       description:
-        'Why the response may be stale: a follower served it instead of the primary, so it may lack recent writes or show a memory that was just forgotten. Absent otherwise.',
+        'Why the response may be stale: the replica that served it is not known to show every acknowledged write, so it may lack recent writes or show a memory that was just forgotten. Absent otherwise.',
     },
   },
 };

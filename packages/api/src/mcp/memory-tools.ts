@@ -233,7 +233,11 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
         cursor: text().optional().describe('`next` of the page before'),
         space,
       }),
-      outputSchema: z.object({ memories: z.array(listed), next: z.string().optional() }),
+      outputSchema: z.object({
+        memories: z.array(listed),
+        next: z.string().optional(),
+        missing: z.string().optional(),
+      }),
       annotations: { readOnlyHint: true, openWorldHint: false },
     },
     (given) =>
@@ -261,6 +265,7 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
             ...(superseded.has(each.id) && { superseded: true }),
           })),
           ...(page.next !== undefined && { next: page.next }),
+          ...(page.partial && { missing: 'possibly the latest writes; try again in a moment' }),
         };
       }),
   );

@@ -37,6 +37,19 @@ test('what one agent remembers, another one recalls through another node', async
   expect((await call(one, 'recall', { query: 'ferry' })).fields).toEqual({ memories: [] });
 });
 
+test('an agent is told when a list may lack the latest writes', async () => {
+  nodes = await RoutedNodes.start(['n1', 'n2']);
+  const space = nodes.place('notes', 'n2', ['n1']);
+  for (const name of ['n1', 'n2']) await nodes.get(name).engine.store({ space, content: 'tea', tags: [] });
+  const agent = await agentAt('n1');
+  expect((await call(agent, 'list_memories', { space })).fields).not.toHaveProperty('missing');
+  nodes.markDown('n2');
+  expect((await call(agent, 'list_memories', { space })).fields).toMatchObject({
+    memories: [{ content: 'tea' }],
+    missing: expect.stringContaining('latest writes'),
+  });
+});
+
 test('an agent corrects a memory: others recall the correction, and see what it was before and where each is from', async () => {
   nodes = await RoutedNodes.start(['n1', 'n2']);
   const [one, two] = [await agentAt('n1'), await agentAt('n2')];

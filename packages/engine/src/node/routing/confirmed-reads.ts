@@ -12,6 +12,11 @@ export interface ReadTarget {
 /** Why an answer may be stale while writes are in doubt. */
 export const notConfirmed = 'its latest writes are not known to have reached a quorum yet';
 
+const notHeard = 'the queried replica has no recent report from its primary, and may lack the latest memories';
+
+/** What the checks of a replica need. */
+export type ReplicaParts = Pick<OperationsParts, 'engine' | 'router'>;
+
 const pauseMsMax = 50;
 /** Errors that say what the replica contains. */
 const findings: ReadonlySet<string> = new Set([
@@ -23,6 +28,20 @@ const findings: ReadonlySet<string> = new Set([
 ]);
 
 export const isFinding = (error: unknown): boolean => error instanceof EngramError && findings.has(error.code);
+
+/** Whether an error says that a replica which may be stale did not find something. */
+export const isStaleMiss = (error: unknown): boolean => error instanceof EngramError && isFinding(error.cause);
+
+/**
+ * Why the local replica may lack acknowledged writes. Undefined for a primary with a lease, and for a follower that had all entries
+ * of its primary a moment ago.
+ */
+export function whyBehind({ router: { cluster } }: ReplicaParts, partition: number): string | undefined {
+  if (cluster.leads(partition)) return undefined;
+  const lacking = cluster.entriesLacking?.(partition);
+  if (lacking === undefined) return notHeard;
+  return lacking === 0 ? undefined : `the queried replica lacks the latest ${lacking} entries`;
+}
 
 /** The writes that the local replica hides from a read although they may have been acknowledged. */
 export function doubtsOf({ engine }: OperationsParts, { space, id }: ReadTarget): readonly UnconfirmedWrite[] {
@@ -48,7 +67,7 @@ export async function outwaitDoubts(parts: OperationsParts, target: ReadTarget, 
  * @returns the partitions that must not be read
  */
 export async function unreadablePartitions(
-  parts: OperationsParts,
+  parts: ReplicaParts,
   partitions: readonly number[],
   mustKnow: (partition: number) => boolean,
   untilMs: number,
@@ -69,7 +88,7 @@ export async function unreadablePartitions(
 
 /** Returns those that are still in doubt. Progress raises no event, because reads hardly ever wait for it. */
 async function outwait(
-  { router, engine }: OperationsParts,
+  { router, engine }: ReplicaParts,
   partition: number,
   doubts: readonly UnconfirmedWrite[],
   untilMs: number,
@@ -168,7 +187,7 @@ function checkNoneWait({ engine }: OperationsParts, space: SpaceId): void {
     throw unconfirmed(space, 'its primary has provisional writes that no quorum has yet');
 }
 
-function unconfirmed(space: SpaceId, reason: string): EngramError {
+export function unconfirmed(space: SpaceId, reason: string): EngramError {
   return new EngramError('unavailable', `Cannot read space ${space}: ${reason}.`, {
     hint: 'Try again in a moment, on any node. If the error persists, look for dead nodes with `engram members`.',
     details: { space, retryAfterMs: 500 },

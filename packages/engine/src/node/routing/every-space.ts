@@ -6,6 +6,7 @@ import { spaceSummaryOf } from '../messages/from-message.js';
 import type { Pace } from '../engine/pace.js';
 import { catalogOfList, type SpaceCatalog, type SpaceRange } from '../engine/space-catalog.js';
 import type { LocalEngine } from './request-context.js';
+import { notConfirmed, unreadablePartitions, whyBehind } from './confirmed-reads.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import type { SpaceList } from './operations.js';
 import type { Route } from './route.js';
@@ -13,6 +14,8 @@ import type { Router } from './router.js';
 
 /** Maximum number of concurrent requests to other nodes. */
 const askedAtOnceMax = 16;
+/** How long a list waits for the confirmation of a deletion. */
+const confirmationMs = 250;
 
 export function catalogIn({ engine, router }: { readonly engine: LocalEngine; readonly router: Router }): SpaceCatalog {
   return engine.catalog ?? catalogOfList(engine.spaces(), (space) => router.partitionOf(space));
@@ -20,22 +23,37 @@ export function catalogIn({ engine, router }: { readonly engine: LocalEngine; re
 
 /**
  * Lists the spaces in the replicas of this node. Partitions without a replica here are reported as missing. So are
- * partitions that this node is primary of but may not act for, because another node may have accepted writes since.
+ * partitions that this node is primary of but may not act for, because another node may have accepted writes since,
+ * and those in which the deletion of a space is not confirmed.
  *
+ * @param isFinal Whether the list goes to a client as it is. Followers that may be behind are then reported too.
  * @throws EngramError `not_ready` while this node does not know the map of its cluster.
  */
-export async function spacesHere(router: Router, engine: LocalEngine, range: SpaceRange): Promise<SpaceList> {
+export async function spacesHere(
+  router: Router,
+  engine: LocalEngine,
+  range: SpaceRange,
+  isFinal = false,
+): Promise<SpaceList> {
   const table = tableOf(router);
   const catalog = catalogIn({ engine, router });
   const isHeld = table.map((_placement, partition) => router.hasReplica(partition));
   const within = (space: SpaceId): boolean =>
     isHeld[catalog.partitionOf(space)] !== false && range.within?.(space) !== false;
+  const held = [...table.keys()].filter((partition) => isHeld[partition]);
+  const untilMs = router.nowMs() + confirmationMs;
+  const unsure = new Set(await unreadablePartitions({ engine, router }, held, () => false, untilMs));
   const spaces = await catalog.inRange({ ...range, within });
   const missing = new Missing();
   for (const [partition, { primary }] of table.entries()) {
     if (!isHeld[partition]) missing.add(partition, primary, `${engine.nodeId} has no replica of them`);
     else if (primary === engine.nodeId && !router.cluster.leads(partition))
       missing.add(partition, primary, router.whyNotLeading);
+    else if (unsure.has(partition)) missing.add(partition, primary, notConfirmed);
+    else if (isFinal) {
+      const reason = whyBehind({ engine, router }, partition);
+      if (reason !== undefined) missing.add(partition, primary, reason);
+    }
   }
   return { spaces, missing: missing.parts };
 }
@@ -76,13 +94,14 @@ export async function everySpace(
     ];
     if (unasked.length === 0) {
       // Read last, because this node may have become primary of more partitions during the requests.
-      answers.set(engine.nodeId, await spacesHere(router, engine, range));
+      const here = await spacesHere(router, engine, range);
+      answers.set(engine.nodeId, here);
       const answererOf = (space: SpaceId): NodeId => {
         const route = routes[catalog.partitionOf(space)];
         return route?.kind === 'remote' ? route.node : engine.nodeId;
       };
       const spaces = await merged(answers, answererOf, range.limit ?? Infinity, catalog.pace());
-      return { spaces, missing: missingOf(table, routes, failures) };
+      return { spaces, missing: missingOf(table, routes, failures, here) };
     }
     await forEachConcurrent(askedAtOnceMax, unasked, async (node) => {
       // Half of the remaining time, so that another replica can be asked after a timeout.
@@ -177,13 +196,17 @@ function missingOf(
   table: ClusterMap['table'],
   routes: readonly Route[],
   failures: ReadonlyMap<NodeId, string>,
+  here: SpaceList,
 ): SpaceList['missing'] {
   const missing = new Missing();
+  const missingHere = new Map(here.missing.flatMap(({ partitions, reason }) => partitions.map((one) => [one, reason])));
   for (const [partition, route] of routes.entries()) {
     const { primary } = table[partition]!;
     if (route.kind === 'unavailable') missing.add(partition, primary, failures.get(primary) ?? route.reason);
     else if (route.staleReason !== undefined)
       missing.add(partition, primary, `${route.staleReason}; the responding replica may lack the latest spaces`);
+    else if (route.kind === 'local' && missingHere.has(partition))
+      missing.add(partition, primary, missingHere.get(partition)!);
   }
   return missing.parts;
 }

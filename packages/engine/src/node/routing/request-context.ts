@@ -7,11 +7,14 @@ import type { ForwardedCall, PeerRequests } from '../requests/peer-requests.js';
 import {
   checkLinearizable,
   doubtsOf,
+  isStaleMiss,
   isUnreadable,
   notConfirmed,
   outwaitDoubts,
   readLinearizably,
+  unconfirmed,
   unreadablePartitions,
+  whyBehind,
   writeLinearizably,
   type ReadTarget,
 } from './confirmed-reads.js';
@@ -133,7 +136,8 @@ export class RequestContext {
     const partition = this.parts.router.partitionOf(space);
     const answered = async (staleReason: string | undefined, read: () => Promise<Result>): Promise<Result> => {
       const result = await readMaybeStale(staleReason, space, read);
-      this.#staleReason ??= staleReason;
+      // It says more than the reason of a replica that was asked instead of its primary.
+      this.#staleReason = staleReason ?? this.#staleReason;
       return result;
     };
     const consistency = this.consistencyFor(terms);
@@ -155,12 +159,14 @@ export class RequestContext {
       const staleReason = await this.#staleReasonAfterWait(terms, routeReason, untilMs);
       return answered(staleReason, async () => given.local(staleReason));
     };
-    const ways: LocalAndRemote<Result> = {
-      local: (reason) =>
-        needsProof || hasDoubts() ? afterWaiting(reason) : answered(reason, async () => given.local(reason)),
-      remote: (node, deadlineMs, staleReason) =>
-        answered(staleReason, () => given.remote(node, deadlineMs, staleReason)),
+    const local = (routeReason: string | undefined): Promise<Result> => {
+      if (needsProof || hasDoubts()) return afterWaiting(routeReason);
+      const reason = routeReason ?? (consistency === 'any' ? whyBehind(this.parts, partition) : undefined);
+      return answered(reason, async () => given.local(reason));
     };
+    const remote: LocalAndRemote<Result>['remote'] = (node, deadlineMs, staleReason) =>
+      answered(staleReason, () => given.remote(node, deadlineMs, staleReason));
+    const ways = consistency === 'any' ? this.#checkingMisses(terms, { local, remote }) : { local, remote };
     // A request that was forwarded to this node must be answered here, so this node can only wait.
     const lags =
       this.mayForward && (hasWritten || (terms.id !== undefined && hasDoubts()))
@@ -195,10 +201,30 @@ export class RequestContext {
     const waits = hasWritten || isUnreadable(doubts) || (routeReason === undefined && consistency !== 'any');
     const isSure = doubts.length === 0 || (waits && (await outwaitDoubts(this.parts, terms, untilMs)));
     if (!isSure && hasWritten) throw this.#session.behind(space, partition);
+    // The memory may have been forgotten, and not every API can mark a single one as stale.
+    if (!isSure && id !== undefined) throw unconfirmed(space, notConfirmed);
     // Another node may have become primary during a wait.
     const route = this.parts.router.chooseRoute(partition, 'read', consistency);
     const reason = routeReason ?? (route.kind === 'local' ? route.staleReason : 'another node leads it by now');
-    return reason ?? (isSure || (consistency === 'any' && id === undefined) ? undefined : notConfirmed);
+    if (reason !== undefined) return reason;
+    if (!isSure) return notConfirmed;
+    return consistency === 'any' ? whyBehind(this.parts, partition) : undefined;
+  }
+
+  /** Under load a follower is often a little behind. The primary is then asked for what the follower does not find. */
+  #checkingMisses<Result>(terms: Terms, ways: LocalAndRemote<Result>): LocalAndRemote<Result> {
+    if (!this.mayForward) return ways;
+    const { router } = this.parts;
+    const local = async (reason: string | undefined): Promise<Result> => {
+      try {
+        return await ways.local(reason);
+      } catch (error) {
+        const route = isStaleMiss(error) && router.chooseRoute(router.partitionOf(terms.space), 'read', 'primary');
+        if (!route || route.kind !== 'remote' || route.staleReason !== undefined) throw error;
+        return ways.remote(route.node, (terms.budgetMs ?? this.budgetMs()) / 2, undefined);
+      }
+    };
+    return { ...ways, local };
   }
 
   /** A node without a replica has at most its own provisional writes. For a space that is `available`, those are better than nothing. */

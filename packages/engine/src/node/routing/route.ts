@@ -41,7 +41,7 @@ export interface RouteInput {
 
 /**
  * `staleReason` explains why a read may miss the latest writes. It is absent if the read cannot miss any, and if the
- * client has accepted stale reads.
+ * client accepts any replica, which then judges by its own state.
  */
 export type Route =
   | { readonly kind: 'local'; readonly staleReason?: string }

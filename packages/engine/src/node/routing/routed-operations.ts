@@ -118,7 +118,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
   /** Asks each node at most once. A request that was forwarded, or must not be, is answered from the local replicas. */
   async listSpaces(range: SpaceRange = {}): Promise<SpaceList> {
     const { engine, router } = this.parts;
-    if (!this.mayForward) return spacesHere(router, engine, range);
+    if (!this.mayForward) return spacesHere(router, engine, range, this.isOfClient);
     return everySpace(
       router,
       engine,

@@ -7,14 +7,14 @@ import type { SpaceCatalog } from '../engine/space-catalog.js';
 import { recallAnswerOf } from '../messages/from-message.js';
 import { recallRequestMessage } from '../messages/to-message.js';
 import { catalogIn } from './every-space.js';
-import { notConfirmed, notOneSpace } from './confirmed-reads.js';
+import { notConfirmed, notOneSpace, whyBehind } from './confirmed-reads.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
 import type { Consistency } from './route.js';
 import { noReplica, readMaybeStale, type RequestContext } from './request-context.js';
 
 const notHeld = 'the queried node has no replica of it';
-const notHeard = 'the queried replica has no recent report from its primary, and may lack the latest memories';
+const mayLack = 'the responding replica may lack the latest memories';
 const notWrittenYet = 'the queried replica does not have the writes of the session token yet';
 
 export async function recall(context: RequestContext, request: RecallRequest & RecallOptions): Promise<RecallAnswer> {
@@ -154,9 +154,7 @@ async function recallHere(
   const missing: MissingPart[] = [];
   let share = 0;
   for (const [index, partition] of partitions.entries()) {
-    const late = isAbsent(partition)
-      ? undefined
-      : staleness(context, partition, memories.get(partition) ?? 0, request.consistency ?? context.consistency);
+    const late = isAbsent(partition) ? undefined : staleness(context, partition, memories.get(partition) ?? 0);
     const reason = !router.hasReplica(partition) ? notHeld : behind.has(partition) ? notWrittenYet : late?.reason;
     if (reason === undefined) continue;
     share += (late?.share ?? 1) * shareOf(partition);
@@ -177,27 +175,17 @@ async function recallHere(
   return missing.length === 0 ? answer : withReducedConfidence(answer, share, missing);
 }
 
-/**
- * How much the local replica may lack. Undefined for a primary with a lease, and for a replica that had all entries
- * of its primary a moment ago.
- */
+/** How much the local replica may lack or hide. Undefined if it shows every acknowledged write. */
 function staleness(
-  context: RequestContext,
+  { parts }: RequestContext,
   partition: number,
   memories: number,
-  consistency: Consistency,
 ): { readonly share: number; readonly reason: string } | undefined {
-  const { cluster } = context.parts.router;
-  if (consistency === 'any') return undefined;
-  const doubts = context.parts.engine.unconfirmed?.doubtsIn(partition).length ?? 0;
-  if (cluster.leads(partition))
-    return doubts === 0 ? undefined : { share: missingShare(memories, doubts), reason: notConfirmed };
-  const lacking = cluster.entriesLacking?.(partition);
-  if (lacking === 0) return doubts === 0 ? undefined : { share: missingShare(memories, doubts), reason: notConfirmed };
-  return {
-    share: missingShare(memories, lacking),
-    reason: lacking === undefined ? notHeard : `the queried replica lacks the latest ${lacking} entries`,
-  };
+  const reason = whyBehind(parts, partition);
+  if (reason !== undefined)
+    return { share: missingShare(memories, parts.router.cluster.entriesLacking?.(partition)), reason };
+  const doubts = parts.engine.unconfirmed?.doubtsIn(partition).length ?? 0;
+  return doubts === 0 ? undefined : { share: missingShare(memories, doubts), reason: notConfirmed };
 }
 
 async function recallFromEngine(
@@ -275,16 +263,14 @@ function markStale(
   const node = router.cluster.map()?.table[partition]?.primary;
   if (staleReason === noReplica)
     return withReducedConfidence(answer, 1, [{ partition, space, node, reason: noReplica }]);
+  const part = { partition, space, node, reason: `${staleReason}; ${mayLack}` };
+  // A replica on another node that knows that it may be behind has lowered the confidence itself.
+  const isMarked = ({ reason }: MissingPart): boolean => reason.endsWith(mayLack);
+  if (answer.missing.some(isMarked))
+    return { ...answer, missing: answer.missing.map((each) => (isMarked(each) ? part : each)) };
   // A replica on another node has at least the memories in its answer.
   const share = router.hasReplica(partition)
     ? missingShare(catalogIn(context.parts).memoriesOf(space), router.cluster.entriesLacking?.(partition))
     : missingShare(answer.memories.length, undefined);
-  return withReducedConfidence(answer, share, [
-    {
-      partition,
-      space,
-      node,
-      reason: `${staleReason}; the responding replica may lack the latest memories`,
-    },
-  ]);
+  return withReducedConfidence(answer, share, [part]);
 }

@@ -1,0 +1,105 @@
+/** A response that may leave acknowledged writes out says so. */
+import type { MemoryOperations } from '@engram/engine/node';
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { answer, formed } from './asking.js';
+import type { MemoryCluster } from './cluster.js';
+import type { Machine } from './machine.js';
+
+const space = 'notes' as SpaceId;
+const last = 'last' as MemoryId;
+const any = { 'x-engram-consistency': 'any' };
+const ownReplica = { ...any, 'x-engram-no-forward': '1' };
+const storing = (id: string) => (node: MemoryOperations) =>
+  node.store({ space, id: id as MemoryId, content: `tea of ${id}`, tags: [] }, { ack: 'quorum' });
+
+/** Each read tells whether it has both memories, and whether it says that it may not. */
+const reads: Record<string, (node: MemoryOperations) => Promise<readonly [isWhole: boolean, isMarked: boolean]>> = {
+  get: async (node) => [(await node.get(space, last)).id === last, node.staleReason !== undefined],
+  list: async (node) => [(await node.list(space, { limit: 9 })).memories.length === 2, node.staleReason !== undefined],
+  count: async (node) => [(await node.space(space)).memories === 2, node.staleReason !== undefined],
+  async spaces(node) {
+    const { spaces, missing } = await node.listSpaces();
+    return [spaces.some(({ memories }) => memories === 2), missing.length > 0];
+  },
+  async recall(node) {
+    const { memories, partial } = await node.recall({ spaces: [space], cue: { text: 'tea' }, limit: 9 });
+    return [memories.length === 2, partial];
+  },
+  async recallAll(node) {
+    const { memories, partial } = await node.recall({ spaces: '*', cue: { text: 'tea' }, limit: 9 });
+    return [memories.length === 2, partial];
+  },
+};
+
+/** Starts all reads at once. Each is `whole`, `partial`, `silently incomplete` or the code of an error. */
+async function outcomes({ process }: Machine, headers: Record<string, string>): Promise<Record<string, string>> {
+  const ended = Object.entries(reads).map(async ([name, read]) => [
+    name,
+    await process!.request(3_000, read, headers).then(
+      ([isWhole, isMarked]) => (isMarked ? 'partial' : isWhole ? 'whole' : 'silently incomplete'),
+      ({ code }: { code: string }) => code,
+    ),
+  ]);
+  return Object.fromEntries(await Promise.all(ended));
+}
+
+const every = (outcome: string) => Object.fromEntries(Object.keys(reads).map((name) => [name, outcome]));
+
+async function expectWholeEverywhere(cluster: MemoryCluster): Promise<void> {
+  await cluster.run(15_000);
+  for (const machine of cluster.machines)
+    expect(await cluster.settle(outcomes(machine, ownReplica))).toEqual(every('whole'));
+}
+
+test('after a crash of all nodes, no read leaves an acknowledged write out without saying so', async () => {
+  const { cluster, primary } = await formed();
+  await answer(cluster, primary, storing('first'));
+  await cluster.run(6_000);
+  await answer(cluster, primary, storing(last));
+  for (const machine of cluster.machines) machine.kill();
+  for (const machine of cluster.machines) machine.restart();
+  const asked: Promise<Record<string, string>>[] = [];
+  for (let round = 0; round < 100; round++, await cluster.run(50))
+    for (const machine of cluster.machines.filter(({ process }) => process?.node?.routed))
+      for (const headers of [ownReplica, any, {}]) asked.push(outcomes(machine, headers));
+  const seen = new Set((await cluster.settle(Promise.all(asked))).flatMap((each) => Object.values(each)));
+  expect([...seen].filter((outcome) => /silently|not_found/.test(outcome))).toEqual([]);
+  expect([...seen]).toContain('partial');
+  await expectWholeEverywhere(cluster);
+});
+
+test('a follower that is cut off says that it may be behind, also to a client that accepts any replica', async () => {
+  const { cluster, primary, follower } = await formed();
+  await answer(cluster, primary, storing('first'));
+  await cluster.run(1_000);
+  const others = cluster.machines.filter((machine) => machine !== follower);
+  cluster.world.network.partition([[follower.id], others.map(({ id }) => id)]);
+  await answer(cluster, primary, storing(last));
+  await cluster.run(3_000);
+  expect(await cluster.settle(outcomes(follower, ownReplica))).toEqual({ ...every('partial'), get: 'unavailable' });
+  cluster.world.network.heal();
+  await expectWholeEverywhere(cluster);
+});
+
+test('a follower that is behind asks the primary for what it does not find', async () => {
+  const { cluster, primary, follower } = await formed();
+  await answer(cluster, primary, storing('first'));
+  await cluster.run(1_000);
+  follower.diskSyncMs = 2_000;
+  await answer(cluster, primary, storing(last));
+  expect(await cluster.settle(outcomes(follower, any))).toEqual({ ...every('partial'), get: 'whole', spaces: 'whole' });
+  const absent = follower.process!.request(3_000, (node) => node.get(space, 'never' as MemoryId), any);
+  expect(await cluster.settle(absent.catch(({ code }: { code: string }) => code))).toBe('memory_not_found');
+});
+
+test('a list of spaces is partial while the deletion of one is not confirmed', async () => {
+  const { cluster, primary } = await formed();
+  await answer(cluster, primary, storing('first'));
+  const { engine } = primary.process!.node!;
+  primary.process!.request(3_000, (node) => node.erasure!.deleteSpace(space)).catch(() => undefined);
+  await cluster.run(1_000, () => engine.spaces().every((each) => each.space !== space), 0);
+  for (const machine of cluster.machines) if (machine !== primary) machine.diskSyncMs = 2_000;
+  const { missing } = await answer(cluster, primary, (node) => node.listSpaces());
+  expect(missing).toMatchObject([{ partitions: [0], reason: expect.stringContaining('quorum') }]);
+});
