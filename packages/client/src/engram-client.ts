@@ -1,4 +1,4 @@
-import { checkTimeout, EngramError, notNodeHint, optionError } from './engram-error.js';
+import { checkTimeout, EngramError, fieldError, notNodeHint, optionError } from './engram-error.js';
 import {
   deleteSpace,
   forgetMatching,
@@ -8,6 +8,7 @@ import {
   type Forgotten,
 } from './erasure.js';
 import { readEvents } from './events.js';
+import { checkFilter } from './filter.js';
 import { nextId } from './ids.js';
 import type {
   AtLevel,
@@ -68,6 +69,9 @@ const optionNames: readonly string[] = [
   'discover',
   'fetch',
 ] satisfies (keyof EngramClientOptions)[];
+
+const cueNames: readonly (keyof Cue)[] = ['text', 'embedding', 'tags', 'superseded'];
+const listNames: readonly (keyof ListFrom)[] = ['space', 'tag', 'limit', 'after', 'timeoutMs', 'signal'];
 
 /** A server needs some time to report what it could not reach. */
 const shareOfServer = 0.8;
@@ -158,6 +162,7 @@ export class EngramClient {
         'is not an option of recall',
         'Filters belong in the cue: recall({ text, tags, metadata }).',
       );
+    if (typeof cue !== 'string') checkFilter(cue, cueNames);
     const request = {
       cue: cueFields(typeof cue === 'string' ? { text: cue } : cue),
       limit,
@@ -229,7 +234,9 @@ export class EngramClient {
   }
 
   /** Lists the memories of a space by id, one page at a time. With a filter, a page may be empty and still have a `next`. */
-  async list({ space = this.#space, tag, limit, after, timeoutMs, signal, ...filter }: ListFrom = {}): Promise<Page> {
+  async list(options: ListFrom = {}): Promise<Page> {
+    checkList(options);
+    const { space = this.#space, tag, limit, after, timeoutMs, signal, ...filter } = options;
     const path = `/api/v1/memory${query({ space, tag, ...filterFields(filter), limit, cursor: after })}`;
     try {
       const { headers, body } = await this.#requests.send({ method: 'GET', path, space, timeoutMs, signal });
@@ -250,6 +257,7 @@ export class EngramClient {
 
   /** Yields all memories of a space, by id. */
   async *all(options: Omit<ListFrom, 'limit'> = {}): AsyncGenerator<Memory, void, undefined> {
+    checkList(options);
     let { after } = options;
     for (let page = await this.list({ ...options, limit: 1_000 }); ; ) {
       yield* page.memories;
@@ -307,6 +315,14 @@ export class EngramClient {
       throw error;
     }
   }
+}
+
+function checkList(options: ListFrom): void {
+  checkFilter(options, listNames);
+  const { space = '', after = '' } = options;
+  if (typeof space !== 'string') throw fieldError('space', 'space must be one name', 'List one space at a time.');
+  if (typeof after !== 'string')
+    throw fieldError('after', 'after must be `next` of the page before', 'To filter by time, use afterMs.');
 }
 
 function isAbsent(error: unknown): error is EngramError {

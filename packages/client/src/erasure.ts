@@ -1,4 +1,5 @@
-import { EngramError, fieldError, notNodeHint, optionError } from './engram-error.js';
+import { EngramError, notNodeHint, optionError } from './engram-error.js';
+import { checkFilter, withoutValue } from './filter.js';
 import type { InSpace, MemoryFilter, WithinTime } from './memories.js';
 import type { Requests } from './requests.js';
 import { cueFields } from './wire.js';
@@ -44,15 +45,12 @@ export async function forgetMatching(
   filter: ForgetFilter,
   { space, confirm, onProgress, timeoutMs, signal, ...unknown }: ForgetMatchingOptions & { readonly space: string },
 ): Promise<Forgotten> {
-  const { tag: _tag, afterMs: _after, beforeMs: _before, metadata, ...others } = filter;
+  const { tag: _tag, afterMs: _after, beforeMs: _before, metadata: _metadata, ...others } = filter;
   refuseUnknown('forgetMatching', { ...unknown, ...others });
-  // JSON would leave it out, and the rest of the filter would match the memories of others.
-  const [unset] =
-    [...Object.entries(filter), ...Object.entries(metadata ?? {})].find(
-      ([, value]) => value === undefined || value === null,
-    ) ?? [];
-  if (unset !== undefined)
-    throw fieldError(unset, `${unset} of the filter has no value`, 'Give it one, or leave it out.');
+  checkFilter(filter, ['tag']);
+  // A read takes `undefined` for an absent field. A forget cannot be taken back, so it does not.
+  const [unset] = Object.entries(filter).find(([, value]) => value === undefined) ?? [];
+  if (unset !== undefined) throw withoutValue(unset);
   const path = `/api/v1/spaces/${encodeURIComponent(space)}/forget`;
   let sums: Forgotten = { matched: 0, forgotten: 0, missingNodes: [] };
   for (let cursor: string | undefined; ; ) {

@@ -76,7 +76,10 @@ export interface MemoryFilter {
   readonly afterMs?: number;
   /** Only memories that happened before this time. */
   readonly beforeMs?: number;
-  /** Only memories whose metadata has these values, such as `{ written_by: 'ada' }`. They are compared as texts. */
+  /**
+   * Only memories whose metadata has these values, such as `{ written_by: 'ada' }`. They are compared as texts. A key whose
+   * value is `undefined` or `null` is refused.
+   */
   readonly metadata?: Readonly<Record<string, string | number | boolean>>;
 }
 

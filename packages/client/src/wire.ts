@@ -117,21 +117,16 @@ export function cueFields({ afterMs, beforeMs, embedding, ...cue }: Cue): object
   };
 }
 
-/** The same filter for a query. Unknown fields are passed on, so that the server refuses them. */
+/** The same filter for a query. */
 export function filterFields({
   afterMs,
   beforeMs,
-  metadata,
-  ...unknown
+  metadata = {},
 }: MemoryFilter): Record<string, string | string[] | undefined> {
-  const values = Object.entries(metadata ?? {}).filter(([, value]) => value !== undefined);
-  if (values.some(([key]) => key.includes('=')))
-    throw fieldError('metadata', 'a key of the metadata filter contains =', 'Nothing can be filtered by such a key.');
   return {
-    ...unknown,
     after: timestamp('afterMs', afterMs),
     before: timestamp('beforeMs', beforeMs),
-    metadata: values.map(([key, value]) => `${key}=${value}`),
+    metadata: Object.entries(metadata).map(([key, value]) => `${key}=${value}`),
   };
 }
 

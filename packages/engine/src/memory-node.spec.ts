@@ -57,6 +57,16 @@ test('a node alone remembers over a restart', async () => {
   expect(await again.get('ferry', { space: 'travel' })).toMatchObject({ tags: ['boat'] });
 });
 
+test('a list of spaces that is empty or lacks a name does not stand for the default space', async () => {
+  const node = await start('a');
+  await node.ready();
+  await node.remember('The ferry leaves at nine');
+  expect(contents(await node.recall('ferry', { space: [] }))).toEqual([]);
+  for (const space of [[undefined], new Array(1), null, new Set()])
+    await expect(node.recall('ferry', { space } as never)).rejects.toMatchObject({ code: 'invalid_argument' });
+  await expect(node.list({ metadata: new Map([['user', 'ada']]) } as never)).rejects.toThrow('metadata');
+});
+
 test('a node forgets by filter once that is confirmed, and deletes a space for good', async () => {
   const options = {
     id: 'a',

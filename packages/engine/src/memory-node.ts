@@ -271,7 +271,7 @@ class ClusteredMemories extends NodeHandle implements ErasesMemories, PurgesClus
     });
     const { space, limit = recallLimitDefault, timeoutMs, ...options } = given;
     const asked = cueOf(cue);
-    let spaces = space === '*' ? ('*' as const) : (typeof space === 'object' ? space : [space]).map(spaceOf);
+    let spaces = space === '*' ? ('*' as const) : spacesOf(space);
     for (;;) {
       const request = { ...options, limit, spaces, cue: asked };
       const answer = await this.#run({ timeoutMs }, (operations) => operations.recall(request)).catch(spaceNotFound);
@@ -402,6 +402,13 @@ class ClusteredMemories extends NodeHandle implements ErasesMemories, PurgesClus
       }
     }
   }
+}
+
+/** An entry that is missing must not stand for the default space. */
+function spacesOf(space: string | readonly string[] | undefined): SpaceId[] {
+  return Array.isArray(space)
+    ? Array.from(space as string[], (name) => parseSpaceId(name))
+    : [spaceOf(space as string)];
 }
 
 function spaceOf(space: string | undefined): SpaceId {

@@ -18,7 +18,7 @@ export function checkOptions<Options extends object>(
   options: Options,
   known: Readonly<Record<keyof Options, unknown>>,
 ): void {
-  if (typeof options !== 'object' || options === null || Array.isArray(options)) {
+  if (typeof options !== 'object' || options === null || hidesItsOptions(options)) {
     throw new EngramError('invalid_options', `${maker} takes an object of options, not ${describeValue(options)}`, {
       hint: `Its options are ${Object.keys(known).join(', ')}.`,
     });
@@ -31,4 +31,9 @@ export function checkOptions<Options extends object>(
     unknown,
     `is unknown to ${maker}${meant === undefined ? `, which has ${names.join(', ')}` : `; did you mean ${meant}?`}`,
   );
+}
+
+/** A Map, a URLSearchParams or a promise has no keys of its own, and would pass for no options at all. */
+function hidesItsOptions(options: object): boolean {
+  return Symbol.iterator in options || 'then' in options;
 }

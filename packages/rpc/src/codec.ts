@@ -61,6 +61,8 @@ export function encodePartial<Message>(
 /** Throws if `given` has a field that `made` lacks. `made` is the message made from it, which has every known field. */
 function requireFields(given: unknown, made: unknown, path: string): void {
   if (typeof made !== 'object' || made === null || given === made || given === undefined || given === null) return;
+  // The keys of a map are data, not fields.
+  if (made instanceof Map && given instanceof Map) return;
   if (Array.isArray(made))
     return made.forEach((item, index) => requireFields((given as unknown[])[index], item, `${path}[${index}]`));
   const names = Object.keys(made);

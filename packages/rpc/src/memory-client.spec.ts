@@ -2,7 +2,7 @@ import { EngramError } from '@engram/kernel';
 import { afterEach, describe, expect, test } from 'vitest';
 import { startLoopback } from '../test/loopback.js';
 import type { CallContext } from './call-context.js';
-import type { StoreStreamResponse } from './gen/engram/v1/memory.js';
+import { ForgetMatchingRequest, ForgetMatchingResponse, type StoreStreamResponse } from './gen/engram/v1/memory.js';
 import { AckLevel, StoreOutcome, type MemoryDraft } from './gen/engram/v1/types.js';
 import type { GrpcServiceOptions } from './grpc-service.js';
 import { createMemoryClient, type MemoryClient, type MemoryClientOptions } from './memory-client.js';
@@ -33,6 +33,30 @@ const stored = (draft: MemoryDraft) => ({
       durability: { requested: 1, reached: 1, copies: 1 },
     },
   },
+});
+
+test('a filter reaches the server whole, or is refused', async () => {
+  const received: unknown[] = [];
+  const client = (await clientOf({
+    list: async ({ metadata }) => (received.push(metadata), { memories: [], superseded: [] }),
+    forgetMatching: async ({ metadata }) => (received.push(metadata), ForgetMatchingResponse.create()),
+  })) as ReturnType<typeof createMemoryClient>;
+  const refused = { code: 'invalid_argument' };
+  const values = [undefined, null, NaN, {}].map((value) => new Map([['user', value]]));
+  for (const metadata of [...values, null, { user: 'ada' }, []] as never[]) {
+    await expect(client.list({ metadata })).rejects.toMatchObject(refused);
+    await expect(client.recall({ cue: { text: 'tea', metadata } })).rejects.toMatchObject(refused);
+    await expect(client.forgetMatching({ tag: 'a', metadata })).rejects.toMatchObject(refused);
+  }
+  for (const filter of [{ tag: null }, { whenAfter: null }, { whenAfter: {} }] as never[])
+    await expect(client.list(filter)).rejects.toMatchObject(refused);
+  const metadata = new Map([['user', 'ada']]);
+  await expect(client.forgetMatching({ tag: undefined, metadata })).rejects.toMatchObject(refused);
+  expect(received).toEqual([]);
+
+  await client.list({ tag: undefined, metadata });
+  await client.forgetMatching(ForgetMatchingRequest.create({ metadata }));
+  expect(received).toEqual([metadata, metadata]);
 });
 
 /** Answers every batch, and counts how many it has taken. */

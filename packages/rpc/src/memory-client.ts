@@ -11,6 +11,7 @@ import { decodeMessage, defaultMessageBytesMax, encodePartial, type PartialCodec
 import { methodPath, type MethodDefinition } from './definition.js';
 import { statusToError } from './error-detail.js';
 import {
+  ForgetMatchingRequest,
   MemoryDefinition,
   type DeepPartial,
   type ForgetRequest,
@@ -23,7 +24,6 @@ import {
   type DecideConflictResponse,
   type DeleteSpaceRequest,
   type DeleteSpaceResponse,
-  type ForgetMatchingRequest,
   type ForgetMatchingResponse,
   type ListConflictsRequest,
   type ListConflictsResponse,
@@ -41,6 +41,7 @@ import {
   type StoreResponse,
   type StoreStreamResponse,
 } from './gen/engram/v1/memory.js';
+import { checkForgetFilter, checkRequestFilter } from './request-filter.js';
 import { requestIdHeader } from './request-id.js';
 import { sessionHeader, SessionTracker } from './session-token.js';
 import { storeStream, type DraftBatch, type StoreStreamOptions } from './store-stream.js';
@@ -209,12 +210,21 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClient &
 
   return {
     store: (request, call) => unary(methods.store, request, call),
-    recall: (request, call) => unary(methods.recall, request, call, 'reads'),
+    async recall(request, call) {
+      checkRequestFilter(request?.cue);
+      return unary(methods.recall, request, call, 'reads');
+    },
     get: (request, call) => unary(methods.get, request, call, 'reads'),
     forget: (request, call) => unary(methods.forget, request, call),
-    forgetMatching: (request, call) => unary(methods.forgetMatching, request, call),
+    async forgetMatching(request, call) {
+      checkForgetFilter(request, ForgetMatchingRequest.create());
+      return unary(methods.forgetMatching, request, call);
+    },
     deleteSpace: (request, call) => unary(methods.deleteSpace, request, call),
-    list: (request, call) => unary(methods.list, request, call, 'reads'),
+    async list(request, call) {
+      checkRequestFilter(request);
+      return unary(methods.list, request, call, 'reads');
+    },
     listSpaces: (request = {}, call) => unary(methods.listSpaces, request, call, 'reads'),
     listPatterns: (request, call) => unary(methods.listPatterns, request, call, 'reads'),
     getSpace: (request, call) => unary(methods.getSpace, request, call, 'reads'),

@@ -34,13 +34,20 @@ function keysSeenOf(metadata: NonNullable<Memory['metadata']>): readonly string[
 export function checkMetadataFilter(filter: MetadataFilter): void {
   const { keysMax } = metadataFilterLimits;
   const hint = 'Filter by short texts, numbers or booleans, such as {"written_by": "ada"}.';
-  if (typeof filter !== 'object' || filter === null || Array.isArray(filter)) refuse('must be an object', hint);
+  if (!showsItsKeys(filter)) refuse('must be an object with the keys to filter by', hint);
   const entries = Object.entries(filter);
   if (entries.length > keysMax) refuse(`has ${entries.length} keys; a filter has at most ${keysMax}`, hint);
   for (const [key, value] of entries) {
-    const complaint = complaintAbout(key, value);
+    const complaint = Number.isNaN(value) ? 'is NaN' : complaintAbout(key, value);
     if (complaint !== undefined) refuse(`key ${describeValue(key)} ${complaint}`, hint);
   }
+}
+
+/** False for a Map or a promise, and for an object that has its keys only from its prototype. Those would pass every memory. */
+function showsItsKeys(filter: MetadataFilter): boolean {
+  if (Object.prototype.toString.call(filter) !== '[object Object]') return false;
+  const prototype: unknown = Object.getPrototypeOf(filter);
+  return Object.keys(filter).length > 0 || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function complaintAbout(key: string, value: unknown): string | undefined {

@@ -19,6 +19,27 @@ const withMemories = (use: (memories: Memories, reopen: () => Promise<Memories>)
     }
   });
 
+test('a filter that cannot be applied is refused, and does not match every memory', () =>
+  withMemories(async (memories) => {
+    await memories.remember('likes tea', { metadata: { user: 'ada' } });
+    const user = { user: 'bo' };
+    const hidden = [new Map(Object.entries(user)), Promise.resolve(user), Object.create(user), new Date(), null, ''];
+    for (const metadata of [...hidden, { user: undefined }, { user: null }, { user: NaN }]) {
+      expect(() => memories.recall({ text: 'tea', metadata })).toThrow('metadata');
+      expect(() => memories.list({ metadata })).toThrow('metadata');
+    }
+    for (const options of [new URLSearchParams('tag=bo'), Promise.resolve({ tag: 'bo' }), { tag: null }])
+      expect(() => memories.list(options as never)).toThrow(/takes an object|tag must be/);
+    expect(memories.list({ tag: undefined, metadata: {} } as never).memories).toHaveLength(1);
+  }));
+
+test('a store refuses a list with an unknown filter', () =>
+  inTempDirectory(async (directory) => {
+    const store = await openMemoryStore({ directory });
+    expect(() => store.list(parseSpaceId('default'), { limit: 1, tags: ['bo'] } as never)).toThrow('tags is not');
+    await store.close();
+  }));
+
 test('a memory that is damaged on the disk is an error, and can be stored again', () =>
   inTempDirectory(async (directory) => {
     const memories = await openMemories({ directory });

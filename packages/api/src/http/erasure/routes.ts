@@ -1,10 +1,11 @@
 import { erasureOf } from '@engram/engine/node';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
+import { Type } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { durabilityFields, filterOf } from '../memories/fields.js';
 import { measured, refuseBody, tellSession, writeErrors } from '../route-helpers.js';
-import { ref, SpaceParams, tellsSession } from '../schemas.js';
+import { closed, ref, SpaceParams, tellsSession } from '../schemas.js';
 import * as schemas from './schemas.js';
 
 const tags = ['Spaces'];
@@ -24,6 +25,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
         description:
           'One request is one step of at most 100 memories. Repeat it with `next` as `cursor` until there is none; a step may match nothing and still have a next one. Any node continues from a cursor, and a step can be repeated.',
         params: SpaceParams,
+        // A filter in the query would be ignored, and the one in the body would match more.
+        querystring: Type.Object({}, closed),
         body: ref(schemas.ForgetMatching),
         response: { 200: { ...ref(schemas.ForgottenStep), ...tellsSession } },
       },

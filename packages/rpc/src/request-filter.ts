@@ -1,0 +1,55 @@
+/** The generated codecs leave out `null`, and `undefined` in a map. A filter without such a part would match more memories. */
+import { describeValue, EngramError } from '@engram/kernel';
+
+const filterFields = ['tag', 'tags', 'after', 'before', 'whenAfter', 'whenBefore', 'metadata'];
+
+/**
+ * Checks the filter in a cue, or in the request of a list.
+ *
+ * @throws EngramError `invalid_argument`
+ */
+export function checkRequestFilter(filter: object | undefined): void {
+  for (const [name, value] of Object.entries(filter ?? {})) {
+    if (!filterFields.includes(name) || value === undefined) continue;
+    if (value === null || isEmptyTime(name, value)) throw withoutValue(name);
+    if (name === 'metadata') checkMetadata(value);
+  }
+}
+
+/**
+ * The same for a forget, where `undefined` is refused too. A whole message is exempt: it has every field, set or not.
+ *
+ * @param whole A message of the same type.
+ */
+export function checkForgetFilter(request: object | undefined, whole: object): void {
+  checkRequestFilter(request);
+  const given = new Map(Object.entries(request ?? {}));
+  if (Object.keys(whole).every((name) => given.has(name))) return;
+  const unset = filterFields.find((name) => given.has(name) && given.get(name) === undefined);
+  if (unset !== undefined) throw withoutValue(unset);
+}
+
+/** The codec would read it as the beginning of 1970. */
+function isEmptyTime(name: string, value: unknown): boolean {
+  if (!/after|before/i.test(name) || Object.getPrototypeOf(value) !== Object.prototype) return false;
+  return Object.values(value as object).every((part) => part === undefined || part === null);
+}
+
+function checkMetadata(metadata: unknown): void {
+  const hint = "Write it like new Map([['user', 'ada']]).";
+  if (!(metadata instanceof Map))
+    throw refused('metadata', `metadata of the filter must be a Map, not ${describeValue(metadata)}`, hint);
+  for (const [key, value] of metadata as Map<unknown, unknown>) {
+    if (value === undefined || value === null) throw withoutValue(String(key));
+    if (!['string', 'boolean', 'bigint'].includes(typeof value) && !Number.isFinite(value))
+      throw refused(String(key), `${String(key)} of the filter is ${describeValue(value)}`, hint);
+  }
+}
+
+function withoutValue(field: string): EngramError {
+  return refused(field, `${field} of the filter has no value`, 'Give it one, or leave it out.');
+}
+
+function refused(field: string, message: string, hint: string): EngramError {
+  return new EngramError('invalid_argument', message, { hint, details: { field } });
+}
