@@ -4,8 +4,9 @@ import { describeValue, EngramError, isMemoryId, shorten, textStart } from '@eng
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { McpServer } from '@modelcontextprotocol/server';
 import { z } from 'zod';
+import { inheritedMetadata, inheritedTags } from '../corrections.js';
 import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
-import { replacedAmong } from '../repeats/copies.js';
+import { replacedAmong, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { copiesOf, inBatches, type Search } from '../repeats/search.js';
 import { version } from '../version.js';
@@ -106,16 +107,16 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
         const older = supersedes === undefined ? undefined : await memories.get(idOf('supersedes', supersedes), where);
         if (supersedes !== undefined && older === undefined) throw nothingToSupersede(supersedes);
         const expires = given.expires === undefined ? undefined : expiryOf(given.expires, given.tags);
-        // A correction is found where the older memory was found, but a pin would keep it from expiring.
-        const tags = given.tags?.length
-          ? given.tags
-          : older?.tags.filter((tag) => expires === undefined || tag !== pinnedTag);
-        const metadata = textsOf({
-          [metadataKeys.writtenBy]: writer(),
-          [metadataKeys.source]: source,
-          [metadataKeys.supersedes]: supersedes,
-          [metadataKeys.expiresAt]: expires,
-        });
+        const tags = given.tags?.length ? given.tags : older && inheritedTags(older.tags, expires !== undefined);
+        const metadata = {
+          ...inheritedMetadata(older?.metadata),
+          ...textsOf({
+            [metadataKeys.writtenBy]: writer(),
+            [metadataKeys.source]: source,
+            [metadataKeys.supersedes]: supersedes,
+            [metadataKeys.expiresAt]: expires,
+          }),
+        };
         const details = {
           ...(tags && { tags }),
           ...(when !== undefined && { whenMs: msOf('when', when) }),
@@ -246,7 +247,7 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
         if (id !== undefined) {
           const where = { ...(space !== undefined && { space }) };
           const found = await memories.get(idOf('id', id), where);
-          if (found === undefined) return { memories: [] };
+          if (found === undefined || !passes(found, tag, filterOf(filter))) return { memories: [] };
           const { copies } = await copiesOf(searchIn(where), found.content, found);
           const superseded = copies.some((copy) => copy.memory.id === id && copy.isReplaced);
           return { memories: [{ ...fields(found, Infinity), ...(superseded && { superseded }) }] };
@@ -300,6 +301,16 @@ function filterOf({ after, before, written_by }: z.infer<z.ZodObject<typeof filt
     ...(before !== undefined && { beforeMs: msOf('before', before) }),
     ...(written_by !== undefined && { metadata: { [metadataKeys.writtenBy]: written_by } }),
   };
+}
+
+function passes({ tags, whenMs, metadata }: Copy, tag: string | undefined, filter: MemoryFilter): boolean {
+  const { afterMs = -Infinity, beforeMs = Infinity, metadata: wanted = {} } = filter;
+  return (
+    (tag === undefined || tags.includes(tag)) &&
+    whenMs >= afterMs &&
+    whenMs < beforeMs &&
+    Object.entries(wanted).every(([key, value]) => metadata?.[key] === value)
+  );
 }
 
 function idOf(argument: 'id' | 'supersedes' | 'cursor', given: string): string {

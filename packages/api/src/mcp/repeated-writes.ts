@@ -1,4 +1,5 @@
 /** What `remember` and `forget` do about the copies of a text. */
+import { isDeepStrictEqual } from 'node:util';
 import { metadataKeys } from '@engram/memory/choices';
 import { byEvent, dayMs, hasOnlyTags, statedMs, type Copy } from '../repeats/copies.js';
 import { copiesOf, type Search } from '../repeats/search.js';
@@ -8,7 +9,7 @@ export interface Statement {
   readonly content: string;
   readonly tags?: readonly string[];
   readonly whenMs?: number;
-  readonly metadata?: Readonly<Record<string, string>>;
+  readonly metadata?: Copy['metadata'];
 }
 
 /** The copies that count and tell of the same event. None if the search fails: a further copy is better than a lost write. */
@@ -31,7 +32,9 @@ export function saysAll(copy: Copy, { tags = [], whenMs, metadata = {} }: Statem
     nowMs - copy.storedAtMs < dayMs &&
     (whenMs === undefined ? Math.abs(nowMs - copy.whenMs) < dayMs : whenMs === copy.whenMs) &&
     tags.every((tag) => copy.tags.includes(tag)) &&
-    [...Object.keys(metadata), metadataKeys.expiresAt].every((key) => copy.metadata?.[key] === metadata[key])
+    [...Object.keys(metadata), metadataKeys.expiresAt].every((key) =>
+      isDeepStrictEqual(copy.metadata?.[key], metadata[key]),
+    )
   );
 }
 

@@ -37,6 +37,26 @@ function typing(answer: string): FakeCliOptions {
   return { isTTY: true, stdin };
 }
 
+test('a correction is erased with the tags and the metadata of the memory that it corrects', async () => {
+  await client.remember('lives in Porto', { id: 'old', tags: ['cy'], metadata: { user: 'cy', floor: 3, source: 'a' } });
+  await engram('store Lisbon -s users --id new --supersedes old --metadata {"floor":4}');
+  const { tags, metadata } = (await client.get('new'))!;
+  expect([tags, metadata]).toEqual([['cy'], { user: 'cy', floor: 4, 'engram.supersedes': 'old' }]);
+  expect((await engram('forget -s users --where user=cy --yes')).out).toBe('forgot 2 memories of users\n');
+});
+
+test('a filter that is given twice, or in the query of a forget, is refused', async () => {
+  for (const twice of ['--author early --author late', '--before 2020-01-01 --before 2099-01-01'])
+    expect(await engram(`forget -s users ${twice} --yes`)).toMatchObject({ code: 2 });
+  const payload = { tag: 'ada', confirm: true };
+  const url = '/api/v1/spaces/users/forget?metadata=written_by=early';
+  expect((await node.server.inject({ method: 'POST', url, payload })).json().error).toMatchObject({
+    code: 'unknown_field',
+    message: expect.stringContaining('metadata'),
+  });
+  expect(await left()).toBe(900);
+});
+
 test('forgetting by filter counts first, asks, and takes as many steps as it needs', async () => {
   expect(await engram('forget -s users --tag ada --dry-run')).toMatchObject({
     code: 0,

@@ -1,6 +1,6 @@
 /** The options by which `list` and `recall` select memories. */
 import { metadataKeys } from '@engram/memory/choices';
-import type { Command } from 'commander';
+import { InvalidArgumentError, type Command } from 'commander';
 import { dateAsTimestamp } from '@engram/api/http/rfc3339';
 import { collect } from './remote.js';
 
@@ -13,10 +13,23 @@ export interface FilterOptions {
 
 export function withFilterOptions(command: Command): Command {
   return command
-    .option('--after <time>', 'only memories of this time or later: 2026-12-01 (UTC), or RFC 3339', dateAsTimestamp)
-    .option('--before <time>', 'only memories before this time: 2026-12-01 (UTC), or RFC 3339', dateAsTimestamp)
-    .option('--author <name>', 'only memories whose metadata has this written_by')
+    .option(
+      '--after <time>',
+      'only memories of this time or later: 2026-12-01 (UTC), or RFC 3339',
+      once(dateAsTimestamp),
+    )
+    .option('--before <time>', 'only memories before this time: 2026-12-01 (UTC), or RFC 3339', once(dateAsTimestamp))
+    .option('--author <name>', 'only memories whose metadata has this written_by', once(String))
     .option('--where <key=value>', 'only memories whose metadata has this value; may be repeated', collect);
+}
+
+/** The second value would silently replace the first, and select memories that the first one excludes. */
+function once(read: (text: string) => string): (text: string, earlier: string | undefined) => string {
+  return (text, earlier) => {
+    const value = read(text);
+    if (earlier !== undefined && earlier !== value) throw new InvalidArgumentError('Give this filter once.');
+    return value;
+  };
 }
 
 /** What the metadata must have, each as `key=value`. */

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { metadataKeys } from '@engram/memory/choices';
 import type { Command } from 'commander';
+import { inheritedMetadata, inheritedTags } from '@engram/api/corrections';
 import { refuseRoundedIntegers } from '@engram/api/exact-json';
 import { dateAsTimestamp } from '@engram/api/http/rfc3339';
 import type { Wire } from '@engram/api/http/types';
@@ -43,9 +44,10 @@ export function storeCommand(program: Command, cli: Cli): void {
 }
 
 export async function store(cli: Cli, client: ApiClient, content: string, options: StoreOptions): Promise<void> {
-  const draft = draftOf(content === '-' ? await readAll(cli) : content, options);
+  const given = draftOf(content === '-' ? await readAll(cli) : content, options);
   // An id that is mistyped would leave the old memory in place without a word. This fails for it.
-  if (options.supersedes !== undefined) await client.get(options.supersedes, options.space);
+  const older = options.supersedes === undefined ? undefined : await client.get(options.supersedes, options.space);
+  const draft = older === undefined ? given : correctionOf(older, given);
   const stored = await client.store(draft, { idempotencyKey: options.idempotencyKey });
   if (options.json === true) return print(cli.stdout, jsonText(stored));
   const { id, memory_space, durability } = stored;
@@ -76,6 +78,12 @@ function draftOf(content: string, options: StoreOptions): Wire<'MemoryDraft'> {
     ...(id === undefined ? {} : { id }),
     ...(Object.keys(metadata).length === 0 ? {} : { metadata }),
   };
+}
+
+/** Keys that the command gives replace those of the earlier memory one by one, and tags as a whole. */
+function correctionOf(older: Wire<'Memory'>, draft: Wire<'MemoryDraft'>): Wire<'MemoryDraft'> {
+  const metadata = { ...inheritedMetadata(older.metadata), ...draft.metadata };
+  return { ...draft, tags: draft.tags ?? inheritedTags(older.tags, metadataKeys.expiresAt in metadata), metadata };
 }
 
 function readMetadata(text: string): Record<string, unknown> {

@@ -53,6 +53,31 @@ test('a text that is remembered again is known, and stored once', async () => {
   expect((await newSpace().remember(blue)).known).toBeUndefined();
 });
 
+test('a correction keeps the metadata of the application, and not that of the earlier version', async () => {
+  const { remember, store } = newSpace();
+  const own = { user: 'u1', plan: { seats: 3 } };
+  const metadata = { ...own, written_by: 'app', source: 'chat', 'engram.expires_at': '2099-01-01T00:00:00Z' };
+  const supersedes = await store(blue, { metadata });
+  const { id } = await remember(green, { supersedes });
+  expect(await remember(green, { supersedes })).toMatchObject({ id, known: true });
+
+  const space = `repeats-${spaces - 1}`;
+  const correction = await node.server.inject(`/api/v1/memory/${id}?space=${space}`);
+  expect(correction.json().metadata).toEqual({ ...own, 'engram.supersedes': supersedes });
+  const payload = { metadata: { user: 'u1' }, confirm: true };
+  const erased = await node.server.inject({ method: 'POST', url: `/api/v1/spaces/${space}/forget`, payload });
+  expect(erased.json().forgotten).toBe(2);
+});
+
+test('the filters of a list also apply to a memory that is named by its id', async () => {
+  const { call, store } = newSpace();
+  const id = await store(blue, { tags: ['mill'], when: '2020-03-01T00:00:00Z', metadata: { written_by: 'ada' } });
+  const found = async (filter: object) => (await call('list_memories', { id, ...filter })).memories.length;
+  expect(await found({ tag: 'mill', written_by: 'ada', after: '2020-03-01', before: '2020-03-02' })).toBe(1);
+  for (const filter of [{ tag: 'ci' }, { written_by: 'bo' }, { after: '2020-03-02' }, { before: '2020-03-01' }])
+    expect(await found(filter)).toBe(0);
+});
+
 test('a repeat that says more is stored, and still takes one place', async () => {
   const { remember, store, recall } = newSpace();
   const ids = [await store(blue, { when: '2020-03-01T09:15:11.123Z' })];
