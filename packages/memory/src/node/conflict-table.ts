@@ -107,6 +107,22 @@ export class ConflictTable {
     this.#committer.overlay.putConflict(space, id, conflictRecord.encode(record));
   }
 
+  /** Removes some of the other memories. The conflict ends if none is left but `kept`, which has the id. */
+  remove(space: SpaceId, id: MemoryId, isRemoved: (other: Memory) => boolean, kept: Memory | undefined): void {
+    if (!this.has(space, id)) return;
+    const { others: before, decision } = this.get(space, id);
+    if (this.isDamaged(space, id)) return;
+    const stays = (other: Memory): boolean => !isRemoved(other) && !(kept && isSame(other, kept));
+    const others = before.filter(stays);
+    if (others.length === 0) return this.forget(space, id);
+    if (others.length === before.length) return;
+    const decided = before.slice(0, decision?.others).filter(stays).length;
+    const record = { others, ...(decision && { decision: { ...decision, others: decided } }) };
+    this.#note(space, id, record);
+    this.#committer.overlay.putConflict(space, id, conflictRecord.encode(record));
+    this.#committer.overlay.leavesRemains = true;
+  }
+
   /** Must be called when the id is forgotten. */
   forget(space: SpaceId, id: MemoryId): void {
     if (this.#isOpen.get(space)?.delete(id) !== true) return;

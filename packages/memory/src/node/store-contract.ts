@@ -11,6 +11,7 @@ import type { RecordFingerprint } from './record-fingerprints.js';
 import type { HeldMemories } from './held-memories.js';
 import type { LateVectors } from './late-vectors.js';
 import type { StorePurge } from './store-purge.js';
+import type { VersionTombstones } from './version-tombstones.js';
 import type { DeletedSpaces } from './space-deletions.js';
 import type { SpaceSummary } from './space-state.js';
 import type { SpaceDirectory } from './space-table.js';
@@ -254,6 +255,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly purge?: StorePurge;
   /** Keeps applied operations from readers. Every store of this package has it. */
   readonly held?: HeldMemories;
+  /** Forgets one memory and spares others under its id. Every store of this package has it. @internal */
+  readonly versionTombstones?: VersionTombstones;
   /** Frees RAM at the cost of recall. Every store of this package has it. */
   readonly indexes?: RecallIndexes;
   /** Vectors for memories that were stored without one. */

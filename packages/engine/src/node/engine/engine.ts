@@ -42,6 +42,7 @@ import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { Erasure } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
+import { isInLogTail } from '../provisional/log-tail.js';
 import { LocalPurge } from '../purge/local-purge.js';
 import type { CommitLog, CommitLogFactory } from './commit-log.js';
 import type { Resolution } from './conflict-resolution.js';
@@ -324,6 +325,8 @@ export class Engine {
         defaultLevel: () => this.#commitLog.defaultLevel,
         plan: (draft, idempotencyKey, terms = {}) => this.#writes.plan(draft, idempotencyKey, terms),
         unconfirmed: this.unconfirmed,
+        isInLogTail: (space, id) =>
+          isInLogTail(this.#log, this.#commitLog, { partition: this.#partitions.of(space), space, id }),
         checkOpen: () => this.#checkOpen(),
         wallClockMs: this.#wallClockMs,
         clock: this.#time,

@@ -55,6 +55,11 @@ export class ProvisionalWrites {
     return this.#spaces.has(space);
   }
 
+  /** Number of writes to a space. @internal */
+  countOf(space: SpaceId): number {
+    return this.#spaces.get(space) ?? 0;
+  }
+
   /** The last write to a memory. */
   get(space: SpaceId, id: MemoryId): ProvisionalOperation | undefined {
     const bytes = this.#encoded.get(`${space} ${id}`);
@@ -63,7 +68,8 @@ export class ProvisionalWrites {
 
   /** Replaces an earlier write to the same memory. Resolves once it is durable. @throws EngramError `capacity_exhausted` */
   async add(operation: ProvisionalOperation): Promise<void> {
-    if (this.isFull)
+    // Forgets have room beyond the limit, because they take back the stores that wait.
+    if (this.isFull && (operation.kind !== 'forget' || this.#bytes >= 2 * bytesMax))
       throw new EngramError(
         'capacity_exhausted',
         `${this.count} provisional writes wait for their primary, with ${bytesMax} bytes.`,
@@ -155,7 +161,7 @@ export class ProvisionalWrites {
 }
 
 /** The memory that an operation changes. */
-export function nameOf(operation: ProvisionalOperation): string {
+function nameOf(operation: ProvisionalOperation): string {
   const { space, id } = operation.kind === 'store' ? operation.memory : operation;
   return `${space} ${id}`;
 }

@@ -102,6 +102,7 @@ export class StorePlanner {
         throw this.#refusal(idConflict, draft.space, id);
       }
     }
+    if (this.#parts.store.versionTombstones?.has(memory) === true) throw idForgotten(memory.space, memory.id);
     locks.push(idLock(memory.id));
     if (memory.embedding && provisional) checkDimension(memory.space, memory.embedding.length, provisional.dimension);
     else if (memory.embedding && this.#parts.store.space(memory.space)?.dimension === undefined) {

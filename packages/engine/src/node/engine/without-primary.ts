@@ -1,12 +1,18 @@
 import type { ClusterDriver, Primaries } from '@engram/cluster/node';
 import { after, assert, EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
-import { spaceOfOperation, type LoggedOperation, type MemoryDraft, type MemoryStore } from '@engram/memory';
+import {
+  spaceOfOperation,
+  type LoggedOperation,
+  type MemoryDraft,
+  type MemoryStore,
+  type StoreOperation,
+} from '@engram/memory';
 import type { HeardListings } from '../provisional/heard-listings.js';
 import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { AckLevel, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
 import { idLock, type KeyLocks } from './key-locks.js';
-import { nameOf, type ProvisionalOperation, type ProvisionalWrites } from './provisional-writes.js';
+import type { ProvisionalOperation, ProvisionalWrites } from './provisional-writes.js';
 import { indeterminate, needsPrimary } from './refusals.js';
 import { encodeChunk } from './snapshot-chunk.js';
 import { newWrite, type StorePlan, type Write } from './store-planner.js';
@@ -25,6 +31,8 @@ export interface WithoutPrimaryParts {
   readonly plan: (draft: MemoryDraft, idempotencyKey: string | undefined, terms?: SpaceTerms) => StorePlan;
   /** A provisional write has reached its level, even if the same write in the log has not. */
   readonly unconfirmed: Pick<UnconfirmedWrites, 'hides' | 'show'>;
+  /** Whether the log has a store of this id that no quorum is known to have. @internal */
+  readonly isInLogTail?: (space: SpaceId, id: MemoryId) => Promise<boolean>;
   /** @throws EngramError while this node takes no writes at all */
   readonly checkOpen: () => void;
   readonly wallClockMs: () => number;
@@ -48,8 +56,6 @@ export class WithoutPrimary {
   /** Cancels the next round. Undefined while none is planned. */
   #cancelRound: (() => void) | undefined;
   #round: Promise<void> | undefined;
-  /** The memories that are being handed over, and when that is over. */
-  #step: { readonly ids: ReadonlySet<string>; readonly over: Promise<unknown> } | undefined;
   /** Undefined for an engine that was opened without a node around it. It takes writes only for its own spaces. */
   #cluster: ProvisionalCluster | undefined;
   #isClosed = false;
@@ -97,6 +103,11 @@ export class WithoutPrimary {
   /** Whether writes to a space wait for their primary, which does not know them yet. */
   isWaiting(space: SpaceId): boolean {
     return this.#parts.writes.count > 0 && this.#parts.writes.has(space);
+  }
+
+  /** Number of those writes. @internal */
+  waitingIn(space: SpaceId): number {
+    return this.#parts.writes.countOf(space);
   }
 
   /** Whether this node may take writes of a space. */
@@ -150,26 +161,46 @@ export class WithoutPrimary {
     }
   }
 
-  /** @throws EngramError as `Engine.forget`, and `unavailable` if the policy of the space does not allow it */
+  /**
+   * A memory that no quorum is known to have gets a version tombstone. Others may have stored another memory under its id, which the
+   * caller has never seen. And removing the local copy is not enough: another attempt of its store may be in a log, or at another node.
+   *
+   * @throws EngramError as `Engine.forget`, and `unavailable` if the policy of the space does not allow it
+   */
   async forget(space: SpaceId, id: MemoryId): Promise<{ readonly durability: Durability }> {
-    const { store, writes, locks, checkOpen, wallClockMs } = this.#parts;
+    const { store, writes, locks, checkOpen, isInLogTail, wallClockMs } = this.#parts;
     this.#check(space);
     checkOpen();
+    const isInTail = this.#waitingStore(space, id) !== undefined || (await isInLogTail?.(space, id).catch(() => true));
     for (let pending = locks.whenReleased(idLock(id)); pending; pending = locks.whenReleased(idLock(id))) await pending;
-    if (this.#step?.ids.has(`${space} ${id}`) === true) await this.#step.over.catch(() => undefined);
-    const waiting = writes.get(space, id);
-    if (waiting?.kind === 'store' && (waiting.generation ?? 0) === (store.generationOf?.(space) ?? 0)) {
-      // Others may have stored another memory under this id meanwhile, which nobody here has seen. It stays.
-      store.withdraw(space, id);
-      await store.flush();
-      await writes.replicated([waiting]);
-      await this.#dropSpaces([space]);
-      return { durability: this.#durability() };
-    }
+    const found = store.lookup(space, id);
     // Another replica may have a memory that this one lacks, so only a known id can be forgotten here.
-    if (store.lookup(space, id).kind === 'absent') throw needsPrimary(space, 'an id that is unknown here');
-    const write = newWrite(store, { kind: 'forget', space, id, atMs: wallClockMs() }, [idLock(id)]);
-    return { durability: await this.#keep(write) };
+    if (found.kind === 'absent') throw needsPrimary(space, 'an id that is unknown here');
+    const waiting = this.#waitingStore(space, id);
+    const version = found.kind === 'memory' ? store.versionTombstones?.idOf(found.memory) : undefined;
+    // If the log has put another memory in the place of the one that waits, this node knows both, and forgets both.
+    const isUnconfirmed = waiting
+      ? store.versionTombstones?.idOf(waiting.memory) === version
+      : isInTail || this.#parts.unconfirmed.hides(space, id);
+    const forget = { kind: 'forget', space, id: (isUnconfirmed && version) || id, atMs: wallClockMs() } as const;
+    const durability = await this.#keep(newWrite(store, forget, [idLock(id)]));
+    // If the store cannot be taken back, it is handed over, and its tombstone keeps it out.
+    if (waiting) await writes.replicated([waiting]).catch(() => undefined);
+    return { durability };
+  }
+
+  #waitingStore(space: SpaceId, id: MemoryId): StoreOperation | undefined {
+    const { store, writes } = this.#parts;
+    const waiting = writes.get(space, id);
+    const isPresent = (waiting?.generation ?? 0) === (store.generationOf?.(space) ?? 0);
+    return waiting?.kind === 'store' && isPresent ? waiting : undefined;
+  }
+
+  /** Begins to hand over what waits, without the usual pause. @internal */
+  hurry(): void {
+    this.#cancelRound?.();
+    this.#cancelRound = undefined;
+    this.#planRound(0);
   }
 
   /** Resolves when the files of provisional writes have no text. @throws EngramError while writes wait @internal */
@@ -236,10 +267,10 @@ export class WithoutPrimary {
   }
 
   /** Only while writes wait, so that a node without any is not woken for them. */
-  #planRound(): void {
+  #planRound(inMs = handOverAfterMs): void {
     const { writes, clock } = this.#parts;
     if (this.#isClosed || this.#cancelRound || this.#round || writes.count === 0) return;
-    this.#cancelRound = after(clock, handOverAfterMs, () => {
+    this.#cancelRound = after(clock, inMs, () => {
       this.#cancelRound = undefined;
       this.#round = this.#handOver().finally(() => {
         this.#round = undefined;
@@ -257,9 +288,7 @@ export class WithoutPrimary {
       if (next.length === 0) break;
       const partition = partitionOf(spaceOfOperation(next[0]!));
       try {
-        const over = primaries.append(partition, encodeChunk(next));
-        this.#step = { ids: new Set(next.map(nameOf)), over };
-        await over;
+        await primaries.append(partition, encodeChunk(next));
         await this.#dropMemories(partition, next);
         await writes.replicated(next);
         await this.#dropSpaces(next.map(spaceOfOperation));
