@@ -22,7 +22,7 @@ export interface Forgotten {
   readonly matched: number;
   /** The same with `confirm`, otherwise 0. */
   readonly forgotten: number;
-  /** Nodes that could not be reached. A memory that only such a node has was not seen: repeat the call when they are back. */
+  /** Nodes that have not handed over their writes. A memory that only such a node has was not seen: repeat the call when they are back. */
   readonly missingNodes: readonly string[];
 }
 

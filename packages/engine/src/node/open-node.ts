@@ -156,6 +156,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     const heard = await HeardListings.open(engine.dataDirectory, host.files, reports);
     engine.withoutPrimary?.join(driver, heard);
 
+    const purges = stack.use(openPurges(engine, driver, host));
     const { service, ...routing } = options.routing;
     const routed = new RoutedEngine(options.around?.followRecalls(engine) ?? engine, {
       ...routing,
@@ -171,10 +172,10 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       requests: options.around?.followRequests(requests) ?? requests,
       addressOf: (node) => driver.addressOf(node, service),
       gossipedPatterns: (space) => consolidator.earlier(space),
+      collect: (...asked) => purges.collect(...asked),
       random: host.random.fork('routing'),
       clock: host.clock,
     });
-    const purges = stack.use(openPurges(engine, driver, host));
     return { engine, ram, membership, purges, cluster, replicated: driver, requests, routed, close };
   });
 }

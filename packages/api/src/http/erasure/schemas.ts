@@ -26,7 +26,7 @@ export const ForgottenStep = Type.Object(
     next: Type.Optional(Type.String({ description: 'The `cursor` of the next step. Absent after the last one.' })),
     missing_nodes: Type.Array(Type.String(), {
       description:
-        'Nodes that cannot be reached. A memory that only such a node has was not seen, and arrives when the node returns.',
+        'Nodes that had not handed over their writes to the space when the step began. A memory that only such a node has was not seen, and arrives later. A run is complete if none of its steps names a node.',
     }),
     durability: Type.Optional(ref(Durability)),
   },

@@ -18,7 +18,10 @@ export interface ForgottenStep {
   readonly matched: number;
   /** The cursor of the next step. Absent after the last one. */
   readonly next?: MemoryId;
-  /** Nodes that cannot be reached. A memory that only such a node has was not seen, and arrives when the node returns. */
+  /**
+   * Nodes that had not handed over their writes to the space when the step began. A memory that only such a node has was not seen,
+   * and arrives later. A run is complete if none of its steps names a node.
+   */
   readonly missingNodes: readonly NodeId[];
   /** Absent unless the request confirmed it. */
   readonly durability?: Durability;

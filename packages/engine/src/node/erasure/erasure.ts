@@ -16,7 +16,10 @@ import {
 import { nextMatching } from './matching.js';
 
 export interface ErasureParts {
-  readonly store: Pick<MemoryStore, 'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'space'>;
+  readonly store: Pick<
+    MemoryStore,
+    'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'space' | 'versionTombstones'
+  >;
   readonly locks: KeyLocks;
   readonly commitLog: () => CommitLog;
   readonly partitionOf: (space: SpaceId) => number;

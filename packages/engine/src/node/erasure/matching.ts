@@ -2,12 +2,13 @@ import { isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
 import { memoryDamaged, type ListOptions, type MemoryStore } from '@engram/memory';
 
 /**
- * The next ids that match, by id. Unlike a list, it has the stores that readers do not see yet: they would appear later.
+ * The next ids to forget for a filter. Unlike a list, it has the stores that readers do not see yet, which would appear later, and the
+ * version tombstones of memories that lost a conflict.
  *
  * @throws EngramError `unavailable` if a memory among them is damaged, so that nobody can tell whether it matches
  */
 export function nextMatching(
-  store: Pick<MemoryStore, 'held' | 'integrity' | 'list'>,
+  store: Pick<MemoryStore, 'held' | 'integrity' | 'list' | 'versionTombstones'>,
   space: SpaceId,
   options: ListOptions,
 ): { readonly ids: readonly MemoryId[]; readonly next: MemoryId | undefined } {
@@ -18,6 +19,16 @@ export function nextMatching(
   for (const { id } of store.integrity?.damaged(space) ?? [])
     if (isMemoryId(id) && isOnPage(id)) throw memoryDamaged(space, id);
   const hidden = store.held?.matching(space, options).filter(isOnPage) ?? [];
-  const ids = [...new Set([...memories.map(({ id }) => id), ...hidden])].sort();
-  return ids.length > limit ? { ids: ids.slice(0, limit), next: ids[limit - 1] } : { ids, next };
+  const whole = new Set([...memories.map(({ id }) => id), ...hidden]);
+  const tombstones = new Map([...whole].map((id) => [id, [id]]));
+  let losers = 0;
+  for (const loser of store.versionTombstones?.losers(space, options) ?? []) {
+    if (!isOnPage(loser.id) || (!tombstones.has(loser.id) && losers++ > limit)) break;
+    // Forgetting an id ends its conflict.
+    if (!whole.has(loser.id))
+      tombstones.set(loser.id, [...(tombstones.get(loser.id) ?? []), store.versionTombstones!.idOf(loser)]);
+  }
+  const found = [...tombstones.keys()].sort();
+  const ids = found.slice(0, limit).flatMap((id) => tombstones.get(id)!);
+  return { ids: [...new Set(ids)], next: found.length > limit ? found[limit - 1] : next };
 }

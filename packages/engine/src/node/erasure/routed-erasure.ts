@@ -3,7 +3,7 @@ import type { ClusterMap } from '@engram/placement';
 import { durabilityOf } from '../messages/from-message.js';
 import { filterMessage } from '../messages/to-message.js';
 import { outwaitDoubts } from '../routing/confirmed-reads.js';
-import type { RequestContext } from '../routing/request-context.js';
+import { collectWrites, erasing, isAbsent, type ErasingContext } from './absent-writes.js';
 import {
   checkForgetFilter,
   erasureOf,
@@ -16,9 +16,9 @@ import {
 
 /** Sends both operations to the primary of the space, the dry run too: another replica could count too few. */
 export class RoutedErasure implements ErasureOperations {
-  readonly #context: RequestContext;
+  readonly #context: ErasingContext;
 
-  constructor(context: RequestContext) {
+  constructor(context: ErasingContext) {
     this.#context = context;
   }
 
@@ -26,34 +26,56 @@ export class RoutedErasure implements ErasureOperations {
     const context = this.#context;
     const { engine, requests, router } = context.parts;
     checkForgetFilter(request);
-    const step = await context.run<Omit<ForgottenStep, 'missingNodes'>>(
+    /** The barrier comes before each attempt: a write that arrives after the scan is missed, and a new primary may lack some. */
+    const afterBarrier = async (
+      primary: NodeId,
+      leftMs: number,
+      scan: () => Promise<Omit<ForgottenStep, 'missingNodes'>>,
+    ): Promise<ForgottenStep> => {
+      const missingNodes = await collectWrites(context, space, primary, leftMs);
+      try {
+        return { ...(await scan()), missingNodes };
+      } catch (error) {
+        // The space may exist only on a missing node.
+        if (missingNodes.length > 0 && isAbsent(error)) return { matched: 0, missingNodes };
+        throw error;
+      }
+    };
+    return context.run<ForgottenStep>(
       { operation: 'forget_matching', kind: 'write', space, idempotent: true },
       {
-        local: async () => {
-          await outwaitDoubts(context.parts, { space }, router.nowMs() + context.budgetMs() / 2);
-          return this.#noted(await erasureOf(engine).forgetMatching(space, request));
-        },
-        remote: async (node, deadlineMs) => {
-          const { tag, cursor, confirm } = request;
-          const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
-          const { matched, next, durability } = await requests.forward(
-            node,
-            'forgetMatching',
-            { memorySpace: space, tag, whenAfter, whenBefore, metadata, confirm: confirm === true, cursor },
-            context.writing(deadlineMs, true),
-          );
-          return {
-            matched,
-            ...(next !== undefined && { next: next as MemoryId }),
-            ...(durability && { durability: durabilityOf(durability) }),
-          };
+        local: () =>
+          afterBarrier(engine.nodeId, context.budgetMs(), async () => {
+            await outwaitDoubts(context.parts, { space }, router.nowMs() + context.budgetMs() / 2);
+            return this.#noted(await erasureOf(engine).forgetMatching(space, request));
+          }),
+        remote: (node, deadlineMs) => {
+          const endsAtMs = router.nowMs() + deadlineMs;
+          return afterBarrier(node, deadlineMs, async () => {
+            const { tag, cursor, confirm } = request;
+            const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
+            const { matched, next, durability } = await requests.forward(
+              node,
+              'forgetMatching',
+              { memorySpace: space, tag, whenAfter, whenBefore, metadata, confirm: confirm === true, cursor },
+              context.writing(Math.max(0, endsAtMs - router.nowMs()), true),
+            );
+            return {
+              matched,
+              ...(next !== undefined && { next: next as MemoryId }),
+              ...(durability && { durability: durabilityOf(durability) }),
+            };
+          });
         },
       },
     );
-    return { ...step, missingNodes: this.#missingNodes() };
   }
 
   deleteSpace(space: SpaceId, request: DeleteSpaceRequest = {}): Promise<DeletedSpace> {
+    return erasing(this.#context, space, () => this.#deleteAtPrimary(space, request));
+  }
+
+  #deleteAtPrimary(space: SpaceId, request: DeleteSpaceRequest): Promise<DeletedSpace> {
     const context = this.#context;
     const { engine, requests, router } = context.parts;
     const refused = (error: unknown): never => {
@@ -79,12 +101,6 @@ export class RoutedErasure implements ErasureOperations {
   #noted<Result extends Pick<DeletedSpace, 'durability'>>(result: Result): Result {
     if (result.durability) this.#context.wrote({ durability: result.durability });
     return result;
-  }
-
-  #missingNodes(): readonly NodeId[] {
-    const { engine, router } = this.#context.parts;
-    const roster = router.cluster.map()?.roster ?? [];
-    return roster.flatMap(({ id }) => (id === engine.nodeId || router.cluster.isAlive(id) ? [] : [id]));
   }
 }
 

@@ -12,7 +12,12 @@ export function openPurges(engine: Engine, driver: ClusterDriver | undefined, { 
   const steps = new PurgeSteps({
     local: engine.purge,
     driver,
-    provisionalWrites: () => engine.withoutPrimary?.waiting ?? 0,
+    handOver: (space) => {
+      const { withoutPrimary } = engine;
+      const count = (space === undefined ? withoutPrimary?.waiting : withoutPrimary?.waitingIn(space)) ?? 0;
+      if (count > 0) withoutPrimary?.hurry();
+      return count;
+    },
     dropForeignPatterns: () => engine.consolidator.dropForeign(),
   });
   return new Purges({ self: engine.nodeId, steps, driver, random: random.fork('purges'), clock });

@@ -7,8 +7,11 @@
  * apply      this node has applied those positions of all nodes, or has no data of the partition
  * purge      a purge of this disk has begun after that, and has ended
  * ```
+ *
+ * The first three steps are a barrier, which forgetting also uses for a single space.
  */
 import type { ClusterDriver } from '@engram/cluster/node';
+import type { SpaceId } from '@engram/kernel';
 import { replicasOf } from '@engram/placement';
 import type { LocalPurge } from './local-purge.js';
 
@@ -22,6 +25,8 @@ export interface StepRequest {
   readonly step: (typeof purgeSteps)[number];
   /** For `apply` and `purge`: the latest that any node has answered to `settle`. */
   readonly positions: readonly PartitionPosition[];
+  /** Limits the barrier to one space. A node of 915489ee answers for all spaces instead. */
+  readonly space?: SpaceId | undefined;
 }
 
 export interface StepAnswer {
@@ -34,8 +39,11 @@ export interface StepAnswer {
 export interface PurgeStepsParts {
   readonly local: Pick<LocalPurge, 'heldBy' | 'leftovers' | 'request'>;
   /** Undefined on a node that runs alone. */
-  readonly driver: Pick<ClusterDriver, 'card' | 'core' | 'failure' | 'hasApplied' | 'map'> | undefined;
-  readonly provisionalWrites: () => number;
+  readonly driver:
+    | Pick<ClusterDriver, 'card' | 'core' | 'failure' | 'hasApplied' | 'map' | 'partitionOf' | 'progress'>
+    | undefined;
+  /** Begins to hand over provisional writes. Returns how many wait, in one space or in all. */
+  readonly handOver: (space: SpaceId | undefined) => number;
   /** Drops cached patterns that this node cannot check for forgotten memories, and takes none for a few seconds. */
   readonly dropForeignPatterns: () => void;
 }
@@ -48,46 +56,47 @@ interface Progress {
   purge?: { readonly hasEnded: () => boolean; readonly partitions: ReadonlySet<number> };
 }
 
-const rememberedMax = 16;
+const rememberedMax = { purges: 32, barriers: 1_024 };
 const done: StepAnswer = { state: 'done' };
 const waiting = (reason: string): StepAnswer => ({ state: 'waiting', reason });
 
 export class PurgeSteps {
   readonly #parts: PurgeStepsParts;
-  /** The one that was asked for last is the last. */
-  readonly #progress = new Map<string, Progress>();
+  /** The one that was asked for last is the last. Barriers are frequent, and must not displace a purge. */
+  readonly #progress = { purges: new Map<string, Progress>(), barriers: new Map<string, Progress>() };
 
   constructor(parts: PurgeStepsParts) {
     this.#parts = parts;
   }
 
-  async answer({ purge, step, positions }: StepRequest): Promise<StepAnswer> {
+  async answer({ purge, step, positions, space }: StepRequest): Promise<StepAnswer> {
     const { driver } = this.#parts;
     if (driver?.failure !== undefined) return { state: 'blocked', reason: driver.failure };
     if (driver && driver.map() === undefined) return waiting('it has not joined its cluster yet');
-    const progress = this.#progressOf(purge);
+    const progress = this.#progressOf(space === undefined ? 'purges' : 'barriers', purge);
     switch (step) {
       case 'hand-over':
-        return this.#handOver(progress);
+        return this.#handOver(progress, space);
       case 'settle':
-        return this.#settle(progress);
+        return this.#settle(progress, space);
       case 'apply':
-        return this.#apply(progress, positions);
+        return space === undefined ? this.#apply(progress, positions) : this.#applyInSpace(positions);
       case 'purge':
         return this.#purge(progress, positions);
     }
   }
 
-  #handOver(progress: Progress): StepAnswer {
-    const count = this.#parts.provisionalWrites();
+  #handOver(progress: Progress, space: SpaceId | undefined): StepAnswer {
+    const count = this.#parts.handOver(space);
     progress.isHandedOver ||= count === 0;
     return progress.isHandedOver ? done : waiting(`provisional writes wait for their primary: ${count}`);
   }
 
-  #settle({ positions }: Progress): StepAnswer {
+  #settle({ positions }: Progress, space: SpaceId | undefined): StepAnswer {
     const { driver } = this.#parts;
     const unsettled: number[] = [];
-    for (const partition of driver?.map()?.table.keys() ?? []) {
+    const partitions = driver && (space === undefined ? driver.map()?.table.keys() : [driver.partitionOf(space)]);
+    for (const partition of partitions ?? []) {
       let known = positions.get(partition);
       if (known?.isSettled === true) continue;
       const {
@@ -99,7 +108,9 @@ export class PurgeSteps {
       if (known?.position[1] !== position.epoch || known.position[2] > position.seq)
         positions.set(partition, (known = { position: [partition, position.epoch, position.seq], isSettled: false }));
       if (entriesSetAside > 0) positions.delete(partition);
-      known.isSettled = entriesSetAside === 0 && committed >= known.position[2];
+      // A follower often knows of a quorum before its primary reports it.
+      const confirmed = Math.max(committed, driver?.progress(partition)?.reached.quorum ?? 0);
+      known.isSettled = entriesSetAside === 0 && confirmed >= known.position[2];
       if (!known.isSettled) unsettled.push(partition);
     }
     if (unsettled.length > 0) return waiting(`no quorum has its latest entries of ${named(unsettled)}`);
@@ -107,6 +118,14 @@ export class PurgeSteps {
       ...done,
       positions: [...positions.values()].map(({ position }) => position).filter(([, , seq]) => seq > 0),
     };
+  }
+
+  #applyInSpace(positions: readonly PartitionPosition[]): StepAnswer {
+    const { driver } = this.#parts;
+    const isBehind = positions.some(
+      ([partition, epoch, seq]) => driver?.hasApplied({ partition, epoch, seq }) === false,
+    );
+    return isBehind ? waiting('it is catching up') : done;
   }
 
   #apply(progress: Progress, positions: readonly PartitionPosition[]): StepAnswer {
@@ -148,11 +167,12 @@ export class PurgeSteps {
     return placement !== undefined && [...replicasOf(placement), placement.moving?.to].includes(driver!.card.id);
   }
 
-  #progressOf(purge: string): Progress {
-    const progress = this.#progress.get(purge) ?? { positions: new Map() };
-    this.#progress.delete(purge);
-    this.#progress.set(purge, progress);
-    if (this.#progress.size > rememberedMax) this.#progress.delete(this.#progress.keys().next().value!);
+  #progressOf(kind: keyof typeof rememberedMax, name: string): Progress {
+    const known = this.#progress[kind];
+    const progress = known.get(name) ?? { positions: new Map() };
+    known.delete(name);
+    known.set(name, progress);
+    if (known.size > rememberedMax[kind]) known.delete(known.keys().next().value!);
     return progress;
   }
 }

@@ -1,6 +1,15 @@
 /** Leads all nodes through the steps of a purge. The nodes keep the progress, so any node can go on with one. */
 import { RequestStreams, type ClusterDriver } from '@engram/cluster/node';
-import { describeValue, EngramError, nowMs, type Clock, type NodeId, type Random } from '@engram/kernel';
+import {
+  describeValue,
+  EngramError,
+  isSpaceId,
+  nowMs,
+  type Clock,
+  type NodeId,
+  type Random,
+  type SpaceId,
+} from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import type { PurgeReport, PurgedNode } from './purge-report.js';
 import {
@@ -15,7 +24,7 @@ export interface PurgesParts {
   readonly self: NodeId;
   readonly steps: Pick<PurgeSteps, 'answer'>;
   /** Undefined on a node that runs alone. */
-  readonly driver: Pick<ClusterDriver, 'answerCall' | 'isAlive' | 'links' | 'map'> | undefined;
+  readonly driver: Pick<ClusterDriver, 'answerCall' | 'isAlive' | 'links' | 'map' | 'partitionOf'> | undefined;
   readonly random: Random;
   readonly clock: Clock;
 }
@@ -23,8 +32,21 @@ export interface PurgesParts {
 type Answer = StepAnswer | { readonly state: 'missing' | 'outdated'; readonly reason: string };
 
 const method = 'Purge';
-const timeoutMs = 5_000;
+const callMs = 5_000;
+/** A node gets this long to answer for a barrier, even if another one has used up the time. */
+const barrierCallMinMs = 500;
 const roundMs = 250;
+const barrierPauseMaxMs = 100;
+/**
+ * `settle` runs twice. A node that has no replica any more hands its diverged entries to the primary without getting them back, so
+ * only a position that is taken afterwards covers them.
+ */
+const barrierSteps = [
+  { step: 'hand-over', suffix: '' },
+  { step: 'settle', suffix: ' first' },
+  { step: 'settle', suffix: '' },
+] as const;
+const allSteps = [...barrierSteps, { step: 'apply', suffix: '' }, { step: 'purge', suffix: '' }] as const;
 const missing: Answer = { state: 'missing', reason: 'it does not respond' };
 const outdated: Answer = { state: 'outdated', reason: 'it runs a release that cannot purge' };
 
@@ -65,6 +87,32 @@ export class Purges {
     }
   }
 
+  /**
+   * Waits until a node has every write to a space that any node had before this call, provisional and diverged ones included.
+   *
+   * @param primary The node that must have them.
+   * @returns the nodes that may still have others after `waitMs`, in order
+   */
+  async collect(space: SpaceId, primary: NodeId | undefined, waitMs: number): Promise<readonly NodeId[]> {
+    const { driver, clock, random } = this.#parts;
+    const name = Buffer.from(random.bytes(12)).toString('hex');
+    const endsAtMs = nowMs(clock) + waitMs;
+    const all = this.#nodes();
+    let nodes = all;
+    let positions: readonly PartitionPosition[] = [];
+    for (const { step, suffix } of barrierSteps) {
+      const asked = { purge: name + suffix, step, positions: [], space };
+      const answers = await Promise.all(nodes.map((node) => this.#outwait(node, asked, endsAtMs)));
+      nodes = nodes.filter((_, at) => answers[at]!.state === 'done');
+      positions = latestOf(answers).filter(([partition]) => partition === driver?.partitionOf(space));
+    }
+    if (primary !== undefined && nodes.includes(primary)) {
+      const { state } = await this.#outwait(primary, { purge: name, step: 'apply', positions, space }, endsAtMs);
+      if (state !== 'done') nodes = nodes.filter((node) => node !== primary);
+    }
+    return all.filter((node) => !nodes.includes(node));
+  }
+
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#streams?.close(0);
@@ -72,14 +120,15 @@ export class Purges {
 
   /** Goes as far as the nodes are. Those that answer purge without the others. */
   async #round(id: string): Promise<PurgeReport> {
-    const { self, driver } = this.#parts;
-    const all = [...new Set([self, ...(driver?.map()?.roster.map((node) => node.id) ?? [])])].sort();
+    const all = this.#nodes();
     const answers = new Map<NodeId, Answer>();
     let [nodes, purge] = [all, id];
     let positions: readonly PartitionPosition[] = [];
-    for (const step of purgeSteps) {
+    for (const { step, suffix } of allSteps) {
       await Promise.all(
-        nodes.map(async (node) => answers.set(node, await this.#ask(node, { purge, step, positions }))),
+        nodes.map(async (node) =>
+          answers.set(node, await this.#ask(node, { purge: purge + suffix, step, positions }, callMs)),
+        ),
       );
       if (step === 'hand-over') {
         nodes = all.filter((node) => answers.get(node) !== missing && answers.get(node) !== outdated);
@@ -100,7 +149,22 @@ export class Purges {
     throw new EngramError('internal', 'a purge ends with the step purge');
   }
 
-  async #ask(node: NodeId, asked: StepRequest): Promise<Answer> {
+  #nodes(): readonly NodeId[] {
+    const { self, driver } = this.#parts;
+    return [...new Set([self, ...(driver?.map()?.roster.map((node) => node.id) ?? [])])].sort();
+  }
+
+  /** Asks again while the node is waiting. */
+  async #outwait(node: NodeId, asked: StepRequest, endsAtMs: number): Promise<Answer> {
+    const { clock } = this.#parts;
+    for (let pauseMs = 2; ; pauseMs = Math.min(2 * pauseMs, barrierPauseMaxMs)) {
+      const answer = await this.#ask(node, asked, Math.max(barrierCallMinMs, Math.ceil(endsAtMs - nowMs(clock))));
+      if (answer.state !== 'waiting' || nowMs(clock) >= endsAtMs || this.#closing.signal.aborted) return answer;
+      await sleep(clock, pauseMs, this.#closing.signal);
+    }
+  }
+
+  async #ask(node: NodeId, asked: StepRequest, timeoutMs: number): Promise<Answer> {
     const { self, steps, driver, clock } = this.#parts;
     if (node === self) return steps.answer(asked);
     if (!driver?.isAlive(node) || this.#closing.signal.aborted) return missing;
@@ -127,10 +191,11 @@ function latestOf(answers: Iterable<Answer>): PartitionPosition[] {
 }
 
 function readRequest(bytes: Uint8Array): StepRequest {
-  const { purge, step, positions } = JSON.parse(Buffer.from(bytes).toString()) as StepRequest;
+  const { purge, step, positions, space } = JSON.parse(Buffer.from(bytes).toString()) as StepRequest;
   const isPosition = (value: unknown): boolean =>
     Array.isArray(value) && value.length === 3 && value.every(Number.isSafeInteger);
-  if (typeof purge === 'string' && purgeSteps.includes(step) && Array.isArray(positions) && positions.every(isPosition))
-    return { purge, step, positions };
+  const isStep = purgeSteps.includes(step) && (space === undefined || (isSpaceId(space) && step !== 'purge'));
+  if (typeof purge === 'string' && isStep && Array.isArray(positions) && positions.every(isPosition))
+    return { purge, step, positions, space };
   throw new EngramError('invalid_argument', 'This is not a purge step.');
 }

@@ -1,4 +1,4 @@
-import { EngramError, describeValue, type SpaceId } from '@engram/kernel';
+import { EngramError, describeValue, type NodeId, type SpaceId } from '@engram/kernel';
 import { partialHeader, sessionHeader } from '@engram/rpc';
 import type { Durability, Engine } from '../engine/index.js';
 import type { EarlierPatterns } from '../patterns/consolidator.js';
@@ -65,6 +65,10 @@ export interface OperationsParts {
   readonly requests: PeerRequests;
   readonly recalls: RecallSearch;
   readonly gossipedPatterns?: ((space: SpaceId) => EarlierPatterns | undefined) | undefined;
+  /** Waits until the primary has the writes to a space that only other nodes have. Returns the nodes that may still have some. */
+  readonly collect?:
+    | ((space: SpaceId, primary: NodeId | undefined, waitMs: number) => Promise<readonly NodeId[]>)
+    | undefined;
   /** Time limit in milliseconds for a request without a deadline. */
   readonly budgetMs: number;
   /** How long a read waits until the local replica has the writes of the client, in milliseconds. */

@@ -32,6 +32,8 @@ export interface RoutedEngineOptions {
   readonly addressOf: (node: NodeId) => string | undefined;
   /** The patterns of a space as this node has heard of them, for when no replica answers. */
   readonly gossipedPatterns?: OperationsParts['gossipedPatterns'];
+  /** @internal */
+  readonly collect?: OperationsParts['collect'];
   readonly metrics?: RoutingMetrics;
   readonly random: Random;
   readonly retry?: RetryOptions;
@@ -72,6 +74,7 @@ export class RoutedEngine {
       requests,
       addressOf,
       gossipedPatterns,
+      collect,
       metrics,
       random,
       clock,
@@ -87,7 +90,17 @@ export class RoutedEngine {
     const router = new Router({ self: engine.nodeId, cluster, partitionOf, addressOf, metrics, random, retry, clock });
     this.#clock = clock ?? systemClock;
     const recalls = new RecallSearch(this.#clock);
-    this.#parts = { engine, router, requests, recalls, gossipedPatterns, budgetMs, sessionWaitMs, batchInFlightMax };
+    this.#parts = {
+      engine,
+      router,
+      requests,
+      recalls,
+      gossipedPatterns,
+      collect,
+      budgetMs,
+      sessionWaitMs,
+      batchInFlightMax,
+    };
   }
 
   /**

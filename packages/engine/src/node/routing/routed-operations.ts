@@ -22,6 +22,7 @@ import type {
   StoreResult,
   WriteOptions,
 } from '../engine/index.js';
+import { erasing } from '../erasure/absent-writes.js';
 import { RoutedErasure } from '../erasure/routed-erasure.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { conflictOf, resolutionMessage } from '../messages/conflicts.js';
@@ -53,19 +54,21 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
   forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
     const { engine, requests } = this.parts;
     // Forgetting is idempotent: a forgotten memory stays forgotten.
-    return write(this, { operation: 'forget', kind: 'write', space, idempotent: true }, options, {
-      local: async () => this.wrote(await engine.forget(space, id, options)),
-      provisional: (replica) => replica.forget(space, id),
-      remote: async (node, deadlineMs, isProvisional) => {
-        const { durability } = await requests.forward(
-          node,
-          'forget',
-          { memorySpace: space, id, ack: ackMessage(options.ack) },
-          this.writing(deadlineMs, true, isProvisional),
-        );
-        return { durability: durabilityOf(durability) };
-      },
-    });
+    const forget = (): Promise<{ readonly durability: Durability }> =>
+      write(this, { operation: 'forget', kind: 'write', space, idempotent: true }, options, {
+        local: async () => this.wrote(await engine.forget(space, id, options)),
+        provisional: (replica) => replica.forget(space, id),
+        remote: async (node, deadlineMs, isProvisional) => {
+          const { durability } = await requests.forward(
+            node,
+            'forget',
+            { memorySpace: space, id, ack: ackMessage(options.ack) },
+            this.writing(deadlineMs, true, isProvisional),
+          );
+          return { durability: durabilityOf(durability) };
+        },
+      });
+    return erasing(this, space, forget);
   }
 
   get(space: SpaceId, id: MemoryId): Promise<Memory> {

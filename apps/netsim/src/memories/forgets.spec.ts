@@ -1,0 +1,186 @@
+/** An acknowledged forget holds, however often its memory exists and wherever it waits. */
+import { erasureOf, type MemoryOperations, type WriteOptions } from '@engram/engine/node';
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { MemoryCluster } from './cluster.js';
+import type { EngramProcess } from './engram-process.js';
+
+const space = 'travel' as SpaceId;
+const id = 'shared' as MemoryId;
+
+class Story extends MemoryCluster {
+  static async formed(seed: number, nodes = 3, partitionPolicy: 'available' | 'majority' = 'available') {
+    const story = new Story({ seed, nodes, partitions: 4 });
+    await story.becomes(() => story.isReady);
+    await story.ask(story.running[0]!, (operations) => operations.setSpacePolicy(space, { partitionPolicy }));
+    await story.run(3_000);
+    return story;
+  }
+
+  get primary(): EngramProcess {
+    return this.holders(space).find(({ node }) => node!.replicated!.leads(node!.replicated!.partitionOf(space)))!;
+  }
+
+  get followers(): [EngramProcess, EngramProcess] {
+    return this.holders(space).filter((node) => node !== this.primary) as [EngramProcess, EngramProcess];
+  }
+
+  ask<Result>(node: EngramProcess, request: (operations: MemoryOperations) => Result | Promise<Result>) {
+    return this.settle(node.request(5_000, request));
+  }
+
+  store(node: EngramProcess, content: string, options: WriteOptions = {}) {
+    return this.ask(node, (operations) => operations.store({ space, id, content, tags: [content] }, options));
+  }
+
+  forget(node: EngramProcess) {
+    return this.ask(node, (operations) => operations.forget(space, id));
+  }
+
+  forgetTag(node: EngramProcess, tag: string, of = space) {
+    return this.ask(node, (operations) => erasureOf(operations).forgetMatching(of, { tag, confirm: true }));
+  }
+
+  /** Each of these nodes is alone, and the others stay together. */
+  cutOff(...alone: EngramProcess[]): void {
+    const others = this.running.filter((node) => !alone.includes(node));
+    this.world.network.partition([...alone.map((node) => [node.id]), others.map((node) => node.id)]);
+  }
+
+  async becomes(condition: () => boolean): Promise<void> {
+    expect(await this.run(60_000, condition)).toBe(true);
+  }
+
+  /** The texts in each replica, with those that lost a conflict, once the nodes have exchanged everything. */
+  async healed(): Promise<readonly (readonly string[])[]> {
+    this.world.network.heal();
+    await this.becomes(() => this.isReady && this.running.every(({ node }) => node!.engine.status().provisional === 0));
+    await this.run(12_000);
+    return this.holders(space).map(({ node }) =>
+      [
+        ...(node!.engine.spaces().some((one) => one.space === space)
+          ? node!.engine.list(space, { limit: 1_000 }).memories
+          : []),
+        ...node!.engine.listConflicts({ limit: 10, which: 'all' }).conflicts.flatMap(({ others }) => others),
+      ].map(({ content }) => content),
+    );
+  }
+}
+
+const onEach = (...contents: string[]): string[][] => [contents, contents, contents];
+
+test('a provisional write stays forgotten although its first attempt is in the log, and cannot be repeated', async () => {
+  const story = await Story.formed(1);
+  const { primary } = story;
+  story.cutOff(primary);
+  expect((await story.store(primary, 'secret')).durability.reached).toBe('provisional');
+  await story.forget(primary);
+  await expect(story.store(primary, 'secret')).rejects.toMatchObject({ code: 'id_forgotten' });
+  expect(await story.healed()).toEqual(onEach());
+  await expect(story.store(story.followers[0], 'secret')).rejects.toMatchObject({ code: 'id_forgotten' });
+});
+
+test('a provisional write stays forgotten although the primary has it, whose response was lost', async () => {
+  const story = await Story.formed(2);
+  const [deaf] = story.followers;
+  story.world.network.block([story.primary.id], [deaf.id]);
+  expect((await story.store(deaf, 'secret')).durability.reached).toBe('provisional');
+  story.cutOff(deaf);
+  await story.run(8_000);
+  await story.forget(deaf);
+  expect(await story.healed()).toEqual(onEach());
+});
+
+test.each([3, 4, 5, 6])(
+  'a write that was repeated at another node stays forgotten, and a third memory under its id stays (seed %i)',
+  async (seed) => {
+    const story = await Story.formed(seed);
+    const [first, second, third] = [0, 1, 2].map((at) => story.running[(at + seed) % 3]!) as EngramProcess[];
+    story.cutOff(first!, second!);
+    await story.run(8_000);
+    await story.store(first!, 'secret');
+    await story.store(second!, 'secret');
+    await story.store(third!, 'unseen');
+    await story.forget(second!);
+    expect(await story.healed()).toEqual(onEach('unseen'));
+  },
+);
+
+test('forgetting a diverged write provisionally spares what the majority has stored under its id', async () => {
+  const story = await Story.formed(7);
+  const { primary, followers } = story;
+  story.cutOff(primary);
+  await story.store(primary, 'secret', { ack: 'local' });
+  await story.run(8_000);
+  await story.store(followers[0], 'unseen');
+  await story.forget(primary);
+  expect(await story.healed()).toEqual(onEach('unseen'));
+});
+
+test('the primary refuses to forget an id that an absent node may have, and forgets it once that node is back', async () => {
+  const story = await Story.formed(8);
+  const { primary, followers } = story;
+  story.cutOff(followers[0]);
+  await story.run(8_000);
+  await story.store(followers[0], 'secret');
+  await expect(story.forget(primary)).rejects.toMatchObject({
+    code: 'unavailable',
+    details: { missingNodes: [followers[0].id] },
+  });
+  story.world.network.heal();
+  for (let code: unknown = 'unavailable'; code !== undefined; await story.run(20)) {
+    expect(code).toBe('unavailable');
+    code = await story.forget(primary).then(
+      () => undefined,
+      (error: { code: string }) => error.code,
+    );
+  }
+  expect(await story.healed()).toEqual(onEach());
+  await expect(story.ask(primary, (operations) => operations.forget(space, 'other' as MemoryId))).rejects.toMatchObject(
+    { code: 'memory_not_found' },
+  );
+});
+
+test.each([
+  ['provisional', 3],
+  ['provisional', 5],
+  ['diverged', 3],
+] as const)('a filter names a node until its %s writes have arrived (%i nodes)', async (kind, nodes) => {
+  const story = await Story.formed(9, nodes, kind === 'diverged' ? 'majority' : 'available');
+  const outsider = story.running.find((node) => !story.holders(space).includes(node));
+  const away = kind === 'diverged' ? story.primary : (outsider ?? story.followers[0]);
+  const other = story.running.find((node) => node !== away)!;
+  story.cutOff(away);
+  if (kind === 'diverged') await story.store(away, 'secret', { ack: 'local' });
+  await story.run(8_000);
+  if (kind === 'provisional') await story.store(away, 'secret');
+  let step = await story.forgetTag(other, 'secret');
+  expect(step).toMatchObject({ matched: 0, missingNodes: [away.id] });
+  story.world.network.heal();
+  for (let tries = 0; step.missingNodes.length > 0 && tries < 5_000; tries++)
+    step = await story.forgetTag(other, 'secret');
+  expect(step.missingNodes).toEqual([]);
+  expect(await story.healed()).toEqual(onEach());
+});
+
+test('a filter does not call a space unknown while a node that may have it is missing', async () => {
+  const story = await Story.formed(10);
+  const unknown = 'kitchen' as SpaceId;
+  const [away, other] = story.followers;
+  await expect(story.forgetTag(other, 'secret', unknown)).rejects.toMatchObject({ code: 'space_not_found' });
+  story.cutOff(away);
+  await story.run(10_000);
+  expect(await story.forgetTag(other, 'secret', unknown)).toEqual({ matched: 0, missingNodes: [away.id] });
+});
+
+test('a filter forgets a memory that lost a conflict, and spares the one that kept the id', async () => {
+  const story = await Story.formed(11);
+  const { primary, followers } = story;
+  story.cutOff(followers[0]);
+  await story.run(8_000);
+  await story.store(followers[0], 'secret');
+  await story.store(primary, 'kept');
+  expect(await story.healed()).toEqual(onEach('kept', 'secret'));
+  expect(await story.forgetTag(followers[1], 'secret')).toMatchObject({ matched: 1, missingNodes: [] });
+  expect(await story.healed()).toEqual(onEach('kept'));
+});
