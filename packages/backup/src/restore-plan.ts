@@ -1,9 +1,10 @@
 /** Which files a restore needs, in which order, to return to a moment. */
 import { EngramError } from '@engram/kernel';
-import type { BackedUpEntry } from '@engram/engine/node';
+import { decodeLogChunk, type BackedUpEntry, type PartitionPosition } from '@engram/engine/node';
 import { incrementsSince } from './archive-names.js';
-import { manifestOf, type BackupFiles } from './backup-files.js';
+import { manifestOf, readPart, type BackupFiles } from './backup-files.js';
 import type { BackupShelf } from './backup-shelf.js';
+import { framesOf } from './frames.js';
 import { bytesOf, type BackupManifest } from './manifest.js';
 
 /** A backup, or a part of an archive. */
@@ -25,6 +26,8 @@ export interface RestorePlan {
   readonly sources: readonly PlannedSource[];
   readonly bytes: number;
 }
+
+const groupBytes = 2 ** 20;
 
 /** A restore of one backup. */
 export async function planOfBackup(files: BackupFiles): Promise<RestorePlan> {
@@ -58,7 +61,9 @@ export async function planToMoment(shelf: BackupShelf, to: string): Promise<Rest
       break;
     }
     const isCut = moment !== undefined && manifest.taken_at > moment;
-    sources.push({ files, manifest, needs: needsAfter(base.manifest, isCut ? moment : undefined) });
+    const isNew = isAfter(base.manifest.positions);
+    const isLate = isCut ? await lateEntries(files, manifest, moment) : undefined;
+    sources.push({ files, manifest, needs: (entry) => isNew(entry) && isLate?.(entry) !== true });
     at = manifest.taken_at;
   }
   const quiet = await shelf.quietTime();
@@ -96,15 +101,32 @@ async function baseFor(shelf: BackupShelf, moment: string | undefined): Promise<
   );
 }
 
-/** Entries that the backup has already, or that were written after the moment, are left out. */
-function needsAfter({ positions }: BackupManifest, moment: string | undefined): (entry: BackedUpEntry) => boolean {
+/** Whether an entry follows these positions. All entries of a partition without one do. */
+function isAfter(positions: readonly PartitionPosition[]): (entry: BackedUpEntry) => boolean {
   const known = new Map(positions.map(([partition, epoch, seq]) => [partition, { epoch, seq }]));
-  const untilMs = moment === undefined ? Infinity : Date.parse(moment);
-  return ({ partition, epoch, seq, hlc }) => {
+  return ({ partition, epoch, seq }) => {
     const before = known.get(partition);
-    const isNew = before === undefined || epoch > before.epoch || (epoch === before.epoch && seq > before.seq);
-    return isNew && Number(hlc >> 16n) <= untilMs;
+    return before === undefined || epoch > before.epoch || (epoch === before.epoch && seq > before.seq);
   };
+}
+
+/**
+ * The log of each partition ends before its first entry that was written after the moment. The time of a later entry says nothing:
+ * one that had diverged keeps its old time, although it may carry a policy or a deletion of the time when it was appended again.
+ */
+async function lateEntries(
+  files: BackupFiles,
+  { parts }: BackupManifest,
+  moment: string,
+): Promise<(entry: BackedUpEntry) => boolean> {
+  const untilMs = Date.parse(moment);
+  const ends = new Map<number, PartitionPosition>();
+  for (const part of parts)
+    for await (const frames of readPart(files, part, groupBytes))
+      for (const { partition, epoch, seq, hlc } of [...framesOf(frames)].flatMap(decodeLogChunk))
+        if (Number(hlc >> 16n) > untilMs && !ends.has(partition)) ends.set(partition, [partition, epoch, seq - 1]);
+  const isPastEnd = isAfter([...ends.values()]);
+  return (entry) => ends.has(entry.partition) && isPastEnd(entry);
 }
 
 function momentOf(text: string): string {
