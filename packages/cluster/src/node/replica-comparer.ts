@@ -341,8 +341,12 @@ export class ReplicaComparer implements Primaries {
   }
 
   async #send(peer: NodeId, partition: number, all: readonly string[]): Promise<void> {
-    for (const keys of inParts(all))
-      await this.#call(peer, methods.merge, withPartition(partition, this.#parts.contents.read(partition, keys)));
+    const { contents } = this.#parts;
+    const isMutable = (key: string): boolean => contents.isMutable?.(key) === true;
+    for (const keys of inParts(all.filter(isMutable)))
+      await this.#append(partition, contents.read(partition, keys), this.#parts.self);
+    for (const keys of inParts(all.filter((key) => !isMutable(key))))
+      await this.#call(peer, methods.merge, withPartition(partition, contents.read(partition, keys)));
   }
 
   async #take(peer: NodeId, partition: number, all: readonly string[]): Promise<void> {

@@ -15,6 +15,11 @@ export interface ReplicaContents {
   read(partition: number, keys: readonly string[]): Uint8Array;
   /** Appends the records of such a part to the log. Called on a primary that lacks them. */
   append(partition: number, part: Uint8Array): Promise<void>;
+  /**
+   * Whether a later write replaces the record. Such a record is repaired through the log, because a copy that is sent beside it could
+   * arrive after that write. @default none is
+   */
+  isMutable?(key: string): boolean;
   /** Reads all records from the disk, so that the digests show which are damaged. Never rejects. @default none can be */
   verify?(): Promise<void>;
 }

@@ -86,6 +86,7 @@ export class MemoryState implements ReplicatedState {
         })),
       read: (partition, keys) => encodeChunk(store.read(this.#recordsOf(partition, keys))),
       append: (partition, part) => parts.append(this.#decode(partition, part)),
+      isMutable: (key) => key.endsWith(' !policy'),
       ...(parts.verify && { verify: parts.verify }),
     };
   }
