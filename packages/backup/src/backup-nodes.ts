@@ -4,6 +4,7 @@ import type { BackupSource, Engine, PartitionPosition, WantedEntries } from '@en
 import { operationsOfChunk } from '@engram/engine/node';
 import { RequestStreams, type ClusterDriver, type ForwardedCalls } from '@engram/cluster/node';
 import type { CallHandler } from '@engram/rpc';
+import { RestoreFence } from './restore-fence.js';
 
 /** Requests and answers by method. A chunk is binary, everything else is JSON. */
 interface Requests {
@@ -28,8 +29,8 @@ interface Requests {
   BackupEnd: [{ backup: string }, object];
   /** Names a space that was deleted on the node, if there is one. */
   RestoreDeletedSpace: [object, { space: string | undefined }];
-  /** Appends operations of one partition. */
-  RestoreOperations: [{ partition: number }, object];
+  /** Appends operations of one partition. They are of the part that follows `partsDone`, which earlier releases do not send. */
+  RestoreOperations: [{ partition: number; partsDone?: number }, object];
 }
 
 /** A request that a node answers for a backup or a restore. */
@@ -71,8 +72,12 @@ type Answers = {
   ) => BackupAnswer<Method> | Promise<BackupAnswer<Method>>;
 };
 
-function answersOf(source: BackupSource, driver: Pick<ClusterDriver, 'map' | 'leads'> | undefined): Answers {
+function answersOf(
+  source: BackupSource,
+  driver: Pick<ClusterDriver, 'execute' | 'map' | 'leads'> | undefined,
+): Answers {
   const map = (): number => driver?.map()?.version ?? 0;
+  const fence = driver && new RestoreFence(driver);
   return {
     BackupBegin: ({ backup, ...terms }) => ({ firstLsn: source.begin(backup, terms) }),
     BackupScan: ({ backup, partitions, bytesMax }) => ({ positions: source.scan(backup, partitions, bytesMax) }),
@@ -85,7 +90,8 @@ function answersOf(source: BackupSource, driver: Pick<ClusterDriver, 'map' | 'le
       return {};
     },
     RestoreDeletedSpace: () => ({ space: source.deletedSpace() }),
-    async RestoreOperations({ partition }, chunk) {
+    async RestoreOperations({ partition, partsDone }, chunk) {
+      await fence?.check(partsDone);
       if (driver?.leads(partition) === false)
         throw new EngramError('not_primary', `This node takes no writes of partition ${partition}.`);
       await source.restore(operationsOfChunk(chunk));

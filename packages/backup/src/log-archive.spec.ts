@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EngramError } from '@engram/kernel';
 import { ManualClock, parseMemoryId, parseSpaceId } from '@engram/kernel';
-import { openEngine, type Engine } from '@engram/engine/node';
+import { openEngine, type Engine, type EngineOptions } from '@engram/engine/node';
 import { Random } from '@engram/kernel';
 import { backgroundClock, systemRandom } from '@engram/kernel/node';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -43,13 +43,14 @@ afterEach(async () => {
 const backups = (): string => join(root, 'backups');
 const planTo = (moment: string): Promise<RestorePlan> => planToMoment(openShelf(backups(), undefined), moment);
 
-async function open(name: string): Promise<Engine> {
+async function open(name: string, options: Partial<EngineOptions> = {}): Promise<Engine> {
   const engine = await openEngine({
     dataDirectory: join(root, name),
     version: '0.0.0-test',
     random: Random.fromSeed(name),
     wallClockMs: Date.now,
     partitions: 16,
+    ...options,
   });
   engines.push(engine);
   return engine;
@@ -130,6 +131,40 @@ test('every moment since the first backup can be restored, also while the node m
   expected.push(['b', 'c', 'd', 'e', 'f']);
   for (const [at, moment] of moments.entries()) expect(await restoredTo(moment), moment).toEqual(expected[at]);
   expect(await restoredTo('latest')).toEqual(expected.at(-1));
+});
+
+test('nothing expires during a restore, also after a restart in which the node hears nothing of it', async () => {
+  const source = await open('data');
+  await store(source, 'a');
+  const metadata = { 'engram.expires_at': new Date(Date.now() + 3_600_000).toISOString() };
+  await source.store({ space, id: parseMemoryId('b'), content: 'brief', tags: [], metadata });
+  await source.setSpacePolicy(space, { ttlMs: 3_600_000 });
+  const log = await archive(source);
+  await source.setSpacePolicy(space, {});
+  const { backup, to, sources } = await planTo(await archived(log));
+
+  const warnings: string[] = [];
+  const later = {
+    wallClockMs: () => Date.now() + 7_200_000,
+    expireEveryMs: 5,
+    log: { info: () => undefined, error: () => undefined, warn: (_: object, text: string) => void warnings.push(text) },
+  };
+  let engine = await open('restored', later);
+  const restores = (): Restores =>
+    new Restores({ nodes: nodesOf(engine), record: recordOfNode(engine.dataDirectory), partitionOf: () => 0 });
+  await restores().begin(backup, to, () => ({ spaces: [], missing: [] }));
+  for (const { files, manifest, needs } of sources) {
+    for (const part of manifest.parts)
+      for await (const frames of readPart(files, part, 1_000))
+        await restores().apply(backup, needs ? neededFrames(frames, needs) : frames);
+    await engine.close();
+    warnings.length = 0;
+    engine = await open('restored', later);
+    await expect.poll(() => warnings.join(), { interval: 5 }).toContain('until the restore has ended');
+  }
+  expect(engine.space(space)).toMatchObject({ memories: 2, policy: {} });
+  await restores().advance(backup, 1, true);
+  await expect.poll(() => engine.list(space, { limit: 10 }).memories.map(({ id }) => id)).toEqual(['a']);
 });
 
 test('an encrypted copy elsewhere follows, and can be restored to the same moments', async () => {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { readText, writeDurably, type ClusterDriver } from '@engram/cluster/node';
+import { restoreRecordNames, type NodeHost } from '@engram/engine/internal/open-node';
 
 /** A restore that has begun. */
 export interface RestoreState {
@@ -21,21 +22,17 @@ export interface RestoreRecord {
   change(before: RestoreState | undefined, after: RestoreState): Promise<void>;
 }
 
-/** The name of the value in the map of the cluster. */
-const valueName = 'engram-restore';
-
 /** In a cluster, a majority agrees on the state. */
 export function agreedRecord(driver: Pick<ClusterDriver, 'execute' | 'map'>): RestoreRecord {
   return {
     async read() {
       await driver.execute({ kind: 'read-map' });
-      const text = driver.map()?.values?.[valueName];
-      return text === undefined ? undefined : (JSON.parse(text) as RestoreState);
+      return knownState(driver);
     },
     async change(before, after) {
       await driver.execute({
         kind: 'set-value',
-        name: valueName,
+        name: restoreRecordNames.value,
         expected: before && JSON.stringify(before),
         value: JSON.stringify(after),
       });
@@ -43,11 +40,17 @@ export function agreedRecord(driver: Pick<ClusterDriver, 'execute' | 'map'>): Re
   };
 }
 
+/** The state as the map of this node has it, which may be behind. */
+export function knownState(driver: Pick<ClusterDriver, 'map'>): RestoreState | undefined {
+  const text = driver.map()?.values?.[restoreRecordNames.value];
+  return text === undefined ? undefined : (JSON.parse(text) as RestoreState);
+}
+
 /** A node that runs alone keeps it in its data directory. */
-export function recordOfNode(dataDirectory: string): RestoreRecord {
-  const file = join(dataDirectory, 'restore.json');
+export function recordOfNode(dataDirectory: string, files?: NodeHost['files']): RestoreRecord {
+  const file = join(dataDirectory, restoreRecordNames.file);
   const read = async (): Promise<RestoreState | undefined> => {
-    const text = await readText(file);
+    const text = await readText(file, files);
     return text === undefined ? undefined : (JSON.parse(text) as RestoreState);
   };
   return {
@@ -55,7 +58,7 @@ export function recordOfNode(dataDirectory: string): RestoreRecord {
     async change(before, after) {
       if (JSON.stringify(await read()) !== JSON.stringify(before))
         throw new EngramError('precondition_failed', 'Another restore has begun.');
-      await writeDurably(file, JSON.stringify(after));
+      await writeDurably(file, JSON.stringify(after), files);
     },
   };
 }

@@ -19,16 +19,14 @@ export interface RestoresOptions {
 
 export class Restores {
   readonly #options: RestoresOptions;
-  /** The restore in progress, as this node has last seen it. */
-  #state: RestoreState | undefined;
 
   constructor(options: RestoresOptions) {
     this.#options = options;
   }
 
   /** The restore in progress, or the last one. */
-  async state(): Promise<RestoreState | undefined> {
-    return (this.#state = await this.#options.record.read());
+  state(): Promise<RestoreState | undefined> {
+    return this.#options.record.read();
   }
 
   /**
@@ -66,7 +64,7 @@ export class Restores {
     await this.#checkNothingDeleted();
     const state = { backup, ...(to !== undefined && { to }), partsDone: 0, isDone: false };
     await this.#options.record.change(before, state);
-    return (this.#state = state);
+    return state;
   }
 
   /** A node that has deleted a space drops all that was written to it before, and so what a backup has of it. */
@@ -94,10 +92,10 @@ export class Restores {
     // The client repeats what it got no answer to.
     const known = await this.state();
     if (isDone && known?.backup === backup && known.isDone) return known;
-    const before = await this.#running(backup);
+    const before = running(known, backup);
     const state = { ...before, partsDone: Math.max(partsDone, before.partsDone), isDone };
     await this.#options.record.change(before, state);
-    return (this.#state = state);
+    return state;
   }
 
   /**
@@ -107,7 +105,7 @@ export class Restores {
    * @returns The policies that these nodes are too few for. They are lowered, or their spaces would refuse every write.
    */
   async apply(backup: string, frames: Buffer): Promise<readonly LoweredPolicy[]> {
-    await this.#running(backup);
+    const { partsDone } = running(await this.state(), backup);
     const byPartition = new Map<number, Operation[]>();
     const copies = this.#options.copies?.();
     const changes: LoweredPolicy[] = [];
@@ -120,14 +118,14 @@ export class Restores {
       else byPartition.set(partition, [operation]);
     }
     const outcomes = await Promise.allSettled(
-      [...byPartition].map(([partition, operations]) => this.#write(partition, operations)),
+      [...byPartition].map(([partition, operations]) => this.#write(partition, partsDone, operations)),
     );
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
     return changes;
   }
 
   /** The order within a partition matters, so its chunks are written one after another. */
-  async #write(partition: number, operations: readonly Operation[]): Promise<void> {
+  async #write(partition: number, partsDone: number, operations: readonly Operation[]): Promise<void> {
     const { nodes } = this.#options;
     const primary: NodeId | undefined = nodes.primaryOf(partition);
     if (primary === undefined) throw new EngramError('unavailable', `Partition ${partition} has no primary yet.`);
@@ -137,19 +135,22 @@ export class Restores {
         bytes += sizeOf(operations[end]!);
         if (bytes > nodes.chunkBytes) break;
       }
-      await nodes.ask(primary, 'RestoreOperations', { partition }, { chunk: encodeChunk(operations.slice(at, end)) });
+      await nodes.ask(
+        primary,
+        'RestoreOperations',
+        { partition, partsDone },
+        { chunk: encodeChunk(operations.slice(at, end)) },
+      );
       at = end;
     }
   }
+}
 
-  async #running(backup: string): Promise<RestoreState> {
-    if (this.#state?.backup !== backup || this.#state.isDone) await this.state();
-    const state = this.#state;
-    if (state?.backup === backup && !state.isDone) return state;
-    throw new EngramError('precondition_failed', `No restore of backup ${backup} is in progress.`, {
-      hint: 'Begin it with `engram restore`.',
-    });
-  }
+function running(state: RestoreState | undefined, backup: string): RestoreState {
+  if (state?.backup === backup && !state.isDone) return state;
+  throw new EngramError('precondition_failed', `No restore of backup ${backup} is in progress.`, {
+    hint: 'Begin it with `engram restore`.',
+  });
 }
 
 /** @throws EngramError `invalid_argument` for anything that is not whole frames of a part */

@@ -31,6 +31,7 @@ import { clusterViewOf, RoutedEngine, type RoutedEngineOptions } from './routing
 import { stopServing, type Serving } from './stop-serving.js';
 import { TimeExchange } from './time-exchange.js';
 
+export { restoreRecordNames } from './backup/restore-watch.js';
 export { machineRam } from './ram/machine-ram.js';
 export type { RamGuard, RamHost, RamStatus } from './ram/ram-guard.js';
 
@@ -137,6 +138,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     const requests = stack.use(new PeerRequests({ clusterId, dialer: driver.links.dialer, clock: host.clock }));
 
     stack.use(new TimeExchange(driver, engine.wallClock, host.clock));
+    engine.restoreWatch.join(driver);
 
     const { consolidator } = engine;
     consolidator.join(

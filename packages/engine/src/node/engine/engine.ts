@@ -39,6 +39,7 @@ import {
 import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/replication';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
+import { RestoreWatch } from '../backup/restore-watch.js';
 import { Erasure } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
@@ -108,6 +109,8 @@ export class Engine {
   readonly scrub: Scrub;
   /** The time of day, as far as it can be believed. @internal */
   readonly wallClock: GuardedClock;
+  /** Whether a restore is in progress. @internal */
+  readonly restoreWatch: RestoreWatch;
   /** Takes writes while no primary can be reached. Undefined on a node that runs alone. */
   withoutPrimary: WithoutPrimary | undefined;
 
@@ -225,6 +228,7 @@ export class Engine {
       clock: this.#clock,
       commitLog: () => this.#commitLog,
       checkOpen: () => this.#checkOpen(),
+      backdated: (space) => this.#upkeep.backdated(space),
       hidesWrites: () => this.#unconfirmedFile !== undefined,
       mayWrite: (format) => this.mayWrite(format),
       wallClockMs: this.#wallClockMs,
@@ -256,6 +260,7 @@ export class Engine {
       wallClockMs: options.wallClockMs,
     });
     this.#startedAt = this.#time.now();
+    this.restoreWatch = new RestoreWatch(directory.path, fileSystem);
     this.#upkeep = new Upkeep(options, {
       store,
       log,
@@ -264,7 +269,8 @@ export class Engine {
       believedMs: () => this.wallClock.expiryMs(),
       commitLog: () => this.#commitLog,
       leads: (space) => this.#commitLog.leads?.(this.#partitions.of(space)) ?? true,
-      forget: (space, id) => this.forget(space, id),
+      forget: (space, ids, reason) => this.#writes.expire(space, ids, reason),
+      isRestoring: () => this.restoreWatch.isRestoring(),
       recordConfirmed: () => this.#unconfirmedFile?.save(),
     });
     this.consolidator = new Consolidator({

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random, type MemoryId, type SpaceId } from '@engram/kernel';
 import { pinnedTag, type Memory } from '@engram/memory';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { openEngine } from './open-engine.js';
 import { Expiry, pageMax } from './expiry.js';
 
@@ -91,10 +91,11 @@ function space(ttlMs: number) {
       },
     },
     leads: () => state.leads,
-    forget: async (space, id) => {
+    forget: async (space, ids) => {
       if (state.refuses || space === state.broken) throw new Error('not now');
-      memories.delete(id);
+      return ids.filter((id) => memories.delete(id)).length;
     },
+    isRestoring: async () => false,
     believedMs: async () => state.nowMs,
   });
   const store = (id: string): void => {
@@ -167,23 +168,63 @@ test('a shorter time to live counts at once', async () => {
   expect(await expiry.round()).toBe(1);
 });
 
-test('a round spares the ids of a space that is deleted and filled again while it runs', async () => {
-  const ids = Array.from({ length: pageMax + 1 }, (_, at) => parseMemoryId(`m${at}`));
-  let generation = 0;
-  const forgotten: MemoryId[] = [];
-  const expiry = new Expiry({
-    store: {
-      expired: () => new Map([[notes, ids]]),
-      lifetimes: new Map(),
-      list: () => ({ memories: [] }),
-      generationOf: () => generation,
-    },
-    leads: () => true,
-    forget: async (_, id) => {
-      if (forgotten.push(id) === pageMax) generation++;
-    },
-    believedMs: async () => 1,
+/** An engine whose space has many pages of memories that are a day old, and a way to act on it when the first has expired. */
+async function expiring(draft: { readonly metadata?: Record<string, string> } = {}) {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-expiry-'));
+  const time = { nowMs: Date.UTC(2026, 0, 1) };
+  const engine = await openEngine({
+    dataDirectory,
+    version: 'test',
+    random: Random.fromSeed('expiry'),
+    wallClockMs: () => time.nowMs,
+    expireEveryMs: 10,
   });
-  await expiry.round();
-  expect(forgotten).toHaveLength(pageMax);
+  onTestFinished(async () => {
+    await engine.close();
+    rmSync(dataDirectory, { recursive: true });
+  });
+  const ids = Array.from({ length: 10 * pageMax }, (_, at) => parseMemoryId(`m${at}`));
+  const fill = (more = {}) =>
+    engine.storeBatch(ids.map((id) => ({ space: notes, id, content: id, tags: [], ...more })));
+  await fill(draft);
+  /** Runs `act` between the first step and the second. Resolves when that round has ended. */
+  const interrupt = (act: () => Promise<unknown>): Promise<void> =>
+    new Promise((resolve) => {
+      let hasActed = false;
+      engine.restoreWatch.isRestoring = async () => {
+        if (!hasActed && engine.space(notes).forgotten > 0) {
+          await act();
+          hasActed = true;
+        }
+        return false;
+      };
+      const expiryMs = engine.wallClock.expiryMs.bind(engine.wallClock);
+      engine.wallClock.expiryMs = () => (hasActed && resolve(), expiryMs());
+      time.nowMs += dayMs;
+    });
+  return { engine, fill, interrupt, total: ids.length };
+}
+
+test.each([
+  ['removed', {}],
+  ['raised', { ttlMs: 2 * dayMs }],
+])('nothing more expires once the time to live is %s', async (_, policy) => {
+  const { engine, interrupt, total } = await expiring();
+  await engine.setSpacePolicy(notes, { ttlMs: dayMs });
+  await interrupt(() => engine.setSpacePolicy(notes, policy));
+  expect(engine.space(notes).memories).toBe(total - pageMax);
+});
+
+test('a round spares the ids of a space that is deleted and filled again while it runs', async () => {
+  const { engine, fill, interrupt, total } = await expiring({
+    metadata: { 'engram.expires_at': '2026-01-02T00:00:00Z' },
+  });
+  await interrupt(() => engine.erasure.deleteSpace(notes).then(() => fill()));
+  expect(engine.space(notes)).toMatchObject({ memories: total, forgotten: 0 });
+});
+
+test('a policy that waits for the deletion of its space holds in the next generation', async () => {
+  const { engine } = await expiring();
+  await Promise.all([engine.erasure.deleteSpace(notes), engine.setSpacePolicy(notes, { ttlMs: dayMs })]);
+  expect(engine.space(notes)).toMatchObject({ memories: 0, policy: { ttlMs: dayMs } });
 });

@@ -1,12 +1,24 @@
 import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
 import { pinnedTag, type Memory, type MemoryStore } from '@engram/memory';
+import { expiryOf } from '@engram/memory/core';
 import { eachInTurns, paceOn, type Pace } from './pace.js';
+
+/** Why memories are to be forgotten. It may have lapsed by the time that their forgets can be appended. */
+export interface ExpiryReason {
+  readonly generation: number;
+  /** The time to live of the space. Absent for memories that name their own time. */
+  readonly ttlMs?: number;
+  isDue(memory: Memory): boolean;
+}
 
 export interface ExpiryOptions {
   readonly store: Pick<MemoryStore, 'expired' | 'generationOf' | 'lifetimes' | 'list'>;
   /** Whether this node takes the writes of a space. The others receive what it forgets. */
   readonly leads: (space: SpaceId) => boolean;
-  readonly forget: (space: SpaceId, id: MemoryId) => Promise<unknown>;
+  /** Resolves to the number of memories that were forgotten, or to undefined if the reason does not hold. */
+  readonly forget: (space: SpaceId, ids: readonly MemoryId[], reason: ExpiryReason) => Promise<number | undefined>;
+  /** Nothing expires while it is true. */
+  readonly isRestoring: () => Promise<boolean>;
   /** The time of day. Undefined while the clock is in doubt: nothing expires then. */
   readonly believedMs: () => Promise<number | undefined>;
   /** Only in virtual time. */
@@ -31,13 +43,25 @@ export class Expiry {
   readonly #visits = new Map<SpaceId, Visit>();
   #lastMs = -Infinity;
   #stopped = false;
+  #forgotten = 0;
+  #awaitsRestore = false;
 
   constructor(options: ExpiryOptions) {
     this.#options = options;
   }
 
+  /** Whether the last round left memories that are due, because a restore has not ended. */
+  get awaitsRestore(): boolean {
+    return this.#awaitsRestore;
+  }
+
   stop(): void {
     this.#stopped = true;
+  }
+
+  /** Must be called when memories were written that may be older than those of the last visit, as by a restore. */
+  revisit(space: SpaceId): void {
+    this.#visits.delete(space);
   }
 
   /**
@@ -51,17 +75,16 @@ export class Expiry {
     // Visits that were planned by a clock that was ahead would come too late.
     if (nowMs < this.#lastMs) this.#visits.clear();
     this.#lastMs = nowMs;
-    let forgotten = 0;
+    [this.#forgotten, this.#awaitsRestore] = [0, false];
     let failure: unknown;
     const pace = paceOn(this.#options.clock);
-    const due = [...store.expired(nowMs)].map(([space, ids]) => [space, ids, store.generationOf?.(space)] as const);
+    const isDue = (memory: Memory): boolean => !isPinned(memory) && (expiryOf(memory) ?? Infinity) <= nowMs;
+    const due = [...store.expired(nowMs)].map(([space, ids]) => [space, ids, this.#generationOf(space)] as const);
     for (const [space, ids, generation] of due) {
       if (pace.isDue) await pace.step();
-      // Once the space is deleted, its ids may belong to other memories.
-      const goesOn = (): boolean => leads(space) && !this.#stopped && store.generationOf?.(space) === generation;
       try {
-        for (let at = 0; at < ids.length && goesOn(); at += pageMax)
-          forgotten += await this.#forget(space, ids.slice(at, at + pageMax));
+        for (let at = 0; at < ids.length; at += pageMax)
+          if (!(await this.#forget(space, ids.slice(at, at + pageMax), { generation, isDue }))) break;
       } catch (error) {
         failure ??= error;
       }
@@ -74,56 +97,57 @@ export class Expiry {
       if (pace.isDue) await pace.step();
       const known = this.#visits.get(space);
       if (!leads(space) || (known?.ttlMs === ttlMs && known.atMs > nowMs)) continue;
+      const visit = { ttlMs, atMs: -Infinity };
+      this.#visits.set(space, visit);
       try {
-        const { forgotten: here, nextMs } = await this.#expire(space, nowMs - ttlMs, pace);
-        forgotten += here;
+        const nextMs = await this.#expire(space, ttlMs, nowMs, pace);
         // What is stored from now on expires later than this.
-        this.#visits.set(space, { ttlMs, atMs: Math.min(nextMs, nowMs) + ttlMs });
+        if (nextMs !== undefined) visit.atMs = Math.min(nextMs, nowMs) + ttlMs;
       } catch (error) {
         failure ??= error;
       }
     }
     if (failure !== undefined) throw failure;
-    return forgotten;
+    return this.#forgotten;
   }
 
-  /** Forgets what was stored until then. Returns when the oldest of the others was stored. */
-  async #expire(
-    space: SpaceId,
-    untilMs: number,
-    pace: Pace,
-  ): Promise<{ readonly forgotten: number; readonly nextMs: number }> {
-    let forgotten = 0;
+  /** Forgets what has outlived `ttlMs`. Returns when the oldest of the others was stored, or undefined if it had to stop. */
+  async #expire(space: SpaceId, ttlMs: number, nowMs: number, pace: Pace): Promise<number | undefined> {
+    const isDue = (memory: Memory): boolean => !isPinned(memory) && memory.storedAtMs <= nowMs - ttlMs;
+    const reason = { generation: this.#generationOf(space), ttlMs, isDue };
     let nextMs = Infinity;
-    for (let after: MemoryId | undefined; !this.#stopped; ) {
-      const page = this.#options.store.list(space, {
+    for (let after: MemoryId | undefined; !this.#stopped; await pace.step()) {
+      const { memories, next } = this.#options.store.list(space, {
         limit: pageMax,
         skipsDamaged: true,
         ...(after !== undefined && { after }),
       });
-      const others = page.memories.filter(({ tags }) => !tags.includes(pinnedTag));
-      const [due, later] = [others.filter(isDue), others.filter((memory) => !isDue(memory))];
-      for (const { storedAtMs } of later) nextMs = Math.min(nextMs, storedAtMs);
-      forgotten += await this.#forget(
-        space,
-        due.map(({ id }) => id),
-      );
-      if (page.next === undefined) break;
-      after = page.next;
-      await pace.step();
+      for (const memory of memories)
+        if (!isPinned(memory) && !isDue(memory)) nextMs = Math.min(nextMs, memory.storedAtMs);
+      const ids = memories.filter(isDue).map(({ id }) => id);
+      if (ids.length > 0 && !(await this.#forget(space, ids, reason))) break;
+      if (next === undefined) return nextMs;
+      after = next;
     }
-    return { forgotten, nextMs };
-
-    function isDue({ storedAtMs }: Memory): boolean {
-      return storedAtMs <= untilMs;
-    }
+    return undefined;
   }
 
-  /** Together, because they share a write to the disk. */
-  async #forget(space: SpaceId, ids: readonly MemoryId[]): Promise<number> {
-    return (await Promise.all(ids.map((id) => this.#options.forget(space, id)))).length;
+  /** One step. Returns whether the next one may follow. */
+  async #forget(space: SpaceId, ids: readonly MemoryId[], reason: ExpiryReason): Promise<boolean> {
+    const { leads, isRestoring, forget } = this.#options;
+    if (this.#stopped || !leads(space)) return false;
+    this.#awaitsRestore ||= await isRestoring();
+    const forgotten = this.#awaitsRestore ? undefined : await forget(space, ids, reason);
+    this.#forgotten += forgotten ?? 0;
+    return forgotten !== undefined;
+  }
+
+  #generationOf(space: SpaceId): number {
+    return this.#options.store.generationOf?.(space) ?? 0;
   }
 }
+
+const isPinned = ({ tags }: Memory): boolean => tags.includes(pinnedTag);
 
 /** A shorter time to live would forget memories before anybody can recall them, and is most likely a mistake. */
 const lifetimeMsMin = 1_000;

@@ -6,6 +6,7 @@ import {
   inGeneration,
   sameMemory,
   spaceOfOperation,
+  type ConflictDecision,
   type LookupResult,
   type Memory,
   type MemoryStore,
@@ -52,12 +53,12 @@ export async function lockAndReview(
 
 /**
  * An id keeps the memory that the store has under it. A different memory from the diverged log becomes an open
- * conflict. A space keeps its policy. A memory that was forgotten in either log stays forgotten. What was written to a space
+ * conflict. A space keeps its policy, and a conflict its decision. A memory that was forgotten in either log stays forgotten. What was written to a space
  * before its deletion is replaced by that deletion, so that its text enters no log again.
  */
 export function reviewed(
   operation: Operation,
-  store: Pick<MemoryStore, 'lookup' | 'space' | 'deletedSpaces'>,
+  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'deletedSpaces'>,
 ): ReviewedOperation {
   const space = spaceOfOperation(operation);
   const deletion = store.deletedSpaces?.get(space);
@@ -69,18 +70,23 @@ export function reviewed(
   return { operation: inGeneration(kept, generation), ...(also && { also: inGeneration(also, generation) }) };
 }
 
-function inPresentGeneration(operation: Operation, store: Pick<MemoryStore, 'lookup' | 'space'>): ReviewedOperation {
+function inPresentGeneration(
+  operation: Operation,
+  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space'>,
+): ReviewedOperation {
   switch (operation.kind) {
     case 'store':
     case 'conflict': {
       const { space, id } = operation.memory;
       const others = operation.kind === 'conflict' ? operation.others : [];
-      return besides(operation, [operation.memory, ...others], store.lookup(space, id));
+      const decision =
+        operation.kind === 'conflict' ? lasting(store.conflict(space, id)?.decision, operation.decision) : undefined;
+      return besides(operation, [operation.memory, ...others], store.lookup(space, id), decision);
     }
     case 'set-space-policy': {
+      // An empty policy may have been set on purpose, so it stays like any other.
       const { policy } = store.space(operation.space) ?? {};
-      if (!policy || Object.keys(policy).length === 0 || isDeepStrictEqual(policy, operation.policy))
-        return { operation };
+      if (policy === undefined) return { operation };
       const kept = { ...operation, policy };
       return { operation: kept, also: kept };
     }
@@ -90,7 +96,22 @@ function inPresentGeneration(operation: Operation, store: Pick<MemoryStore, 'loo
   }
 }
 
-function besides(operation: Operation, memories: readonly Memory[], found: LookupResult): ReviewedOperation {
+/** The present decision stays. It gets a higher number than a diverged one, so that it also wins where that was applied. */
+function lasting(
+  present: ConflictDecision | undefined,
+  diverged: ConflictDecision | undefined,
+): ConflictDecision | undefined {
+  if (present === undefined || diverged === undefined) return diverged;
+  const stands = present.number > diverged.number || isDeepStrictEqual(present, diverged);
+  return stands ? present : { ...present, number: diverged.number + 1 };
+}
+
+function besides(
+  operation: Operation,
+  memories: readonly Memory[],
+  found: LookupResult,
+  decision: ConflictDecision | undefined,
+): ReviewedOperation {
   if (found.kind !== 'memory') return { operation };
   const { memory } = found;
   const others = memories.filter((other) => !isSame(memory, other));
@@ -99,10 +120,9 @@ function besides(operation: Operation, memories: readonly Memory[], found: Looku
     kind: 'store',
     memory,
   };
-  const decision = operation.kind === 'conflict' && operation.decision && { decision: operation.decision };
   return others.length === 0
     ? { operation: kept }
-    : { operation: kept, also: { kind: 'conflict', memory, others, ...decision } };
+    : { operation: kept, also: { kind: 'conflict', memory, others, ...(decision && { decision }) } };
 }
 
 /** Without a given time, a memory has the time of its storing, which differs between nodes for the same request. */

@@ -1,11 +1,11 @@
-import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
+import { EngramError, every, nowMs, type Clock, type SpaceId } from '@engram/kernel';
 import type { MemoryStore } from '@engram/memory';
 import type { Lsn, WriteAheadLog } from '@engram/replication';
 import type { CommitLog } from './commit-log.js';
 import type { EngineOptions, EngineStatus } from './engine-types.js';
 import { Expiry, type ExpiryOptions } from './expiry.js';
 
-interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget' | 'believedMs'> {
+interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget' | 'isRestoring' | 'believedMs'> {
   readonly store: MemoryStore;
   readonly log: WriteAheadLog;
   readonly backup: { readonly retainFrom: number | undefined };
@@ -33,8 +33,8 @@ export class Upkeep {
   constructor(options: EngineOptions, parts: UpkeepParts) {
     this.#options = options;
     this.#parts = parts;
-    const { store, leads, forget, clock } = parts;
-    this.#expiry = new Expiry({ clock: options.clock, store, leads, forget, believedMs: parts.believedMs });
+    const { store, leads, forget, isRestoring, believedMs, clock } = parts;
+    this.#expiry = new Expiry({ clock: options.clock, store, leads, forget, isRestoring, believedMs });
     this.#stopTimers = [
       every(clock, options.checkpointEveryMs ?? 5_000, () => void this.checkpoint()),
       every(clock, options.consolidateEveryMs ?? 300_000, () => {
@@ -53,6 +53,11 @@ export class Upkeep {
   /** Counts a run that has brought patterns up to date. */
   consolidated(lastMs: number): void {
     this.#consolidation = { runs: this.#consolidation.runs + 1, lastMs, lastEndedAtMs: this.#options.wallClockMs() };
+  }
+
+  /** Must be called when a space has received memories that were stored in the past. */
+  backdated(space: SpaceId): void {
+    this.#expiry.revisit(space);
   }
 
   checkpoint(): Promise<void> {
@@ -102,7 +107,10 @@ export class Upkeep {
 
   async #expire(): Promise<void> {
     try {
+      const hasWarned = this.#expiry.awaitsRestore;
       const forgotten = await this.#expiry.round();
+      if (this.#expiry.awaitsRestore && !hasWarned)
+        this.#options.log?.warn({}, 'no memory expires until the restore has ended; `engram restore` continues it');
       if (forgotten > 0) this.#options.log?.info({ forgotten }, 'memories have expired');
     } catch (error) {
       // Another node may be the primary by now, which then does it.

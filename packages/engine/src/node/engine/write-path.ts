@@ -16,12 +16,12 @@ import { splitBatches } from './batch-parts.js';
 import type { CommitLog, LogWrite } from './commit-log.js';
 import { operationsOf, type Resolution } from './conflict-resolution.js';
 import type { AckLevel, BatchResult, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
-import { checkLifetime } from './expiry.js';
+import { checkLifetime, type ExpiryReason } from './expiry.js';
 import { itemKey } from './idempotency-key.js';
 import { idLock, type KeyLocks, lockOf, policyLock } from './key-locks.js';
 import type { MemoryState } from './memory-state.js';
 import { memoryNotFound, refusal, spaceNotFound } from './refusals.js';
-import { levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
+import { lastingLevel, levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
 import type { UnconfirmedWrites } from './unconfirmed-writes.js';
@@ -41,6 +41,8 @@ export interface WritePathParts {
   commitLog(): CommitLog;
   /** Throws the reason for which the node takes no write now. */
   checkOpen(): void;
+  /** Hears of a space that has received memories with a time in the past. */
+  backdated(space: SpaceId): void;
   /** Whether readers are kept from writes that have not reached their level. */
   hidesWrites(): boolean;
   mayWrite(format: number): boolean;
@@ -166,6 +168,51 @@ export class WritePath {
     }
   }
 
+  /**
+   * One step of an expiry. It checks the reason under the lock of the policy, so no change of the policy and no deletion comes
+   * between the check and the forgets in the log.
+   *
+   * @returns how many memories were forgotten, or undefined if the reason does not hold
+   */
+  async expire(space: SpaceId, ids: readonly MemoryId[], reason: ExpiryReason): Promise<number | undefined> {
+    const [store, log, partition] = [this.#store, this.#commitLog, this.#partitions.of(space)];
+    const level = lastingLevel(log, 'local');
+    const locks = [policyLock(space), ...ids.map(idLock)];
+    for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
+    const release = this.#locks.acquire(locks);
+    const holds = (): boolean => {
+      this.#parts.checkOpen();
+      log.checkWritable(partition);
+      return (
+        // The store shows diverged entries, which the log lacks.
+        log.progress?.(partition)?.hasDiverged !== true &&
+        (store.generationOf?.(space) ?? 0) === reason.generation &&
+        (reason.ttlMs === undefined || store.lifetimes.get(space) === reason.ttlMs)
+      );
+    };
+    try {
+      if (!holds()) return undefined;
+      // The memories and the policy may stem from writes that have failed so far.
+      await log.confirm(partition, level);
+      if (log.isReplicated && reason.ttlMs !== undefined && holds()) {
+        // A forget cannot be taken back, so a primary that may be cut off first writes the policy that it acts on.
+        const { policy } = store.space(space)!;
+        await this.commit([newWrite(store, { kind: 'set-space-policy', space, policy }, [])], level, () => {});
+      }
+      if (!holds()) return undefined;
+      const atMs = this.#parts.wallClockMs();
+      const writes = ids.flatMap((id) => {
+        const found = store.lookup(space, id);
+        const isDue = found.kind === 'memory' ? reason.isDue(found.memory) : found.kind === 'damaged';
+        return isDue ? [newWrite(store, { kind: 'forget', space, id, atMs }, [])] : [];
+      });
+      if (writes.length > 0) await this.commit(writes, level, () => {});
+      return writes.length;
+    } finally {
+      release();
+    }
+  }
+
   async decideConflict(space: SpaceId, id: MemoryId, resolution: Resolution): Promise<Conflict> {
     for (;;) {
       this.#parts.checkOpen();
@@ -178,7 +225,9 @@ export class WritePath {
         continue;
       }
       const writes = operations.map((operation) => newWrite(this.#store, operation, []));
-      if (writes.length > 0) await this.commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
+      const level = lastingLevel(this.#commitLog);
+      // A decision that the store has already may be that of a request that has failed.
+      await (writes.length > 0 ? this.commit(writes, level, this.#locks.acquire(locks)) : this.confirm(space, level));
       return this.#store.conflict(space, id) ?? { others: [] };
     }
   }
@@ -187,20 +236,17 @@ export class WritePath {
     this.#parts.checkOpen();
     checkLifetime(policy.ttlMs);
     if (policy.ack !== undefined) this.#commitLog.checkLevel(policy.ack);
+    const lock = policyLock(space);
+    for (let pending = this.#locks.whenReleased(lock); pending; pending = this.#locks.whenReleased(lock)) await pending;
+    // Only now is the generation known: the lock may have been that of a deletion.
     this.#commitLog.checkWritable(this.#partitions.of(space));
     const level = levelOfPolicyChange(
       this.#commitLog,
       this.#partitions.of(space),
       this.#store.space(space)?.policy.ack,
     );
-    const write = newWrite(this.#store, { kind: 'set-space-policy', space, policy }, [policyLock(space)]);
+    const write = newWrite(this.#store, { kind: 'set-space-policy', space, policy }, [lock]);
     this.#store.checkCapacity(write.operation);
-    for (
-      let pending = this.#locks.whenReleased(policyLock(space));
-      pending;
-      pending = this.#locks.whenReleased(policyLock(space))
-    )
-      await pending;
     return this.commit([write], level, this.#locks.acquire(write.locks));
   }
 
@@ -247,7 +293,7 @@ export class WritePath {
     for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
     for (const operation of operations) checkRestorable(this.#store, operation);
     const writes = operations.map((operation) => writeOf(spaceOfOperation(operation), operation, []));
-    await this.commit(writes, this.#commitLog.defaultLevel, this.#locks.acquire(locks));
+    await this.commit(writes, lastingLevel(this.#commitLog), this.#backdating(operations, this.#locks.acquire(locks)));
   }
 
   /** Appends operations that other replicas have and this store lacks. */
@@ -260,8 +306,17 @@ export class WritePath {
     await this.commit(writes, this.#commitLog.defaultLevel, release);
   }
 
-  review(operations: readonly Operation[]): Promise<ReviewedOperations> {
-    return lockAndReview(operations, this.#store, this.#locks, this.#parts.logger);
+  async review(operations: readonly Operation[]): Promise<ReviewedOperations> {
+    const reviewed = await lockAndReview(operations, this.#store, this.#locks, this.#parts.logger);
+    return { ...reviewed, release: this.#backdating(operations, reviewed.release) };
+  }
+
+  /** Once such operations are applied, their spaces may have memories that are older than any that the expiry has seen. */
+  #backdating(operations: readonly Operation[], release: () => void): () => void {
+    return () => {
+      release();
+      for (const operation of operations) this.#parts.backdated(spaceOfOperation(operation));
+    };
   }
 
   async confirm(space: SpaceId, level: AckLevel): Promise<Durability> {

@@ -1,0 +1,149 @@
+/** A write that has failed replaces nothing that was acknowledged, and is no reason to expire anything. */
+import { restoreRecordNames } from '@engram/engine/internal/open-node';
+import type { MemoryOperations } from '@engram/engine/node';
+import type { MemoryId, SpaceId } from '@engram/kernel';
+import type { SpacePolicy } from '@engram/memory';
+import { expect, test } from 'vitest';
+import { MemoryCluster } from './cluster.js';
+import type { EngramProcess } from './engram-process.js';
+
+const space = 'notes' as SpaceId;
+const ttl = { ttlMs: 1_000 };
+
+/** Three nodes and one partition. */
+class Story extends MemoryCluster {
+  static async formed(): Promise<Story> {
+    const story = new Story({ seed: 1, nodes: 3, partitions: 1, expireEveryMs: 200 });
+    await story.becomes(() => story.isReady);
+    return story;
+  }
+
+  get primary(): EngramProcess {
+    return this.running.find(({ node }) => node!.replicated!.leads(0))!;
+  }
+
+  ask<Result>(node: EngramProcess, request: (operations: MemoryOperations) => Result | Promise<Result>) {
+    return this.settle(node.request(8_000, request));
+  }
+
+  store(node: EngramProcess, id: string, content = id, ack?: 'local') {
+    return this.ask(node, (memory) => memory.store({ space, id: id as MemoryId, content, tags: [] }, ack && { ack }));
+  }
+
+  set(node: EngramProcess, policy: SpacePolicy) {
+    return this.ask(node, (memory) => memory.setSpacePolicy(space, policy));
+  }
+
+  /** Cuts the primary off while it writes. Returns it and its successor. */
+  async fails(write: (primary: EngramProcess) => Promise<unknown>): Promise<[EngramProcess, EngramProcess]> {
+    const away = this.primary;
+    const others = this.running.filter((other) => other !== away);
+    this.world.network.partition([[away.id], others.map(({ id }) => id)]);
+    await write(away).catch((error: unknown) => expect(error).toMatchObject({ retryable: true }));
+    await this.becomes(() => this.primary !== undefined && this.primary !== away);
+    return [away, this.primary];
+  }
+
+  async becomes(condition: () => boolean): Promise<void> {
+    expect(await this.run(60_000, condition)).toBe(true);
+  }
+
+  /** What each replica has, once the nodes have exchanged and compared everything. */
+  async healed() {
+    this.world.network.heal();
+    await this.becomes(() => this.isReady);
+    await this.run(16_000);
+    return this.running.map(({ node }) => ({
+      policy: node!.engine.space(space).policy,
+      contents: node!.engine.list(space, { limit: 1_000 }).memories.map(({ content }) => content),
+    }));
+  }
+}
+
+const onEach = <State>(state: State): State[] => [state, state, state];
+
+test.each([
+  ['an empty policy that was acknowledged later', {}],
+  ['another policy that was acknowledged later', { ack: 'quorum' }],
+  ['the policy that the space has kept', undefined],
+] as const)('a failed ttl expires nothing and does not replace %s', async (_, policy) => {
+  const story = await Story.formed();
+  await story.store(story.primary, 'a');
+  await story.run(2_000);
+  const [away, next] = await story.fails((primary) => story.set(primary, ttl));
+  expect(away.node!.engine.space(space).policy).toEqual(ttl);
+  if (policy) await story.set(next, policy);
+  expect(await story.healed()).toEqual(onEach({ policy: policy ?? {}, contents: ['a'] }));
+});
+
+test('a failed ttl does not apply to a space that other writes have created since', async () => {
+  const story = await Story.formed();
+  const [, next] = await story.fails((primary) => story.set(primary, ttl));
+  await story.store(next, 'a');
+  expect(await story.healed()).toEqual(onEach({ policy: {}, contents: ['a'] }));
+});
+
+test('a policy is acknowledged by a quorum, also in a space whose writes are not', async () => {
+  const story = await Story.formed();
+  await story.set(story.primary, { ack: 'local' });
+  expect((await story.set(story.primary, { ack: 'local', ...ttl })).durability.requested).toBe('quorum');
+});
+
+test('a primary that is cut off expires nothing that would be missed once the ttl is removed', async () => {
+  const story = await Story.formed();
+  await story.set(story.primary, { ack: 'local', ...ttl });
+  await story.store(story.primary, 'a');
+  await story.run(700);
+  const away = story.primary;
+  story.world.network.partition([[away.id], story.running.filter((other) => other !== away).map(({ id }) => id)]);
+  await story.run(8_000);
+  expect(away.node!.engine.space(space)).toMatchObject({ memories: 1, forgotten: 0 });
+});
+
+test('the expiry of a memory that no quorum has spares another memory under its id', async () => {
+  const story = await Story.formed();
+  const metadata = { 'engram.expires_at': '2000-01-01T00:00:00Z' };
+  const draft = { space, id: 'a' as MemoryId, content: 'brief', tags: [], metadata };
+  const [, next] = await story.fails((primary) => story.ask(primary, (memory) => memory.store(draft)));
+  await story.store(next, 'a', 'lasting');
+  expect(await story.healed()).toEqual(onEach({ policy: {}, contents: ['lasting'] }));
+});
+
+test('a failed decision about a conflict does not replace an acknowledged one', async () => {
+  const story = await Story.formed();
+  const [, next] = await story.fails((primary) => story.store(primary, 'a', 'first', 'local'));
+  await story.store(next, 'a', 'second');
+  await story.healed();
+  const decide = (node: EngramProcess, strategy: 'manual' | 'higher_confidence') =>
+    story.settle(node.node!.engine.decideConflict(space, 'a' as MemoryId, { strategy, choice: 0 }));
+  // The clock of a node cannot order the two decisions.
+  const [, last] = await story.fails((primary) => {
+    const { wallClock } = primary.node!.engine;
+    const aheadMs = wallClock.nowMs() + 30_000;
+    wallClock.nowMs = () => aheadMs;
+    return decide(primary, 'manual');
+  });
+  await decide(last, 'higher_confidence');
+  await story.healed();
+  const strategies = story.running.map(
+    ({ node }) => node!.engine.listConflicts({ limit: 1, which: 'all' }).conflicts[0]!.decision?.strategy,
+  );
+  expect(strategies).toEqual(onEach('higher_confidence'));
+});
+
+test('nothing expires during a restore, also after a failover and a restart, and expiry goes on after it', async () => {
+  const story = await Story.formed();
+  const [begun, ended] = [false, true].map((isDone) => JSON.stringify({ backup: 'b', partsDone: 0, isDone }));
+  const note = (expected: string | undefined, value: string) =>
+    story.settle(
+      story.primary.node!.replicated!.execute({ kind: 'set-value', name: restoreRecordNames.value, expected, value }),
+    );
+  await note(undefined, begun!);
+  await story.set(story.primary, ttl);
+  await story.store(story.primary, 'a');
+  await story.fails(async () => undefined);
+  for (const machine of story.machines) machine.restart();
+  expect(await story.healed()).toEqual(onEach({ policy: ttl, contents: ['a'] }));
+  await note(begun, ended!);
+  expect(await story.healed()).toEqual(onEach({ policy: ttl, contents: [] }));
+});
