@@ -7,6 +7,7 @@ import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/co
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { expect } from './check.mjs';
+import { brokenLinks } from './packed-pages.mjs';
 import { readTarballs } from './tarballs.mjs';
 
 /** The packages are ESM only. These are the resolutions that attw's profile `esm-only` leaves out. */
@@ -18,11 +19,17 @@ for (const { manifest, file, contents } of readTarballs()) {
   expect(`${name}: has a README and a license`, missing.length === 0, `The tarball has no ${missing.join(', no ')}.`);
 
   const tarball = new Uint8Array(readFileSync(file));
+  const unpacked = createPackageFromTarballData(tarball);
+  const broken = contents
+    .filter((path) => /^[^/]+\.md$/.test(path))
+    .flatMap((path) => brokenLinks(unpacked.readFile(`/node_modules/${name}/${path}`), contents));
+  expect(`${name}: the links of its pages work`, broken.length === 0, broken.join('\n'));
+
   const { messages } = await publint({ pack: { tarball: tarball.buffer }, strict: true, level: 'error' });
   expect(`${name}: publint`, messages.length === 0, messages.map((one) => formatMessage(one, manifest)).join('\n'));
 
   if (!exports) continue;
-  const { types, problems = [] } = await checkPackage(createPackageFromTarballData(tarball));
+  const { types, problems = [] } = await checkPackage(unpacked);
   const wrong = problems.filter(({ resolutionKind }) => !unsupported.includes(resolutionKind));
   expect(`${name}: are the types wrong?`, types !== false && wrong.length === 0, { types, wrong });
 }

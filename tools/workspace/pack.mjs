@@ -2,13 +2,14 @@
  * Packs everything that is published, in the form for a registry: `node tools/workspace/pack.mjs DIRECTORY`. Needs the
  * build. `tarballs.mjs` makes the form that is installed from files.
  *
- * Libraries are packed unchanged. An application also lists every package that it was tested with, in its exact
- * version, because npm 12, pnpm and yarn read no lock file from a package.
+ * Libraries are packed unchanged, except for the links of their pages. An application also lists every package that it
+ * was tested with, in its exact version, because npm 12, pnpm and yarn read no lock file from a package.
  */
 import { execSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, relative, resolve, toNamespacedPath } from 'node:path';
+import { packedPage } from './packed-pages.mjs';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
 
@@ -42,13 +43,14 @@ export function pack(destination, adapt = (manifest) => manifest) {
     const manifests = published.map(({ manifest, application, folder }) =>
       adapt(application ? withLockedVersions(manifest, folder, lock) : manifest),
     );
-    const directories = published.map(({ directory }, index) => {
+    const directories = published.map(({ directory, folder }, index) => {
       requireBuild(directory);
       const copy = join(scratch, basename(directory));
       // On Windows some versions of Node.js pass the path with the prefix `\\?\`.
       const filter = (path) =>
         !/^(node_modules|out-tsc|test)$/.test(relative(toNamespacedPath(directory), toNamespacedPath(path)));
       cpSync(directory, copy, { recursive: true, filter });
+      manifests[index] = packPages(copy, folder, manifests[index]);
       writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifests[index], null, 2)}\n`);
       return `./${basename(copy)}`;
     });
@@ -68,6 +70,18 @@ export function pack(destination, adapt = (manifest) => manifest) {
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
+}
+
+/** Makes the links of the pages in `copy` work there. Returns the manifest, with the examples that they need. */
+function packPages(copy, folder, manifest) {
+  let { files } = manifest;
+  for (const name of readdirSync(copy).filter((file) => file.endsWith('.md'))) {
+    const { text, examples } = packedPage(readFileSync(join(copy, name), 'utf8'), folder, manifest.files);
+    writeFileSync(join(copy, name), text);
+    for (const path of examples) cpSync(join(root, path), join(copy, 'examples', basename(path)));
+    if (examples.length > 0) files = [...manifest.files, 'examples'];
+  }
+  return { ...manifest, files };
 }
 
 /**

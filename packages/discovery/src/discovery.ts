@@ -28,9 +28,9 @@ export interface CreateDiscoveryOptions {
   readonly refreshMinMs?: number;
   /** Receives events that are worth logging. Must not throw. @default events are discarded */
   readonly onEvent?: (event: DiscoveryEvent) => void;
-  /** @default a stream seeded from system entropy */
+  /** The source of random numbers, for tests. @default a stream seeded from system entropy */
   readonly random?: Random;
-  /** @default the clock of the machine */
+  /** The source of time and timers, for tests. @default the clock of the machine */
   readonly clock?: TimerClock;
 }
 

@@ -7,7 +7,7 @@ import {
   resolveClusterNodeOptions,
   type Host,
 } from '@engram/cluster/node';
-import type { ClusterNodeOptions, ListsMembers, RunningNode } from '@engram/cluster';
+import type { ClusterNodeOptions, ListsMembers, RunningNode, TakesTurns } from '@engram/cluster';
 import { CloseStack, sleep } from '@engram/kernel/node';
 import {
   checkOptions,
@@ -174,7 +174,7 @@ export interface PurgesCluster {
  */
 export async function openMemoryNode(
   options: MemoryNodeOptions,
-): Promise<MemoryNode & ErasesMemories & PurgesCluster & ListsMembers> {
+): Promise<MemoryNode & ErasesMemories & PurgesCluster & ListsMembers & TakesTurns> {
   const { maxMemories, maxSpaces, maxRamBytes, ...cluster } = options ?? {};
   const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
   if (maxRamBytes !== undefined && !(typeof maxRamBytes === 'number' && maxRamBytes >= 2 ** 27))

@@ -54,6 +54,37 @@ npx() {
   engram "$@"
 }
 
+# project PAGE: saves each block of js under the name in its first line, `// name.mjs`. From then on, `node PROGRAM` stands
+# for a terminal of its own: it runs in the background, on the sources of the clone, and the command ends with its first line.
+project() {
+  awk '/^```/ { file = "" } before == "```js" { file = $2 } file { print >file } { before = $0 }' "$1"
+  export NODE_OPTIONS="--import=$PWD/tools/workspace/typescript.mjs"
+  programs=()
+  # shellcheck disable=SC2317,SC2329
+  node() {
+    if [[ $1 == -* ]]; then
+      command node "$@"
+      return
+    fi
+    local log="$WORLD/program-${#programs[@]}.log"
+    : >"$log"
+    "$(type -P node)" "$@" >>"$log" 2>&1 &
+    programs+=($!)
+    disown
+    until [ -s "$log" ]; do sleep 0.05; done
+    head -1 "$log"
+  }
+}
+
+# end_programs: ends what `node` has started.
+end_programs() {
+  local pid
+  for pid in "${programs[@]}"; do
+    while kill "$pid" 2>/dev/null; do sleep 0.05; done
+  done
+  programs=()
+}
+
 # start NAME [OPTION...]: starts the usual node with this name.
 start() {
   local number seeds=() name=$1

@@ -10,6 +10,7 @@ export interface ReplicatedType<State, Operation> {
   readonly apply: (state: State, operation: Operation, actor: string) => State;
   /** The merge under test. */
   readonly merge: (a: State, b: State) => State;
+  /** Generates the operations that `apply` gets. */
   readonly operations: fc.Arbitrary<Operation>;
   /**
    * Whether an operation has done what it should, on its own replica: after `add`, the set has the item. Without it, an

@@ -10,8 +10,9 @@ import { tied, tieMasks } from './ties.js';
 /** How `mergeLaws` compares states, and how many it tries. */
 export interface MergeLawsOptions<State> {
   /**
-   * @default deep equality, where the order of keys, sets and maps does not count, nor a missing prototype. Private fields are
-   * compared through `toJSON`, in which the order of arrays does not count either.
+   * Whether two states are the same. By default the order of keys, sets and maps does not count, nor a missing prototype.
+   * Private fields are compared through `toJSON`, in which the order of arrays does not count either.
+   * @default deep equality
    */
   readonly equals?: (a: State, b: State) => boolean;
   /**

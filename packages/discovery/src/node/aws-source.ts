@@ -16,7 +16,10 @@ export interface AwsSourceOptions extends SourceTiming {
   readonly tagKey: string;
   /** Value of that tag. */
   readonly tagValue: string;
-  /** @default AWS_REGION, AWS_DEFAULT_REGION, the profile of the SDK, or the region of this instance */
+  /**
+   * The region to search.
+   * @default AWS_REGION, AWS_DEFAULT_REGION, the profile of the SDK, or the region of this instance
+   */
   readonly region?: string;
   /** SWIM port of the nodes. @default 7946 */
   readonly port?: number;

@@ -36,10 +36,11 @@ export interface ConsulSourceOptions extends SourceTiming {
    * @default true
    */
   readonly passingOnly?: boolean;
-  /** @default the datacenter of the agent */
+  /** The datacenter to search. @default the datacenter of the agent */
   readonly datacenter?: string;
-  /** @default 'http', or 'https' where `tls` is given */
+  /** The protocol of the agent's address. @default 'http', or 'https' where `tls` is given */
   readonly scheme?: 'http' | 'https';
+  /** `{ ca, cert, key, servername }` for https. */
   readonly tls?: TlsOptions;
   /** Interval between look-ups in addition to the watch, in milliseconds. @default 60_000 */
   readonly refreshMs?: number;

@@ -21,9 +21,9 @@ export interface EtcdSourceOptions extends SourceTiming {
   readonly endpoints?: readonly string[];
   /** Prefix of the keys; the id of the node follows it. Each cluster needs its own prefix. @default '/engram/nodes/' */
   readonly prefix?: string;
-  /** Required if etcd uses authentication. */
+  /** `{ username, password }`, if etcd uses authentication. */
   readonly credentials?: EtcdCredentials;
-  /** TLS settings. If they are set, addresses without a scheme use https. */
+  /** `{ ca, cert, key, servername }`. If they are set, addresses without a scheme use https. */
   readonly tls?: TlsOptions;
   /** How long the key of a failed node remains, in milliseconds. It is rounded up to whole seconds. @default 30_000 */
   readonly leaseTtlMs?: number;

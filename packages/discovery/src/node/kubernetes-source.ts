@@ -23,7 +23,7 @@ export interface KubernetesSourceOptions extends SourceTiming {
    * `kubernetes.io/service-name=engram`.
    */
   readonly labelSelector: string;
-  /** @default the namespace of this pod, or of the current context of the kubeconfig */
+  /** The namespace to search. @default the namespace of this pod, or of the current context of the kubeconfig */
   readonly namespace?: string;
   /** SWIM port of the nodes. @default 7946 */
   readonly port?: number;
@@ -34,9 +34,9 @@ export interface KubernetesSourceOptions extends SourceTiming {
    * @default the service account of this pod, which requires no package
    */
   readonly kubeconfig?: string;
-  /** @default the address in the environment of the pod, which Kubernetes sets */
+  /** The URL of the API server. @default the address in the environment of the pod, which Kubernetes sets */
   readonly apiServer?: string;
-  /** @default '/var/run/secrets/kubernetes.io/serviceaccount' */
+  /** The directory with the token of the service account. @default '/var/run/secrets/kubernetes.io/serviceaccount' */
   readonly serviceAccountDirectory?: string;
   /** Interval between look-ups in addition to the watch, in milliseconds. @default 60_000 */
   readonly refreshMs?: number;

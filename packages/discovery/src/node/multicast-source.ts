@@ -43,7 +43,7 @@ export interface MulticastSourceOptions extends SourceTiming {
   readonly announceMs?: number;
   /** Maximum number of known nodes. @default 1_024 */
   readonly nodesMax?: number;
-  /** @default a stream seeded from system entropy */
+  /** The source of random numbers, for tests. @default a stream seeded from system entropy */
   readonly random?: Random;
 }
 

@@ -9,9 +9,9 @@ import { checkWhole, type SourceTiming } from './source-options.js';
 export interface StaticSourceOptions extends SourceTiming {
   /** Addresses as `host:port`, `1.2.3.4:port` or `[v6]:port`, at most 256. The default port is 7946. */
   readonly seeds: readonly string[];
-  /** @default the resolver of the machine */
+  /** Resolves host names. @default the resolver of the machine */
   readonly lookup?: NameLookup;
-  /** @default the clock of the machine */
+  /** The source of time, for tests. @default the clock of the machine */
   readonly clock?: Clock;
 }
 

@@ -24,11 +24,11 @@ export interface GossipRecords<Value> {
 
 /** Timing and limits. */
 export interface GossipOptions {
-  /** Time between two exchanges that this process begins, in milliseconds. @default 5000 */
+  /** Time between two comparisons that this process begins, in milliseconds. @default 5000 */
   readonly intervalMs?: number;
-  /** The same with a peer that was equal several times in a row, at most. @default 60000 */
+  /** That time doubles while a peer stays equal, up to this many milliseconds. @default 60000 */
   readonly quietMaxMs?: number;
-  /** How long to wait for an answer before the exchange begins again. @default 500 */
+  /** How long to wait for an answer before the comparison begins again. @default 500 */
   readonly answerMs?: number;
   /** Largest message. One with a single larger record is sent all the same. @default 60000 */
   readonly messageBytesMax?: number;

@@ -10,7 +10,7 @@ import { fairShares } from './fair-shares.js';
 
 /** How a plan spreads replicas, and how even the result must be. */
 export interface BalanceOptions {
-  /** @default 'zone_aware' */
+  /** The failure domain across which replicas are spread: nodes, racks or zones. @default 'zone_aware' */
   readonly strategy?: PlacementStrategy;
   /**
    * What happens with fewer failure domains than wanted replicas. `preferred`: replicas share a domain. `hard`: the

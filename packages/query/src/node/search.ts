@@ -41,11 +41,11 @@ export interface SearchOptions<Query, Hit> {
   readonly order: (a: Hit, b: Hit) => number;
   /** What makes a hit the same in the answers of several shards. */
   readonly key: (hit: Hit) => string;
-  /** Milliseconds for a search that names no time. @default 5000 */
+  /** The deadline of a request that has none of its own, in milliseconds. @default 5000 */
   readonly deadlineMs?: number;
   /** Whether another replica is asked as well when one takes longer than usual. @default true */
   readonly hedge?: boolean;
-  /** @default the clock of the machine */
+  /** The source of time and timers, for tests. @default the clock of the machine */
   readonly clock?: Clock;
 }
 
@@ -53,8 +53,9 @@ export interface SearchOptions<Query, Hit> {
 export interface SearchRequest {
   /** The most hits in the answer, from 1 to 10 000. */
   readonly limit: number;
-  /** @default the one of `createSearch` */
+  /** Milliseconds after which the search resolves with what it has. @default that of `createSearch` */
   readonly deadlineMs?: number;
+  /** Ends the search, which rejects with the signal's reason. */
   readonly signal?: AbortSignal;
   /** With `refuse`, an answer that lacks something is an error instead. @default 'allow' */
   readonly partial?: 'allow' | 'refuse';

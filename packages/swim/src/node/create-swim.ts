@@ -61,7 +61,11 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * @default the bound address; for a wildcard the first address of this machine
    */
   readonly advertise?: string;
-  /** Some nodes to contact first. The list may contain this node. @default [] */
+  /**
+   * Addresses or host names of nodes to contact first, or a function or async iterable that gives such lists. A list may
+   * contain this node.
+   * @default []
+   */
   readonly seeds?: SeedSource;
   /** A set of protocol options. Must be the same on all nodes. @default 'lan' */
   readonly preset?: SwimPreset;
@@ -69,7 +73,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly protocol?: SwimOptions;
   /** Metadata that this node publishes about itself. */
   readonly metadata?: M;
-  /** @default bytes without conversion */
+  /** Converts metadata to and from bytes. `jsonMetadata()` takes any JSON value. @default bytes without conversion */
   readonly metadataCodec?: MetadataCodec<M>;
   /** Keys for AES-256-GCM. All nodes share them. Packets that cannot be decrypted are dropped. */
   readonly keyring?: Keyring;
@@ -79,8 +83,8 @@ export interface CreateSwimOptions<M = Uint8Array> {
    */
   readonly security?: 'none' | 'encrypted';
   /**
-   * Stores the generation in this directory, so that a restart counts as newer even if the clock was set back.
-   * @default none: the generation comes from the clock alone
+   * Counts this node's starts in this directory, so that a restart counts as newer even if the clock was set back.
+   * @default none
    */
   readonly dataDirectory?: string;
   /** Timeout of the seed source and of each name lookup. @default 5_000 */
@@ -91,9 +95,9 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly changesBufferMax?: number;
   /** Aborts the start. After the start it closes the node, as `close` does. */
   readonly signal?: AbortSignal;
-  /** @default the machine's resolver */
+  /** Resolves host names. @default the machine's resolver */
   readonly lookup?: Lookup;
-  /** @default the machine's clock */
+  /** The source of time and timers, for tests. @default the machine's clock */
   readonly clock?: TimerClock;
   /**
    * Everything else that a node takes from its machine, for simulations: see `@engram/swim/testing`.
