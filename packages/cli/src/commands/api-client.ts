@@ -209,6 +209,25 @@ export class ApiClient {
     return this.#json('GET', `/api/v1/spaces/${encodeURIComponent(space)}`);
   }
 
+  /**
+   * The policy for a change of one setting. A stale one, or that of a failed write, would come back with the change.
+   *
+   * @throws EngramError `unavailable` if the node cannot tell that it is the present one
+   */
+  async confirmedPolicy(space: string): Promise<Wire<'SpacePolicy'>> {
+    const path = `/api/v1/spaces/${encodeURIComponent(space)}`;
+    const headers = { 'x-engram-consistency': 'linearizable' };
+    const { text, partial } = await this.#request('GET', path, { headers }).catch((error: EngramError) => {
+      // Not every cluster has linearizable reads.
+      if (error.code === 'precondition_failed' || error.code === 'invalid_argument') return this.#request('GET', path);
+      throw error;
+    });
+    if (partial === undefined) return (parseJson(text, this.url) as Wire<'SpaceAnswer'>).policy;
+    throw new EngramError('unavailable', `The policy of space ${space} may be out of date on this node: ${partial}.`, {
+      hint: 'Nothing was changed. Try again in a moment.',
+    });
+  }
+
   setSpacePolicy(space: string, policy: Wire<'SpacePolicy'>): Promise<Wire<'SpaceAnswer'>> {
     return this.#json('PUT', `/api/v1/spaces/${encodeURIComponent(space)}`, { body: policy });
   }

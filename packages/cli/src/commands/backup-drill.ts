@@ -10,7 +10,7 @@ import { jsonText, print, type Cli } from './cli.js';
 import { everyMemory } from './every-memory.js';
 import { counted } from './missing.js';
 import type { RemoteOptions } from './remote.js';
-import { planOf, restorePlan } from './restore.js';
+import { checkPlan, planOf, writePlan } from './restore.js';
 import { readableDuration } from './tables.js';
 
 export interface DrillOptions extends RemoteOptions {
@@ -44,7 +44,9 @@ export async function drill(cli: Cli, files: BackupFiles | undefined, options: D
       signal: cli.interrupted,
     });
     try {
-      await restorePlan(cli, client, plan);
+      await checkPlan(cli, client, plan);
+      // The restore stays open, so that no memory expires before it is compared.
+      await writePlan(cli, client, plan);
       const restoredMs = cli.now() - beganMs;
       const { memories, forgotten } = await compare(cli, client, plan);
       print(

@@ -129,6 +129,41 @@ test('spaces that are deleted and created again before and during a backup are r
   expect(contentsOf(target)).toEqual(contentsOf(node));
 });
 
+test('a restore whose ttl would empty a space warns, and stays open long enough to remove the ttl', async () => {
+  const source = await start();
+  source.engine.restoreWatch.isRestoring = async () => true;
+  const storedAtMs = Date.now() - 7_200_000;
+  for (const [name, ttlMs] of [
+    ['space-0', 3_600_000],
+    ['space-1', 86_400_000],
+  ] as const) {
+    const space = parseSpaceId(name);
+    const memory = { space, id: parseMemoryId('old'), content: 'old', tags: [], confidence: 1, whenMs: 0, storedAtMs };
+    await source.engine.backup.restore([{ kind: 'store', memory }]);
+    await source.engine.setSpacePolicy(space, { ttlMs });
+  }
+  const id = (await engram(source, 'backup', 'create')).out.split(':')[0]!;
+  const [from, target] = [join(root, 'backups', id), await start()];
+
+  const client = new ApiClient({ url: target.url });
+  const cli = fakeCli();
+  const interrupted = { ...cli, pause: () => Promise.reject(new Error('interrupted')) };
+  await expect(restore(interrupted, client, { from, timeout: 10_000 })).rejects.toThrow('interrupted');
+  client.close();
+  expect(cli.printed.err).toMatch(/warning: space space-0 has a ttl of .*, so 1 of its 1 memories expire/);
+  expect(cli.printed.err).toContain('engram spaces set space-0 --ttl default');
+  expect(cli.printed.err).not.toContain('space-1');
+  expect(await target.engine.restoreWatch.isRestoring()).toBe(true);
+
+  expect(await engram(target, 'spaces', 'set', 'space-0', '--ttl', 'default')).toMatchObject({ code: 0 });
+  expect(await engram(target, 'restore', '--from', from)).toMatchObject({
+    code: 0,
+    err: expect.not.stringContaining('run now'),
+  });
+  expect(target.engine.space(parseSpaceId('space-0'))).toMatchObject({ memories: 1, policy: {} });
+  expect(await target.engine.restoreWatch.isRestoring()).toBe(false);
+});
+
 test('a restore that is interrupted continues after its last complete part', async () => {
   const { directory } = await withBackup();
   const target = await start();

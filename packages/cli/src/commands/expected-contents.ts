@@ -1,11 +1,8 @@
 import { crc32 } from 'node:zlib';
-import { operationsOfChunk } from '@engram/engine/node';
 import { spaceOfOperation, type Memory, type Operation } from '@engram/memory';
 import { memoryFields } from '@engram/api/http/memories/fields';
-import { readPart, type RestorePlan } from '@engram/backup/copies';
-import { framesOf, neededFrames } from '@engram/backup/contents';
-
-const groupBytes = 2 ** 20;
+import type { RestorePlan } from '@engram/backup/copies';
+import { operationsOf } from './planned-operations.js';
 
 /** What a cluster must have after a restore. About 100 bytes for each memory. */
 export class ExpectedContents {
@@ -15,13 +12,9 @@ export class ExpectedContents {
   readonly #generations = new Map<string, number>();
 
   /** Reads the backup again, apart from the code that restores it. */
-  static async of({ sources }: Pick<RestorePlan, 'sources'>): Promise<ExpectedContents> {
+  static async of(plan: Pick<RestorePlan, 'sources'>): Promise<ExpectedContents> {
     const expected = new ExpectedContents();
-    for (const { files, manifest, needs } of sources)
-      for (const part of manifest.parts)
-        for await (const frames of readPart(files, part, groupBytes))
-          for (const chunk of framesOf(needs ? neededFrames(frames, needs) : frames))
-            for (const operation of operationsOfChunk(chunk)) expected.#add(operation);
+    for await (const operations of operationsOf(plan)) for (const operation of operations) expected.#add(operation);
     for (const key of expected.#records.keys()) {
       const [space, id] = key.split(' ') as [string, string];
       if (key !== expected.#keyOf(space, id)) expected.#records.delete(key);

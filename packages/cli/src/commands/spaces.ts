@@ -81,13 +81,10 @@ async function setPolicy(
   if (Object.keys(named).length === 0)
     throw new InvalidArgumentError('Name what to set: --ttl, --partition-policy or --ack.');
   // The server replaces the whole policy.
-  const present = await client.space(space).then(
-    ({ policy }) => policy,
-    (error: unknown) => {
-      if (error instanceof EngramError && error.code === 'space_not_found') return {};
-      throw error;
-    },
-  );
+  const present = await client.confirmedPolicy(space).catch((error: unknown) => {
+    if (error instanceof EngramError && error.code === 'space_not_found') return {};
+    throw error;
+  });
   const settings = Object.entries({ ...present, ...named }).filter(([, value]) => value !== 'default');
   const summary = await client.setSpacePolicy(space, Object.fromEntries(settings));
   print(cli.stdout, json === true ? jsonText(summary) : `${space}: ${describePolicy(summary)}`);
