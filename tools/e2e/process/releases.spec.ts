@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { openMemoryNode } from '@engram/engine';
+import { openSharedMap } from '@engram/gossip';
 import { openMemories } from '@engram/memory';
+import { openWriteAheadLog } from '@engram/replication';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ClusterProcesses } from '../harness/cluster-processes.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
@@ -25,6 +27,8 @@ describe.each(releases.filter((release) => existsSync(recordOf(release, 'data.ta
   (release) => {
     let directory;
     let contents;
+    // Its record has no deleted space, ttl, segment, shared map or log of its own.
+    const isFirstRecord = release === '38f1757c';
     beforeAll(() => {
       directory = mkdtempSync(join(tmpdir(), 'engram-released-'));
       execFileSync('tar', ['-xzf', '-'], { cwd: directory, input: readFileSync(recordOf(release, 'data.tar.gz')) });
@@ -43,13 +47,26 @@ describe.each(releases.filter((release) => existsSync(recordOf(release, 'data.ta
 
     async function expectWhole(url, expected) {
       expect(expected.travel.memories).toHaveLength(6);
-      expect(await contentsOf(url)).toMatchObject(expected);
+      expect(await contentsOf(url, Object.keys(expected))).toMatchObject(expected);
       expect(await call(url, 'GET', '/recall?q=ferry&spaces=travel&limit=1')).toMatchObject({
         memories: [{ id: 'ferry' }],
       });
       await expect(call(url, 'POST', '/memory?space=travel', { id: 'secret', content: 'Again' })).rejects.toThrow(
         'id_forgotten',
       );
+      if (isFirstRecord) return;
+      expect(await call(url, 'GET', '/recall?q=page+599&spaces=large&limit=1')).toMatchObject({
+        memories: [{ id: 'page-599' }],
+      });
+      const { spaces } = await call(url, 'GET', '/spaces');
+      expect(
+        spaces
+          .map(({ space }) => space)
+          .filter((id) => id !== 'default')
+          .sort(),
+      ).toEqual(Object.keys(expected).sort());
+      expect(expected.reused.memories).toMatchObject([{ id: 'again' }]);
+      expect((await call(url, 'GET', '/spaces/reused')).policy).not.toHaveProperty('ttl');
     }
 
     test('a node that was killed opens whole, and takes writes', async () => {
@@ -102,6 +119,22 @@ describe.each(releases.filter((release) => existsSync(recordOf(release, 'data.ta
       await expect(store.remember('Again', { space: 'travel', id: 'secret' })).rejects.toMatchObject({
         code: 'id_forgotten',
       });
+    });
+
+    if (isFirstRecord) return;
+
+    test('a shared map opens whole', async () => {
+      const map = await openSharedMap((a, b) => Math.max(a, b), { directory: join(directory, 'map') });
+      onTestFinished(() => map.close());
+      expect(Object.fromEntries(map)).toEqual(contents.map);
+    });
+
+    test('a write-ahead log opens whole', async () => {
+      const log = await openWriteAheadLog({ directory: join(directory, 'log') });
+      onTestFinished(() => log.close());
+      const texts = [];
+      for await (const { entry } of log.read(log.recovery.firstLsn)) texts.push(Buffer.from(entry.payload).toString());
+      expect(texts).toEqual(contents.log);
     });
   },
 );

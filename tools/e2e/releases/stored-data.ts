@@ -4,28 +4,35 @@ import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Engine from '@engram/engine';
+import type * as Gossip from '@engram/gossip';
 import type * as Memory from '@engram/memory';
+import type * as Replication from '@engram/replication';
 import { ClusterProcesses, whenSettled, type ClusterNodeProcess } from '../harness/cluster-processes.js';
 import { freePorts } from '../harness/free-ports.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
 
-const spaces = ['travel', 'code', 'planned'] as const;
+const spaces = ['travel', 'code', 'planned', 'dated', 'large', 'reused'];
 const clusterNames = ['one', 'two', 'three'] as const;
 
-/** Writes `single`, `backup`, `export.jsonl`, `cluster`, `memory`, `engine` and `contents.json` into a directory. */
+/** Writes `single`, `backup`, `export.jsonl`, `cluster`, `memory`, `engine`, `map`, `log` and `contents.json` into a directory. */
 export async function writeStoredData(checkout: string, directory: string): Promise<void> {
   const contents = {
     ...(await writeSingle(checkout, directory)),
     cluster: await writeCluster(checkout, join(directory, 'cluster')),
     ...(await writeLibraryStores(checkout, directory)),
+    map: await writeSharedMap(checkout, join(directory, 'map')),
+    log: await writeLog(checkout, join(directory, 'log')),
   };
   writeFileSync(join(directory, 'contents.json'), JSON.stringify(contents));
 }
 
-/** All that a client can read of the recorded spaces. */
-export async function contentsOf(url: string): Promise<Record<string, { memories: unknown; policy: unknown }>> {
-  const entries = spaces.map(async (space) => {
-    const memories = await call(url, 'GET', `/memory?space=${space}&include=embedding`);
+/** All that a client can read of some spaces. */
+export async function contentsOf(
+  url: string,
+  names: readonly string[] = spaces,
+): Promise<Record<string, { memories: unknown; policy: unknown }>> {
+  const entries = names.map(async (space) => {
+    const memories = await call(url, 'GET', `/memory?space=${space}&include=embedding&limit=1000`);
     const { policy } = (await call(url, 'GET', `/spaces/${space}`)) as { policy: unknown };
     return [space, { memories, policy }] as const;
   });
@@ -68,6 +75,7 @@ async function writeSingle(checkout: string, directory: string): Promise<object>
 
   node = await startServerProcess(options);
   await call(node.url, 'POST', '/memory?space=code', { id: 'late', content: 'Written just before the kill' });
+  await deleteAndReuse(node.url, 'Written after the second deletion');
   const single = await contentsOf(node.url);
   await node.kill('SIGKILL');
   rmSync(backups, { recursive: true });
@@ -109,19 +117,39 @@ async function fill(url: string): Promise<void> {
   for (let index = 0; index < 20; index++)
     await call(url, 'POST', '/memory?space=code', { content: `Build ${index} passed`, when: '2026-03-01T10:00:00Z' });
   await call(url, 'PUT', '/spaces/planned', { ack: 'local' });
+  await call(url, 'PUT', '/spaces/dated', { ttl: '36500d' });
+  await call(url, 'POST', '/memory?space=dated', { content: 'Stored with a key' }, { 'idempotency-key': 'once' });
+  // From 512 memories on, a space keeps its index in a segment.
+  for (let index = 0; index < 600; index++)
+    await call(url, 'POST', '/memory?space=large', { id: `page-${index}`, content: `Page ${index} of the atlas` });
+  await call(url, 'POST', '/memory?space=deleted', { content: 'Deleted with its space' });
+  await call(url, 'DELETE', '/spaces/deleted');
+  await call(url, 'POST', '/memory?space=reused', { id: 'again', content: 'Written before the deletion' });
+  await deleteAndReuse(url, 'Written after the deletion');
+}
+
+/** Deletes `reused` with a ttl and two memories, and uses the id of one of them again. */
+async function deleteAndReuse(url: string, content: string): Promise<void> {
+  await call(url, 'PUT', '/spaces/reused', { ttl: '30d' });
+  await call(url, 'POST', '/memory?space=reused', { content: 'Deleted with its space' });
+  await call(url, 'DELETE', '/spaces/reused');
+  await call(url, 'POST', '/memory?space=reused', { id: 'again', content });
+}
+
+function load(checkout: string, name: string): Promise<unknown> {
+  const { exports } = JSON.parse(readFileSync(join(checkout, 'packages', name, 'package.json'), 'utf8')) as {
+    exports: { '.': { default: string } };
+  };
+  return import(pathToFileURL(join(checkout, 'packages', name, exports['.'].default)).href);
 }
 
 async function writeLibraryStores(checkout: string, directory: string): Promise<object> {
-  const load = (name: string): Promise<unknown> => {
-    const { exports } = JSON.parse(readFileSync(join(checkout, 'packages', name, 'package.json'), 'utf8')) as {
-      exports: { '.': { default: string } };
-    };
-    return import(pathToFileURL(join(checkout, 'packages', name, exports['.'].default)).href);
-  };
-  const { openMemories } = (await load('memory')) as typeof Memory;
-  const { openMemoryNode } = (await load('engine')) as typeof Engine;
+  const { openMemories } = (await load(checkout, 'memory')) as typeof Memory;
+  const { openMemoryNode } = (await load(checkout, 'engine')) as typeof Engine;
   const node = await openMemoryNode(engineOptions(directory));
   await node.ready();
+  await node.remember('Deleted with its space', { space: 'travel', id: 'ferry' });
+  await node.deleteSpace('travel');
   const contents: Record<string, unknown> = {};
   for (const [name, store] of [
     ['memory', await openMemories({ directory: join(directory, 'memory') })],
@@ -136,14 +164,47 @@ async function writeLibraryStores(checkout: string, directory: string): Promise<
   return contents;
 }
 
+/** @returns the entries of the map, whose merge is `Math.max` */
+async function writeSharedMap(checkout: string, directory: string): Promise<object> {
+  const { openSharedMap } = (await load(checkout, 'gossip')) as typeof Gossip;
+  const map = await openSharedMap<number>((a, b) => Math.max(a, b), { directory });
+  for (const key of ['kept', 'deleted', 'set again']) map.set(key, 9);
+  map.delete('deleted');
+  map.delete('set again');
+  map.set('set again', 2);
+  const entries = Object.fromEntries(map);
+  await map.close();
+  return entries;
+}
+
+/** @returns the payloads, as text */
+async function writeLog(checkout: string, directory: string): Promise<string[]> {
+  const { HybridClock, openWriteAheadLog, parseNodeId } = (await load(checkout, 'replication')) as typeof Replication;
+  const [clock, origin] = [new HybridClock(), parseNodeId('agent')];
+  const texts = drafts.map(({ content }) => content);
+  const log = await openWriteAheadLog({ directory });
+  for (const [at, text] of texts.entries())
+    await log.append([
+      { partition: 7, epoch: 1, seq: at + 1, hlc: clock.tick(Date.now()), origin, payload: Buffer.from(text) },
+    ]);
+  await log.close();
+  return texts;
+}
+
 export function engineOptions(directory: string): Parameters<typeof Engine.openMemoryNode>[0] {
   return { id: 'agent', dataDirectory: join(directory, 'engine'), listen: '127.0.0.1:0' };
 }
 
-export async function call(url: string, method: string, path: string, body?: object): Promise<unknown> {
+export async function call(
+  url: string,
+  method: string,
+  path: string,
+  body?: object,
+  headers: Record<string, string> = {},
+): Promise<unknown> {
   const response = await fetch(`${url}/api/v1${path}`, {
     method,
-    ...(body && { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
+    ...(body && { headers: { 'content-type': 'application/json', ...headers }, body: JSON.stringify(body) }),
   });
   const text = await response.text();
   if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`);
