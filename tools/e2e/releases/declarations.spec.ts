@@ -20,6 +20,9 @@ test('the comparison reports what breaks a program, and accepts additions and re
     export function brew(options: Options): Promise<Cup>;
     export function pour(cup: string): Event[];
     export function steep(minutes: number): void;
+    export interface Loose { grams: number }
+    export interface Bags { count: number }
+    export function buy(order: { tea: Loose } | { tea: Bags }): void;
     export class Pot { warm(): void }
     export class Kettle { boil(): void }
     export const leaves: number;
@@ -31,6 +34,9 @@ test('the comparison reports what breaks a program, and accepts additions and re
     export declare function brew(options: Options): Promise<Cup>;
     export declare function pour(cup: string, saucer: string, spoon?: string): Event[];
     export declare function steep(minutes: string): void;
+    export interface Loose { grams: number }
+    export interface Bags { count: number }
+    export declare function buy(order: { tea: Loose } | { tea: Bags }): void;
     export declare class Teapot { warm(): void; rinse(): void }
     export { Teapot as Pot };
     declare class Kettle { boil(): void }

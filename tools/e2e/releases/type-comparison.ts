@@ -91,10 +91,19 @@ export class TypeComparison {
         return sum + (this.#checker.getTypeOfSymbol(found) === this.#checker.getTypeOfSymbol(property) ? 2 : 1);
       }, -each.getProperties().length / 1_000);
     const isCallable = (type: ts.Type): boolean => type.getCallSignatures().length > 0;
+    const sameNames = (each: ts.Type): number => this.#countTypeNamesInCommon(member, each);
     return offered
       .filter((each) => isCallable(each) === isCallable(member))
       .filter((each) => isObject(each) && (kind === undefined || this.#hasKind(each, kind)))
-      .sort((one, other) => likeness(other) - likeness(one))[0];
+      .sort((one, other) => likeness(other) - likeness(one) || sameNames(other) - sameNames(one))[0];
+  }
+
+  /** Tells apart members whose properties differ only in their types: a released type is never identical to today's. */
+  #countTypeNamesInCommon(was: ts.Type, is: ts.Type): number {
+    const written = (property: ts.Symbol | undefined): string | undefined =>
+      property && this.#checker.typeToString(this.#checker.getTypeOfSymbol(property));
+    return was.getProperties().filter((property) => written(property) === written(is.getProperty(property.name)))
+      .length;
   }
 
   /** Compares `Promise<A>` with `Promise<B>` by A and B. Returns whether that was all there is to compare. */
