@@ -1,81 +1,152 @@
 /**
- * `npm run test:git-install`: installs the last commit of this clone from git in each way that the README names, in an empty
- * directory with an empty home, and uses the result. Each way builds Engram, which takes minutes. `-- global npx` runs only
- * the named ways. It uses the npm on the PATH.
+ * `npm run test:git-install`: installs the last commit of this clone from git with npm 10, 11 and 12, each with an empty home, and
+ * uses the result. Each npm builds Engram, which takes minutes. `-- --npm 12 global npx` runs only what is named. It needs Linux.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { delimiter, join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { commandsIn, readmeOf } from '../e2e/examples/readme.ts';
 import { Terminal } from '../e2e/harness/terminal.ts';
 import { expect, forbidRegistry, run } from './check.mjs';
 import { root } from './ensure-installed.mjs';
+import { installNode, installTool } from './node-versions.mjs';
 
 const LIMIT_MS = 120_000;
-const shell = process.platform === 'win32';
-const url = `git+${pathToFileURL(root)}`;
+/** The Node for each npm that does not run on every Node that Engram supports. */
+const NODE_OF_NPM = { 12: '24' };
 
-/** Each way installs Engram and runs `engram setup` with the given arguments. */
+const [installLine, importLine, setupLine] = commandsIn(readmeOf('.', 'Install'))[0];
+const upgradeLines = commandsIn(readFileSync(join(root, 'docs/operations/upgrade.md'), 'utf8')).find(([first]) =>
+  first.startsWith('npm pack '),
+);
+const [, source] = /^npm install --global (.+?) +#/.exec(installLine);
+const setup = `${setupLine} --yes`;
+const recall = 'engram recall "What do I do about a failing test?" --data-dir ~/.local/share/engram';
+
+/** Each way installs Engram and runs `engram setup`. */
 const ways = {
-  local: (setup) => [
-    ['npm', 'install', url],
-    ['npx', '--no', 'engram', ...setup],
-  ],
-  global: (setup, prefix) => [
-    ['npm', 'install', '--global', url],
-    [join(prefix, shell ? '' : 'bin', 'engram'), ...setup],
-  ],
-  npx: (setup) => [['npx', '--yes', url, ...setup]],
+  /** The lines of the README, and then those of the upgrade page. */
+  async global({ clone, prefix, type, typeOffline }) {
+    const recalls = async (when) => {
+      const { stdout } = await typeOffline(recall);
+      expect(`it recalls the imported notes ${when}`, stdout.includes('Do not raise its time limit'), stdout);
+    };
+    copyFileSync(join(clone, 'CONTRIBUTING.md'), join(clone, 'notes.md'));
+    await type(installLine);
+    await typeOffline(importLine);
+    await typeOffline(setup);
+    await recalls('after the installation');
+
+    const news = 'This line came with the upgrade.\n';
+    appendFileSync(join(clone, 'README.md'), news);
+    await type('git -c user.name=Reader -c user.email=reader@localhost commit --quiet --all --message Upgrade');
+    for (const line of upgradeLines) await type(line);
+    const readme = readFileSync(join(prefix, 'lib/node_modules/engram-workspace/README.md'), 'utf8');
+    expect('the upgrade has installed the new commit', readme.endsWith(news), readme);
+    await recalls('after the upgrade');
+  },
+  async local({ clone, type, typeOffline }) {
+    await type(`cd ~/project && npm install ${source.replace('$PWD', clone)}`);
+    await typeOffline(`cd ~/project && npx --no ${setup}`);
+  },
+  async npx({ clone, type, typeOffline }) {
+    const engram = `cd && npx --yes ${source.replace('$PWD', clone)}`;
+    await type(`${engram} --version`);
+    await typeOffline(setup.replace('engram', engram));
+  },
 };
 
-const wanted = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(ways);
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { npm: { type: 'string', multiple: true, default: ['10', '11', '12'] } },
+});
+const wanted = positionals.length > 0 ? positionals : Object.keys(ways);
 if (!wanted.every((way) => way in ways)) throw new Error(`Choose from: ${Object.keys(ways).join(' ')}.`);
-for (const way of wanted) await check(way);
+for (const major of values.npm) {
+  const programs = [join(await installTool('npm', major), 'node_modules/.bin')];
+  if (major in NODE_OF_NPM) programs.push(await installNode(NODE_OF_NPM[major]));
+  const caches = mkdtempSync(join(tmpdir(), 'engram-git-caches-'));
+  try {
+    for (const way of wanted) await check(way, programs, caches);
+  } finally {
+    rmSync(caches, { recursive: true, force: true });
+  }
+}
 
-async function check(way) {
+/**
+ * @param {string[]} programs directories that come first on the PATH
+ * @param {string} caches of npm and Nx, so that only the first installation with each npm downloads and compiles
+ */
+async function check(way, programs, caches) {
   const scratch = mkdtempSync(join(tmpdir(), `engram-git-${way}-`));
-  const [home, cwd, prefix] = ['home', 'project', 'prefix'].map((name) => join(scratch, name));
+  const [home, clone, prefix] = ['home', 'clone', 'prefix'].map((name) => join(scratch, name));
   const registry = await forbidRegistry();
   try {
-    for (const directory of [home, cwd, join(prefix, 'lib')]) mkdirSync(directory, { recursive: true });
+    for (const directory of [join(home, 'project'), join(prefix, 'lib')]) mkdirSync(directory, { recursive: true });
+    execFileSync('git', ['clone', '--quiet', root, clone]);
     writeFileSync(join(home, '.npmrc'), `${await registrySettings()}${registry.npmrc}`);
-    const kept = /^(?:PATH|PATHEXT|SYSTEMROOT|COMSPEC|TEMP|TMP|NODE_EXTRA_CA_CERTS|\w+_PROXY)$/i;
+    // `npm run` has added the tools of this clone, which a reader does not have.
+    const ofMachine = process.env.PATH.split(delimiter).filter((directory) => !directory.includes('node_modules'));
+    const kept = /^(?:NODE_EXTRA_CA_CERTS|\w+_PROXY)$/i;
     const env = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => kept.test(name))),
-      ...Object.fromEntries(['HOME', 'USERPROFILE', 'APPDATA', 'LOCALAPPDATA'].map((name) => [name, home])),
+      PATH: [join(prefix, 'bin'), ...programs, ...ofMachine].join(delimiter),
+      HOME: home,
       npm_config_prefix: prefix,
-      npm_config_cache: join(scratch, 'cache'),
+      npm_config_cache: join(caches, 'npm'),
+      NX_CACHE_DIRECTORY: join(caches, 'nx'),
+      NX_WORKSPACE_DATA_DIRECTORY: join(caches, 'nx-data'),
     };
-    for (const [command, ...args] of ways[way](['setup', 'claude-code', '--yes'], prefix)) {
-      const result = await run(command, args, { cwd, env, shell });
-      expect(`${way}: ${command} ${args.join(' ')}`, result.status === 0, result);
-      if (result.status !== 0) return;
-    }
-    rmSync(join(scratch, 'cache'), { recursive: true });
+    const shell = shellIn({ cwd: clone, env });
+    const { stdout } = await run('sh', ['-c', 'echo npm $(npm --version), Node $(node --version)'], { cwd: home, env });
+    console.log(`${way}: ${stdout.trim()}`);
+    await ways[way]({ clone, prefix, ...shell });
+    rmSync(join(caches, 'npm/_npx'), { recursive: true, force: true });
     const { command, args } = JSON.parse(readFileSync(join(home, '.claude.json'), 'utf8')).mcpServers.engram;
-    await useEngram(way, command, args[0], { cwd, env, timeout: LIMIT_MS });
+    await useEngram(command, args[0], { cwd: home, env, timeout: LIMIT_MS });
+  } catch (error) {
+    expect(`${way}: it installs`, false, error.message);
   } finally {
     registry.close();
     rmSync(scratch, { recursive: true, force: true });
   }
 }
 
-/** Uses the program that the client starts, after npm's cache was deleted. */
-async function useEngram(way, node, script, options) {
+/** Runs lines as a reader types them, and throws with the output of one that fails. */
+function shellIn(options) {
+  async function type(line, [command, ...args] = ['sh', '-c', line]) {
+    const result = await run(command, args, options);
+    if (result.status !== 0) throw new Error(`${line}\nended with ${result.status}:\n${result.stdout}${result.stderr}`);
+    console.log(`ok    ${line}`);
+    return result;
+  }
+  // An import must not reach a node of this machine at the default address, and the agents' node must end with the line.
+  const namespaces = [
+    ...(process.getuid() === 0 ? [] : ['--user', '--map-root-user']),
+    ...['--net', '--pid', '--mount-proc', '--fork', '--kill-child'],
+  ];
+  const typeOffline = (line) => type(line, ['unshare', ...namespaces, 'sh', '-c', `ip link set lo up && ${line}`]);
+  return { type, typeOffline };
+}
+
+/** Uses the program that the client starts, after the packages of npx were deleted. */
+async function useEngram(node, script, options) {
   const args = [script, 'start', '--data-dir', 'data', '--http-port', '0', '--grpc-port', '0'];
   const server = new Terminal(node, args, options);
   try {
     const address = await server.banner();
     const engram = (...args) => run(node, [script, ...args, '--url', address], options);
     const [stored, recalled] = [await engram('store', 'The grey cat is called Ash'), await engram('recall', 'cat')];
-    expect(`${way}: it stores and recalls`, recalled.stdout.includes('called Ash'), { stored, recalled });
+    expect(`it stores and recalls`, recalled.stdout.includes('called Ash'), { stored, recalled });
     for (const path of ['/', '/docs']) {
       const page = await (await fetch(address + path, { headers: { accept: 'text/html' } })).text();
-      expect(`${way}: it serves ${path}`, /<!doctype html/i.test(page), page);
+      expect(`it serves ${path}`, /<!doctype html/i.test(page), page);
     }
     const optional = `for (const name of ['@aws-sdk/client-s3', '@engram/embedder', 'onnxruntime-web']) await import(name);`;
     const loaded = await run(node, ['--input-type=module', '-e', optional], { ...options, cwd: join(script, '..') });
-    expect(`${way}: it has the S3 client and the runtime for models`, loaded.status === 0, loaded);
+    expect(`it has the S3 client and the runtime for models`, loaded.status === 0, loaded);
   } finally {
     await server.kill('SIGTERM');
   }
@@ -83,6 +154,6 @@ async function useEngram(way, node, script, options) {
 
 /** What the npm of this machine needs to reach its registry. */
 async function registrySettings() {
-  const { stdout } = await run('npm', ['config', 'get', 'registry', 'cafile'], { shell });
+  const { stdout } = await run('npm', ['config', 'get', 'registry', 'cafile']);
   return stdout.replace(/^.*=null\n/gm, '');
 }

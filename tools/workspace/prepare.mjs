@@ -25,11 +25,11 @@ if (isAbsolute(process.env.npm_package_resolved ?? '')) {
 }
 
 /**
- * Before it packs a temporary clone, npm runs `npm install` there. That inherits `--global`, so it installs no dependencies, and
+ * Before it packs a temporary clone, npm runs `npm install` there. Before npm 12 that inherits `--global`, so it installs no dependencies, and
  * replaces the directory that npm is about to fill with a link to the clone, which npm then deletes.
  *
  * It also collides with the backup that npm keeps of an older installation, before any script of ours runs: npm 10 fails, npm 11.19
- * deletes the backup. So the README upgrades through `npm pack`.
+ * deletes the backup. So docs/operations/upgrade.md upgrades through `npm pack`.
  */
 function undoGlobalLink() {
   if (process.env.npm_config_global !== 'true' && process.env.npm_config_location !== 'global') return;

@@ -37,7 +37,7 @@ try {
 
 /** @returns the script of the `engram` command */
 async function fromGit(): Promise<string> {
-  await npm('install', '--global', '--prefix', project, `git+${pathToFileURL(root).href}`);
+  await npm('install', '--global', '--allow-git=all', '--prefix', project, `git+${pathToFileURL(root).href}`);
   const modules = join(project, process.platform === 'win32' ? '' : 'lib', 'node_modules');
   return join(modules, 'engram-workspace/tools/workspace/engram.mjs');
 }
