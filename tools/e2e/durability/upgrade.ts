@@ -1,27 +1,41 @@
 /**
- * Upgrades a cluster node by node from the last release to this build and back, while clients write to every node.
- * Then it upgrades once more, finalizes, and deletes a space. Exits 1 if a replica lacks an acknowledged memory or has another content,
- * if writes were refused for too long, or if format 2 is written before it is finalized.
+ * Upgrades a cluster node by node from a release to this build and back, while clients write to every node and erase through
+ * nodes of both. Then it upgrades once more, finalizes, and deletes a space. Exits 1 if a replica lacks an acknowledged memory, has
+ * another content or an erased memory, if writes were refused for too long, or if a format is written before it is finalized.
  *
- *     npm run durability:upgrade                                # builds the release from git, once
+ *     npm run durability:upgrade                                # from each release, which it builds from git once
+ *     npm run durability:upgrade -- --release 38f1757c          # from one of them
  *     npm run durability:upgrade -- --from ../engram-before     # the root of a checkout that was built
  */
+import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { readableFormats } from '@engram/cluster/core';
 import { request } from 'undici';
 import { ClusterProcesses, joinedWith, whenAll, type ClusterNodeProcess } from '../harness/cluster-processes.js';
 import { freePorts } from '../harness/free-ports.js';
 import type { Program } from '../harness/server-process.js';
 import { buildRelease } from '../releases/build-release.js';
+import { root } from '../releases/releases.js';
+import { call } from '../releases/stored-data.js';
 
-const lastRelease = '38f1757c';
+/** Those whose nodes work together with this build. */
+const releases = ['915489ee', '38f1757c'];
 
-const { values } = parseArgs({ options: { from: { type: 'string' } } });
-const before: Program = { checkout: values.from === undefined ? buildRelease(lastRelease) : resolve(values.from) };
+const { values } = parseArgs({ options: { from: { type: 'string' }, release: { type: 'string' } } });
+if (values.from === undefined && values.release === undefined) {
+  const passed = releases.map((release) => {
+    console.log(`From ${release}`);
+    const args = [join(root, 'tools/run.mjs'), import.meta.filename, '--release', release];
+    return spawnSync(process.execPath, args, { stdio: 'inherit' }).status === 0;
+  });
+  process.exit(passed.includes(false) ? 1 : 0);
+}
+const before: Program = { checkout: values.from === undefined ? buildRelease(values.release!) : resolve(values.from) };
 
 /** The longest time without any acknowledged write that a change of one node may cause: a hand-over on a busy machine. */
 const gapMsMax = 10_000;
@@ -29,6 +43,8 @@ const limitMs = 180_000;
 /** How long a replica may take to catch up. */
 const lagMsMax = 60_000;
 const preconditionFailed = 409;
+/** The first format in which a space can be deleted. */
+const deletionFormat = 2;
 const names = ['n1', 'n2', 'n3'] as const;
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-upgrade-'));
@@ -51,9 +67,17 @@ const start = (at: number, from: Program): Promise<ClusterNodeProcess> =>
 interface Written {
   readonly space: string;
   readonly id: string;
-  readonly content: string;
+  /** Undefined if it was erased. */
+  readonly content: string | undefined;
+}
+/** The format that the older release writes, and the newest that this build reads. */
+interface Formats {
+  readonly finalized: number;
+  readonly possible: number;
 }
 const acknowledged: Written[] = [];
+/** Spaces whose last policy has the ack level `replica`. */
+const withPolicy: string[] = [];
 let attempts = 0;
 let lastMs = performance.now();
 let longestGapMs = 0;
@@ -111,8 +135,8 @@ async function change(nodes: ClusterNodeProcess[], at: number, to: Program, what
 }
 
 /** The contents by id in the node's own replica of a space. Undefined if the node cannot list it now. */
-async function replicaOf({ url }: ClusterNodeProcess, space: string): Promise<Map<string, string> | undefined> {
-  const contents = new Map<string, string>();
+async function replicaOf({ url }: ClusterNodeProcess, space: string): Promise<Map<string, unknown> | undefined> {
+  const contents = new Map<string, unknown>();
   const headers = { 'x-engram-no-forward': '1', 'x-engram-consistency': 'any' };
   for (let path: string | undefined = `/api/v1/memory?space=${space}&limit=1000`; path !== undefined; ) {
     const response: Response = await fetch(url + path, { headers, signal: AbortSignal.timeout(limitMs) });
@@ -134,7 +158,8 @@ async function checkReplicas(nodes: readonly ClusterNodeProcess[], when: string)
       const ofNode = open.filter((each) => each.node === node);
       for (const space of new Set(ofNode.map((each) => each.space))) {
         const held = await replicaOf(node, space);
-        wrong.push(...ofNode.filter((each) => each.space === space && held?.get(each.id) !== each.content));
+        const isRight = ({ id, content }: Written): boolean => held !== undefined && held.get(id) === content;
+        wrong.push(...ofNode.filter((each) => each.space === space && !isRight(each)));
       }
     }
     open = wrong;
@@ -185,8 +210,49 @@ async function expectAnswer(
   }
 }
 
-/** Forgetting by filter and a purge write format 1, which the rollback that follows must read. */
-async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProcess[]): Promise<void> {
+/** Sends a request once, and throws unless it succeeds. */
+async function succeed(node: ClusterNodeProcess, line: string, body?: object): Promise<unknown> {
+  const [method, path] = line.split(' ') as [string, string];
+  return call(node.url, method, `/${path}`, body);
+}
+
+/** Changes policies and erases in nine spaces through every node, so that requests and entries go both ways between the releases. */
+async function erase(nodes: readonly ClusterNodeProcess[], round: string, mayDelete: boolean): Promise<void> {
+  for (let at = 0; at < 9; at++) {
+    const space = `${round}-${at}`;
+    const [one, other] = [nodes[at % 3]!, nodes[(at + 1) % 3]!];
+    const store = (id: string, content: string) => succeed(one, 'POST memory', { id, content, memory_space: space });
+    if (mayDelete) {
+      for (const id of ['deleted', 'kept']) await store(id, 'Before the deletion');
+      await succeed(other, `DELETE spaces/${space}`);
+      acknowledged.push({ space, id: 'deleted', content: undefined });
+    }
+    for (const id of ['forgotten', 'kept']) await store(id, id);
+    await succeed(one, `PUT spaces/${space}`, { ack: 'all' });
+    await succeed(other, `PUT spaces/${space}`, { ack: 'replica' });
+    await succeed(other, `DELETE memory/forgotten?space=${space}`);
+    acknowledged.push({ space, id: 'forgotten', content: undefined }, { space, id: 'kept', content: 'kept' });
+    withPolicy.push(space);
+  }
+}
+
+async function checkPolicies(nodes: readonly ClusterNodeProcess[], when: string): Promise<void> {
+  const wrong: string[] = [];
+  for (const node of nodes)
+    for (const space of withPolicy) {
+      const { policy } = (await succeed(node, `GET spaces/${space}`)) as { policy: { ack?: string } };
+      if (policy.ack !== 'replica') wrong.push(`  ${node.name}: ${space} has ${JSON.stringify(policy)}`);
+    }
+  console.log([`${when}: ${withPolicy.length} policies, ${wrong.length} different`, ...wrong].join('\n'));
+  if (wrong.length > 0) process.exitCode = 1;
+}
+
+async function formatsOf(node: ClusterNodeProcess): Promise<Formats> {
+  return ((await succeed(node, 'GET cluster/health')) as { format: Formats }).format;
+}
+
+/** Forgetting by filter and a purge write the older format, which the rollback that follows must read. */
+async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProcess[], formats: Formats): Promise<void> {
   for (const id of ['kept', 'tagged'])
     await expectAnswer(`storing ${id}`, 201, first!, 'POST memory', {
       id,
@@ -198,7 +264,8 @@ async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProces
     tag: 'tagged',
     confirm: true,
   });
-  await expectAnswer('deleting a space before finalizing', preconditionFailed, second!, 'DELETE spaces/doomed');
+  if (formats.finalized < deletionFormat)
+    await expectAnswer('deleting a space before finalizing', preconditionFailed, second!, 'DELETE spaces/doomed');
   const response = await fetch(`${first!.url}/api/v1/cluster/purge`, {
     method: 'POST',
     body: JSON.stringify({ wait_ms: 20_000 }),
@@ -211,8 +278,14 @@ async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProces
   if (report.state !== 'done') process.exitCode = 1;
 }
 
-async function checkFinalizing(nodes: ClusterNodeProcess[]): Promise<void> {
-  await expectAnswer('finalizing the mixed cluster', preconditionFailed, nodes[0]!, 'POST cluster/finalize-upgrade');
+async function checkFinalizing(nodes: ClusterNodeProcess[], { finalized, possible }: Formats): Promise<void> {
+  const hasNewFormat = possible > finalized;
+  await expectAnswer(
+    'finalizing the mixed cluster',
+    hasNewFormat ? preconditionFailed : 200,
+    nodes[0]!,
+    'POST cluster/finalize-upgrade',
+  );
   await expectAnswer('reading what the filter has forgotten', 404, nodes[1]!, 'GET memory/tagged?space=doomed');
   isWriting = true;
   lastMs = performance.now();
@@ -230,12 +303,18 @@ async function checkFinalizing(nodes: ClusterNodeProcess[]): Promise<void> {
   await Promise.all(writers);
   acknowledged.push({ space: 'doomed', id: 'tagged', content: 'anew' });
   await checkReplicas(nodes, 'after finalizing');
+  await checkPolicies(nodes, 'after finalizing');
+  if (hasNewFormat) return checkNoWayBack(nodes);
+}
+
+async function checkNoWayBack(nodes: readonly ClusterNodeProcess[]): Promise<void> {
+  const { finalized } = await formatsOf(nodes[2]!);
   await nodes[2]!.kill('SIGTERM');
   const outcome = await start(2, before).then(
     () => 'it has started',
     (error: Error) => error.message,
   );
-  const isClear = outcome.includes('Install Engram 0.2.0 or newer');
+  const isClear = outcome.includes(`Install Engram ${readableFormats[finalized]} or newer`);
   console.log(
     `going back after finalizing: ${isClear ? 'refused, with the release to install' : `NOT REFUSED CLEARLY: ${outcome}`}`,
   );
@@ -248,17 +327,23 @@ try {
   lastMs = performance.now();
   const writers = [0, 1, 2, 3, 4, 5].map(write);
   await pause(5_000);
-  for (const at of names.keys()) await change(nodes, at, 'build', 'upgraded');
+  for (const at of names.keys()) {
+    await change(nodes, at, 'build', 'upgraded');
+    await erase(nodes, `with-${at + 1}-upgraded`, (await formatsOf(nodes[0]!)).finalized >= deletionFormat);
+  }
   await checkReplicas(nodes, 'after the upgrade');
-  await checkBeforeFinalizing(nodes);
+  const formats = await formatsOf(nodes[0]!);
+  console.log(`format ${formats.finalized} is written, and ${formats.possible} is possible`);
+  await checkBeforeFinalizing(nodes, formats);
   for (const at of names.keys()) await change(nodes, at, before, 'rolled back');
   await checkReplicas(nodes, 'after the rollback');
+  await checkPolicies(nodes, 'after the rollback');
   await change(nodes, 0, 'build', 'upgraded again');
   isWriting = false;
   await Promise.all(writers);
   await checkReplicas(nodes, 'in the mixed cluster');
   await checkPatterns(nodes);
-  await checkFinalizing(nodes);
+  await checkFinalizing(nodes, formats);
   console.log(`${acknowledged.length} acknowledged of ${attempts} attempts`);
 } finally {
   isWriting = false;
