@@ -11,6 +11,8 @@ interface Recorded extends Example {
 
 const heading = '=== ';
 const prints = '--- prints\n';
+/** The score of a recall, which any release may change. */
+const score = /\b0\.\d{10}/;
 
 /** Runs every example on the build of its own checkout. Returns the record of those that work, and prints the others. */
 export async function recordExamples(checkout: string): Promise<string> {
@@ -19,7 +21,8 @@ export async function recordExamples(checkout: string): Promise<string> {
     try {
       if (!/^import /m.test(code)) throw new Error('it is a fragment');
       const [first, second] = [await runExample(code, checkout), await runExample(code, checkout)];
-      record += `${heading}${name}\n${code}${first === second && !asksOtherServices(code) ? prints + first : ''}`;
+      const isFixed = first === second && !asksOtherServices(code) && !score.test(first);
+      record += `${heading}${name}\n${code}${isFixed ? prints + first : ''}`;
     } catch (error) {
       console.log(`Left out ${name}: ${(error as Error).message}`);
     }
