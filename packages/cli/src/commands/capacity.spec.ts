@@ -47,16 +47,19 @@ describe('docs/operations/capacity.md', () => {
 
   test('calculates with the figures of docs/benchmarks.md', () => {
     const benchmarks = readFileSync(join(pageFile, '../../benchmarks.md'), 'utf8');
-    const [three, alone] = [...benchmarks.matchAll(/^\| CPU per write[^|]*\| ([\d ]+) µs/gm)].map(([, micros]) =>
-      micros!.replace(' ', ''),
-    );
+    const microsOf = (row: string) =>
+      benchmarks
+        .split('\n')
+        .find((line) => line.startsWith(`| ${row} |`))!
+        .match(/\d+/)![0];
+    const [three, alone] = ['CPU per write, sent to any node', 'CPU per write'].map(microsOf);
     expect(measured.writeThreeCopiesMs).toBeCloseTo(Number(three) / 1_000, 2);
     expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
     const { recalls, memoryBytes, vectorRecall } = measured;
     for (const figure of [
-      `${recalls[0].ms} and ${recalls[1].ms} ms`,
-      `**${memoryBytes}**`,
-      `**${vectorRecall.ms} ms**`,
+      `| by text, mean | ${recalls[0].ms} ms | ${recalls[1].ms} ms |`,
+      `assumes ${memoryBytes} bytes`,
+      `| by vector, CPU | ${vectorRecall.ms} ms |`,
     ])
       expect(benchmarks.includes(figure), figure).toBe(true);
   });

@@ -474,7 +474,8 @@ const cluster = z.object({
       default: '1s',
       minMs: 10,
       maxMs: 600_000,
-      description: 'Timeout for reaching that level; the result is then indeterminate.',
+      description:
+        'Timeout for reaching that level; the result is then indeterminate. A write waits up to five times as long while the replicas that it needs are reachable.',
     }),
     batch_size: wholeNumber({
       default: 100,
