@@ -27,10 +27,8 @@ async function begin() {
   return { cluster, primary, follower, other };
 }
 
-test.each([
-  ['has neither a store nor a forget that no quorum has', true],
-  ['is followed by the writes that it has left out', false],
-])('a snapshot %s', async (_title, primaryDies) => {
+/** The follower is down, and has missed more than the logs of the others keep. */
+async function withFollowerBehind() {
   const { cluster, primary: first, follower, other: second } = await begin();
   follower.kill();
   for (const write of [storing('missed'), forgetting('secret')]) await answer<unknown>(cluster, first, write);
@@ -41,19 +39,81 @@ test.each([
   for (const machine of [first, second]) machine.restart();
   await cluster.run(20_000, () => leads(first) || leads(second));
   await answer(cluster, first, storing('missed'));
+  await cluster.run(1_000);
   const [primary, other] = leads(first) ? [first, second] : [second, first];
+  return { cluster, primary, follower, other };
+}
+
+type Story = Awaited<ReturnType<typeof withFollowerBehind>>;
+
+const send = ({ process }: Machine, write: (node: MemoryOperations) => unknown): void =>
+  void process!.request(500, write).catch(() => undefined);
+
+async function writeAlone({ cluster, primary, other }: Story): Promise<void> {
   other.kill();
-  for (const write of [storing('new'), storing('old'), forgetting('doomed')])
-    primary.process!.request<unknown>(500, write).catch(() => undefined);
+  for (const write of [storing('new'), storing('old'), forgetting('doomed'), forgetting('secret')])
+    send(primary, write);
+  send(primary, (node) => node.setSpacePolicy(space, { ttlMs: 3_600_000 }));
   await cluster.run(300);
+}
+
+async function deleteAlone({ cluster, primary, other }: Story): Promise<void> {
+  send(primary, (node) => node.erasure!.deleteSpace(space));
+  await cluster.run(1_000, () => engineOf(primary).spaceDirectory.totals.memories === 0, 0);
+  other.kill();
+  send(primary, storing('new'));
+  await cluster.run(300);
+}
+
+const thenRestart = (write: typeof writeAlone) => async (story: Story) => {
+  await write(story);
+  story.primary.restart();
+  await story.cluster.run(5_000, () => story.primary.process?.node !== undefined);
+};
+
+/** What only the primary has, and the memories once that is confirmed. */
+const unconfirmed = [
+  ['stores, forgets and a policy', writeAlone, ['missed', 'new', 'old']],
+  ['the same from before a restart', thenRestart(writeAlone), ['missed', 'new', 'old']],
+  ['a deletion and a store after it', deleteAlone, ['new']],
+  ['a deletion and a store from before a restart', thenRestart(deleteAlone), ['new']],
+] as const;
+
+async function untilSnapshot({ cluster, follower }: Story): Promise<void> {
   follower.restart();
   const hasSnapshot = (): boolean =>
     follower.process?.node?.replicated?.core?.replicationCounters()?.snapshotsReceived === 1;
   expect(await cluster.run(20_000, hasSnapshot, 0)).toBe(true);
-  if (primaryDies) primary.kill();
-  await cluster.run(3_000);
-  const expected = primaryDies ? ['doomed', 'missed', 'old'] : ['missed', 'new', 'old'];
-  expect(shown(follower)).toEqual(expected.map((id) => `tea of ${id}`));
+}
+
+const teas = (ids: readonly string[]): readonly string[] => ids.map((id) => `tea of ${id}`);
+
+test.each(unconfirmed)('a snapshot leaves out %s, and the log brings them', async (_title, write, ids) => {
+  const story = await withFollowerBehind();
+  await write(story);
+  await untilSnapshot(story);
+  await story.cluster.run(3_000);
+  expect(shown(story.follower)).toEqual(teas(ids));
+  expect(engineOf(story.follower).space(space)).toEqual(engineOf(story.primary).space(space));
+});
+
+test.each(unconfirmed)('nothing comes of %s if the sender of a snapshot is lost', async (_title, write) => {
+  const story = await withFollowerBehind();
+  const { cluster, primary, follower, other } = story;
+  await write(story);
+  await untilSnapshot(story);
+  primary.kill();
+  await cluster.run(1_000);
+  expect(shown(follower)).toEqual(expect.arrayContaining(teas(['doomed', 'old'])));
+  expect(shown(follower)).not.toContain('tea of new');
+  expect(engineOf(follower).space(space).policy).toEqual({});
+
+  // The follower may lack what the primary has destroyed, so it must not take over.
+  other.restart();
+  expect(await cluster.run(60_000, () => leads(other) || leads(follower), 10)).toBe(true);
+  expect(leads(other)).toBe(true);
+  await cluster.run(20_000);
+  for (const machine of [other, follower]) expect(shown(machine)).toEqual(teas(['doomed', 'missed', 'old']));
 });
 
 test.each(['quorum', 'local'] as const)(

@@ -170,6 +170,7 @@ export class Engine {
     this.#clock = new HybridClock({ highWater: logged > stored ? logged : stored });
     this.unconfirmed = new UnconfirmedWrites({
       held: store.held!,
+      policyOf: (space) => store.space(space)?.policy,
       generationOf: (space) => store.generationOf?.(space) ?? 0,
       partitionOf: (space) => this.#partitions.of(space),
       progress: (partition) => this.#commitLog.progress?.(partition),

@@ -15,6 +15,7 @@ import type {
   StateSnapshot,
   StateStorage,
 } from '@engram/cluster/node';
+import { ConfirmedSnapshot } from './confirmed-snapshot.js';
 import type { ReviewedOperations } from './review.js';
 import { decodeChunk, encodeChunk } from './snapshot-chunk.js';
 import type { UnconfirmedWrites } from './unconfirmed-writes.js';
@@ -36,7 +37,7 @@ export interface MemoryStateParts {
     | 'removeSpace'
     | 'spaces'
   > &
-    Partial<Pick<MemoryStore, 'status'>>;
+    Partial<Pick<MemoryStore, 'held' | 'lookup' | 'space' | 'status'>>;
   /** The partition of a space. */
   partitionOf(space: SpaceId): number;
   /** The spaces of a partition. @default found among all spaces of the store */
@@ -50,7 +51,7 @@ export interface MemoryStateParts {
   /** Reads all memories from the disk, to find those that are damaged. */
   readonly verify?: () => Promise<void>;
   /** Writes that may still vanish. A replica that got one outside the log would show it. @internal */
-  readonly unconfirmed?: Pick<UnconfirmedWrites, 'hides' | 'statesAt'>;
+  readonly unconfirmed?: Pick<UnconfirmedWrites, 'pendingIn'>;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */
   observe(hlc: Hlc): void;
 }
@@ -84,7 +85,7 @@ export class MemoryState implements ReplicatedState {
           fingerprint,
           isTombstone: isForgotten,
         })),
-      read: (partition, keys) => encodeChunk(store.read(this.#recordsOf(partition, keys))),
+      read: (partition, keys) => encodeChunk(this.#recordsOf(partition, keys)),
       append: (partition, part) => parts.append(this.#decode(partition, part)),
       isMutable: (key) => key.endsWith(' !policy'),
       ...(parts.verify && { verify: parts.verify }),
@@ -123,8 +124,7 @@ export class MemoryState implements ReplicatedState {
     const spaces = this.#spacesOf(partition);
     return {
       read: (cursor, bytesMax) => {
-        const earlier = this.#parts.unconfirmed?.statesAt(partition, seq);
-        const { operations, next } = this.#parts.store.readSnapshot(spaces, cursor, bytesMax, earlier);
+        const { operations, next } = this.#confirmedAt(partition, seq).read(spaces, cursor, bytesMax);
         return { bytes: encodeChunk(operations), next };
       },
     };
@@ -147,12 +147,19 @@ export class MemoryState implements ReplicatedState {
     return { lsn, hlc, partition, epoch, seq, operation };
   }
 
-  #recordsOf(partition: number, keys: readonly string[]): readonly { space: SpaceId; id: MemoryId }[] {
-    return keys.flatMap((key) => {
+  #confirmedAt(partition: number, seq: number): ConfirmedSnapshot {
+    const { store, unconfirmed } = this.#parts;
+    return new ConfirmedSnapshot(store, unconfirmed?.pendingIn(partition) ?? [], seq);
+  }
+
+  /** Without those that an unconfirmed entry has changed. */
+  #recordsOf(partition: number, keys: readonly string[]): readonly Operation[] {
+    const records = keys.flatMap((key) => {
       const [space, id] = key.split(' ') as [SpaceId, MemoryId];
-      const isLeftOut = this.#parts.partitionOf(space) !== partition || this.#parts.unconfirmed?.hides(space, id);
-      return isLeftOut ? [] : [{ space, id }];
+      return this.#parts.partitionOf(space) === partition ? [{ space, id }] : [];
     });
+    const confirmed = this.#confirmedAt(partition, -1);
+    return this.#parts.store.read(records).filter((operation) => confirmed.isConfirmed(operation));
   }
 
   #decode(partition: number, part: Uint8Array): readonly Operation[] {

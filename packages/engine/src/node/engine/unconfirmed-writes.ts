@@ -7,19 +7,26 @@
  */
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import {
+  inGeneration,
   spaceOfOperation,
-  type EarlierStates,
   type HeldMemories,
   type LoggedOperation,
-  type Memory,
   type Operation,
   type Position,
+  type SpacePolicy,
 } from '@engram/memory';
 import { ackLevels, type ReplicaProgress } from '@engram/replication/core';
+import { idOf, type PendingEntry } from './confirmed-snapshot.js';
 import type { AckLevel } from './engine-types.js';
 
+/** What a snapshot must know of an entry. */
+interface AppliedWrite extends Pick<PendingEntry, 'operation' | 'earlierPolicy' | 'mayDelete'> {
+  /** Its position when it was applied. */
+  readonly origin: Position;
+}
+
 /** An entry that is applied, and not known to have reached its level. */
-export interface UnconfirmedWrite {
+export interface UnconfirmedWrite extends AppliedWrite {
   readonly lsn: number;
   position: Position;
   /** Undefined unless this process took the write. */
@@ -28,6 +35,8 @@ export interface UnconfirmedWrite {
   readonly space: SpaceId | undefined;
   /** Undefined if its effect cannot be hidden, so that its space cannot be read. */
   readonly target: Target | undefined;
+  /** Whether it changes nothing that readers of memories see, so that they need not wait for it. */
+  readonly isUnseen: boolean;
   readonly bytes: number;
   /** Whether its position in the log and the state of its id before it are known. */
   isTraced: boolean;
@@ -50,11 +59,15 @@ interface PartitionWrites {
   doubts: UnconfirmedWrite[];
   /** The one without a space. */
   unhidden: UnconfirmedWrite | undefined;
+  /** The entries that it stands for, without their texts. Only the last of each kind on an id is kept. */
+  readonly overflow: Map<string, AppliedWrite>;
 }
 
 export interface UnconfirmedWritesParts {
   readonly held: HeldMemories;
   readonly generationOf: (space: SpaceId) => number;
+  /** The policy that a space has in the store. @default unknown */
+  readonly policyOf?: (space: SpaceId) => SpacePolicy | undefined;
   readonly partitionOf: (space: SpaceId) => number;
   readonly progress: (partition: number) => ReplicaProgress | undefined;
   /** Above this weight, a partition refuses further writes that would wait. @default 32 MiB */
@@ -106,6 +119,8 @@ export class UnconfirmedWrites {
   /** Holds what entries are about to change, lets `apply` hand them to the store, and shows those that have reached their level. */
   applying(entries: readonly LoggedOperation[], apply: () => void): void {
     const confirmed: LoggedOperation[] = [];
+    // The store gets the entries afterwards, so it does not have their policies yet.
+    let policies: Map<SpaceId, SpacePolicy> | undefined;
     let [last, progress]: [number, ReplicaProgress | undefined] = [-1, undefined];
     for (const entry of entries) {
       const { partition, operation } = entry;
@@ -115,8 +130,13 @@ export class UnconfirmedWrites {
         this.#examined(partition, progress);
       }
       const level = this.#levels.get(operation);
+      let earlierPolicy: SpacePolicy | undefined;
+      if (operation.kind === 'set-space-policy') {
+        earlierPolicy = policies?.get(operation.space) ?? this.#parts.policyOf?.(operation.space);
+        (policies ??= new Map()).set(operation.space, operation.policy);
+      }
       if (progress && hasReached(entry, level, progress)) confirmed.push(entry);
-      else this.#add(entry, operation, level, ({ space, id }) => this.#parts.held.hold(space, id));
+      else this.#add(entry, operation, level, earlierPolicy, false);
     }
     apply();
     if (this.#byId.size > 0) for (const { operation, lsn } of confirmed) this.show(operation!, lsn);
@@ -124,10 +144,7 @@ export class UnconfirmedWrites {
 
   /** Hides an entry that was applied before this process started. What it has replaced is unknown. */
   restore(entry: LoggedOperation): void {
-    if (entry.operation === undefined) return;
-    this.#add(entry, entry.operation, undefined, ({ space, id }) => (this.#parts.held.hide(space, id), true));
-    const write = this.#partitions.get(entry.partition)?.writes.at(-1);
-    if (write) write.isTraced = false;
+    if (entry.operation !== undefined) this.#add(entry, entry.operation, undefined, undefined, true);
   }
 
   /** Shows an operation that is applied. Earlier ones that it makes irrelevant are no longer waited for. */
@@ -200,28 +217,17 @@ export class UnconfirmedWrites {
     return this.#examined(partition)?.doubts ?? none;
   }
 
-  /**
-   * For a snapshot up to `seq`: what the ids had then that later unconfirmed writes have changed. An id is left out if that is not
-   * certain, because the snapshot must not lack an acknowledged write.
-   */
-  statesAt(partition: number, seq: number): EarlierStates {
-    const states = new Map<SpaceId, Map<MemoryId, Memory | undefined>>();
-    const { writes = none } = this.#examined(partition) ?? {};
+  /** The entries of a partition that a snapshot must leave out, unless it covers them. In the order in which they were applied. */
+  *pendingIn(partition: number): Iterable<PendingEntry> {
+    const { writes = none, overflow } = this.#examined(partition) ?? {};
     const progress = this.#parts.progress(partition);
-    const isPlain = ({ isTraced, position, target }: UnconfirmedWrite): boolean =>
-      isTraced && progress?.has(position) === true && target!.operation.kind !== 'conflict';
-    for (const { target, position } of writes) {
-      if (!target || position.seq <= seq) continue;
-      const { space, id, operation } = target;
-      const ofId = this.#writesOf(target);
-      if (!ofId.every(isPlain) || (operation.generation ?? 0) < this.#parts.generationOf(space)) continue;
-      // The snapshot can cover a write that is still hidden here, such as one that waits for this very replica.
-      const covered = ofId.filter((write) => write.position.seq <= seq).map((write) => write.target!.operation);
-      if (covered.some(({ kind }) => kind === 'forget')) continue;
-      const state = covered.at(-1) ?? this.#parts.held.lookup(space, id);
-      states.set(space, (states.get(space) ?? new Map()).set(id, 'memory' in state ? state.memory : undefined));
+    for (const write of writes) {
+      if (write.space === undefined) continue;
+      const isTraced = write.isTraced && progress?.has(write.origin) === true;
+      yield { ...write, seq: progress?.seqOf?.(write.origin), isTraced, isHeld: write.target !== undefined };
     }
-    return states;
+    for (const write of overflow?.values() ?? [])
+      yield { ...write, seq: progress?.seqOf?.(write.origin), isTraced: false, isHeld: false };
   }
 
   /** By partition, the first entry of the log that is not confirmed. */
@@ -230,43 +236,60 @@ export class UnconfirmedWrites {
     return [...this.#partitions].map(([partition, { writes }]) => [partition, writes[0]!.lsn]);
   }
 
+  /** @param isRestored Whether the store has applied the entry already. */
   #add(
     entry: LoggedOperation,
     operation: Operation,
     level: AckLevel | undefined,
-    hold: (target: Target) => boolean,
+    earlierPolicy: SpacePolicy | undefined,
+    isRestored: boolean,
   ): void {
     const { partition, lsn, epoch, seq } = entry;
-    const { bytesMax = 96 * 2 ** 20 } = this.#parts;
+    const { held, bytesMax = 96 * 2 ** 20 } = this.#parts;
     const [space, generation] = [spaceOfOperation(operation), operation.generation ?? 0];
     const present = this.#parts.generationOf(space);
-    // The store drops an operation of a deleted space, and readers of memories do not see a policy.
-    if (generation < present || (generation === present && operation.kind === 'set-space-policy')) return;
+    // The store drops an operation of a deleted space.
+    if (generation < present) return;
+    const mayDelete = generation > present || (isRestored && operation.kind === 'delete-space');
+    // Readers of memories do not see a policy.
+    const isUnseen = operation.kind === 'set-space-policy' && !mayDelete;
     const hasRoom = this.#bytes < bytesMax;
     const target = hasRoom && generation === present ? targetOf(operation) : undefined;
-    if (target && !hold(target)) return;
-    const ofPartition = this.#partitions.get(partition) ?? {
+    if (target && isRestored) held.hide(space, target.id);
+    else if (target && !held.hold(space, target.id)) return;
+    const ofPartition: PartitionWrites = this.#partitions.get(partition) ?? {
       writes: [],
       bytes: 0,
       examinedAt: undefined,
       doubts: [],
       unhidden: undefined,
+      overflow: new Map(),
     };
     this.#partitions.set(partition, ofPartition);
-    if (!hasRoom && ofPartition.unhidden) return void (ofPartition.unhidden.position = { epoch, seq });
+    const position = { epoch, seq };
+    if (!hasRoom) {
+      const applied = { operation: withoutText(operation), origin: position, mayDelete };
+      ofPartition.overflow.set(`${operation.kind} ${space} ${idOf(operation)}`, applied);
+      if (ofPartition.unhidden) return void (ofPartition.unhidden.position = position);
+    }
     const bytes = weightOf(operation);
     const write = {
       lsn,
-      position: { epoch, seq },
+      position,
+      origin: position,
+      operation,
+      earlierPolicy: mayDelete ? undefined : earlierPolicy,
+      mayDelete,
+      isUnseen: isUnseen && hasRoom,
       level: target && level,
       space: hasRoom ? space : undefined,
       target,
       bytes,
-      isTraced: true,
+      isTraced: !isRestored,
       isOver: false,
     };
     ofPartition.writes.push(write);
-    if (write.level === undefined) ofPartition.doubts.push(write);
+    if (isInDoubt(write)) ofPartition.doubts.push(write);
     ofPartition.bytes += bytes;
     this.#bytes += bytes;
     if (!hasRoom) ofPartition.unhidden = write;
@@ -288,7 +311,9 @@ export class UnconfirmedWrites {
       if (!hasReached(write.position, write.level, progress) || (hasDiverged && !write.space)) continue;
       write.isOver = true;
       if (write.target) this.#show(write.target, write.lsn);
-      if (write === ofPartition.unhidden) ofPartition.unhidden = undefined;
+      if (write !== ofPartition.unhidden) continue;
+      ofPartition.unhidden = undefined;
+      ofPartition.overflow.clear();
     }
     if (ofPartition.writes.every(isOver)) {
       this.#bytes -= ofPartition.bytes;
@@ -301,12 +326,13 @@ export class UnconfirmedWrites {
     ofPartition.writes = writes;
     ofPartition.bytes = bytes;
     ofPartition.examinedAt = progress;
-    ofPartition.doubts = writes.filter(({ level }) => !level);
+    ofPartition.doubts = writes.filter(isInDoubt);
     return ofPartition;
   }
 }
 
 const isOver = (write: UnconfirmedWrite): boolean => write.isOver;
+const isInDoubt = (write: UnconfirmedWrite): boolean => write.level === undefined && !write.isUnseen;
 
 /** Whether no write can have reached its level between the two. */
 function isSameProgress(a: ReplicaProgress, b: ReplicaProgress): boolean {
@@ -329,6 +355,13 @@ function hasReached(position: Position, level: AckLevel | undefined, progress: R
 function targetOf(operation: Operation): Target | undefined {
   if (operation.kind === 'forget') return { space: operation.space, id: operation.id, operation };
   return 'memory' in operation ? { space: operation.memory.space, id: operation.memory.id, operation } : undefined;
+}
+
+function withoutText(operation: Operation): Operation {
+  if (operation.kind !== 'store') return operation;
+  const { space, id } = operation.memory;
+  const memory = { space, id, content: '', tags: [], confidence: 0, whenMs: 0, storedAtMs: 0 };
+  return inGeneration({ kind: 'store', memory }, operation.generation ?? 0);
 }
 
 /** About the bytes of RAM that a write takes while it waits. */

@@ -107,8 +107,14 @@ export class ReappendedEntries {
     return this.#runs;
   }
 
-  has({ epoch, seq }: Position): boolean {
-    return this.#runs.some((run) => run.epoch === epoch && run.from <= seq && seq <= run.to);
+  has(original: Position): boolean {
+    return this.seqOf(original) !== undefined;
+  }
+
+  /** Where the log has the entry again. */
+  seqOf({ epoch, seq }: Position): number | undefined {
+    const run = this.#runs.find((one) => one.epoch === epoch && one.from <= seq && seq <= one.to);
+    return run && run.at + seq - run.from;
   }
 
   originalAt(seq: number): Position | undefined {

@@ -185,7 +185,10 @@ export class Follower {
     }
     if (message.cursor !== '' || message.seq <= copy.durable) return this.#ack(stream, message, '', 'unexpected');
     copy.install = {
+      from: copy.entry!.primary,
       at,
+      // A primary ends a snapshot before the end of its log only at a committed entry.
+      isCommitted: message.seq <= copy.committed || message.seq < copy.primarySeq,
       lineage: message.lineage,
       takenUp: message.takenUp,
       stream,
@@ -392,7 +395,8 @@ export class Follower {
       });
     }
     if (copy.install !== undefined) {
-      const resumable = theirs.has(copy.install.at) && copy.install.at.seq > copy.durable;
+      const isSameSender = copy.install.from === this.#peers.byStream(stream)?.node;
+      const resumable = isSameSender && theirs.has(copy.install.at) && copy.install.at.seq > copy.durable;
       if (resumable) copy.install.busy = undefined;
       else copy.install = undefined;
     }
@@ -411,9 +415,11 @@ export class Follower {
   }
 
   #answerFence(copy: PartitionReplica, stream: number | undefined, epoch: number, granted: boolean): void {
-    const { position, promisedEpoch: promised, partition } = copy;
+    const { promisedEpoch: promised, partition } = copy;
     const lineage = new EpochHistory(copy.lineage.steps, copy.lineage.seq);
-    lineage.cut(copy.durable);
+    // Every majority has a replica with all committed entries, which then wins the failover against this one.
+    lineage.cut(copy.awaitsEntriesAt === copy.durable ? copy.durable - 1 : copy.durable);
+    const position = lineage.end;
     const { nodeId, storageId } = this.#shared.self;
     if (stream === undefined)
       this.#shared.effects.push({

@@ -71,6 +71,11 @@ export class PartitionReplica {
   reign: PrimaryState | undefined;
   following: Following | undefined;
   install: SnapshotInstall | undefined;
+  /**
+   * The position of the last snapshot, if it was committed and the primary had further entries. The snapshot may lack what those
+   * have destroyed at the primary, so until they arrive this replica should not become the primary.
+   */
+  awaitsEntriesAt: number | undefined;
   /** Since when this replica is not needed any more. */
   spareSince: Instant | undefined;
   /** Whether chunks of a snapshot were merged. The store then has data to remove, even if the snapshot never ended. */
@@ -206,18 +211,19 @@ export class PartitionReplica {
     this.reappended.replace([]);
     this.logIndex.clear();
     this.durable = this.committed = this.confirmed = this.primarySeq = 0;
-    this.following = this.install = this.spareSince = undefined;
+    this.following = this.install = this.awaitsEntriesAt = this.spareSince = undefined;
     this.hasChunks = false;
   }
 
   /** The store has a snapshot of the primary's log up to `install.at`. The log continues after it. */
-  installed({ at, lineage, takenUp: reappended }: SnapshotInstall): void {
+  installed({ at, isCommitted, lineage, takenUp: reappended }: SnapshotInstall): void {
     assert(this.isIdle, 'a snapshot is installed when nothing is in flight to the log', {
       partition: this.partition,
     });
     this.lineage.replace(lineage, at.seq);
     this.reappended.replace(reappended);
     this.durable = at.seq;
+    this.awaitsEntriesAt = isCommitted && this.primarySeq > at.seq ? at.seq : undefined;
     this.logIndex.clear();
     for (const { epoch, firstSeq } of lineage)
       this.diverged.removeAll(epoch, firstSeq, this.lineage.lastLike(firstSeq));

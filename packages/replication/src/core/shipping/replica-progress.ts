@@ -16,6 +16,8 @@ export interface ReplicaProgress {
   readonly hasDiverged: boolean;
   /** Whether the log has this entry at this position. */
   has(position: Position): boolean;
+  /** Where the log has an entry that was applied at this position. `Infinity` while it waits to be reappended, undefined if unknown. */
+  seqOf?(position: Position): number | undefined;
 }
 
 export function progressOf(copy: PartitionReplica): ReplicaProgress {
@@ -34,7 +36,14 @@ export function progressOf(copy: PartitionReplica): ReplicaProgress {
     reached: { replica: reachedAt('replica'), quorum: Math.min(copy.confirmed, durable), all: reachedAt('all') },
     hasDiverged: copy.diverged.ranges.length > 0,
     has: (position) => lineage.has(position),
+    seqOf: (position) => seqOf(copy, position),
   };
+}
+
+function seqOf({ lineage, diverged, reappended }: PartitionReplica, position: Position): number | undefined {
+  if (lineage.has(position)) return position.seq;
+  const original = diverged.originalOf(position);
+  return reappended.seqOf(original ?? position) ?? (original && Infinity);
 }
 
 /**

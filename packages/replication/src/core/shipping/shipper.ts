@@ -196,6 +196,13 @@ export class Shipper {
     snapshot.chunk = undefined;
     if (next !== '') return this.#readChunk(snapshot);
     snapshot.state = 'ending';
+    // The replica must know whether entries follow the snapshot.
+    const { durable, reign } = this.#shared.replicas.get(partition)!;
+    if (durable > snapshot.at.seq)
+      this.#peers.send(peer, {
+        kind: 'heartbeat',
+        items: [{ partition, epoch, committed: reign!.committed, seq: durable }],
+      });
     this.#peers.send(peer, {
       kind: 'snapshot-end',
       partition,

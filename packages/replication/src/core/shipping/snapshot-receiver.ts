@@ -1,12 +1,16 @@
+import type { NodeId } from '@engram/kernel';
 import type { EpochStart, Position } from './epoch-history.js';
 import type { ReappendedRange } from './diverged-entries.js';
 
 /**
  * A snapshot that this node is receiving. It can continue on another stream, also in a later epoch, as long as its
- * position is part of the primary's log.
+ * position is part of the primary's log and the primary is the same. Another one would not send what this one has left out.
  */
 export interface SnapshotInstall {
+  readonly from: NodeId;
   readonly at: Position;
+  /** Whether a quorum without this replica is known to have the entries up to `at`. */
+  readonly isCommitted: boolean;
   readonly lineage: readonly EpochStart[];
   readonly takenUp: readonly ReappendedRange[];
   stream: number;

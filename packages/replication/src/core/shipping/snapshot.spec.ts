@@ -87,6 +87,34 @@ test('an interrupted snapshot continues where it stopped, without sending receiv
   expect(cluster.position('c')).toBe('1/21');
 });
 
+test('an interrupted snapshot begins again with another primary, which may have what the first has left out', () => {
+  const cluster = trimmed();
+  cluster.dispatch('b', { kind: 'log-trimmed', first: lsn(21) });
+  let chunks = 0;
+  cluster.onWire = (from, _to, bytes) =>
+    from === 'a' && messageIn(bytes).kind === 'snapshot-chunk' && ++chunks > 7 ? undefined : bytes;
+  cluster.release();
+  cluster.advance(500);
+  cluster.lead(entryOf(2, 'b', three));
+  cluster.advance(2_000);
+  expect(cluster.takeEffects('b', 'read-snapshot')[0]).toMatchObject({ cursor: '' });
+  expect([...new Set(cluster.members.get('c')!.applied)].sort()).toEqual(texts);
+});
+
+test.each([
+  ['behind the others while entries that follow it are missing', true, 20],
+  ['at its position if no entries follow it', false, 21],
+])('a failover finds the receiver of a snapshot %s', (_title, hasLaterEntry, seq) => {
+  const cluster = trimmed();
+  cluster.onWire = (_from, _to, bytes) => (messageIn(bytes).kind === 'entries' ? undefined : bytes);
+  if (hasLaterEntry) cluster.append('a', 99, 'only here', 'quorum');
+  cluster.release();
+  cluster.advance(2_000);
+  expect(cluster.position('c')).toBe('1/21');
+  cluster.dispatch('b', { kind: 'fence-replicas', partition: 7, epoch: 2, nodes: [id('c')] });
+  expect(cluster.takeEffects('b', 'replica-fenced')).toMatchObject([{ node: 'c', position: { epoch: 1, seq } }]);
+});
+
 test('a damaged chunk is sent again', () => {
   const cluster = trimmed();
   let damage = true;
