@@ -31,7 +31,7 @@ import type {
   WithinTime,
 } from './memories.js';
 import { jsonOf, Requests, type Fetch } from './requests.js';
-import { storeAll } from './store-all.js';
+import { storeAll, type Retries } from './store-all.js';
 import { Stores } from './stores.js';
 import { answerOf, cueFields, draftFields, filterFields, memoryOf, type WireAnswer, type WireMemory } from './wire.js';
 
@@ -135,10 +135,11 @@ export class EngramClient {
     const { space, ack, timeoutMs, signal, onProgress } = options;
     const complete = (draft: Draft): string =>
       jsonOf(draftFields(this.#complete({ ...(space !== undefined && { space }), ...draft })));
-    const send = async (group: readonly string[]): Promise<unknown> => {
+    const send = async (group: readonly string[], retries: Retries): Promise<unknown> => {
       const body = (): string => `[${group.join()}]`;
       const path = `/api/v1/memory/batch${query({ ack })}`;
-      return (await this.#requests.send({ method: 'POST', path, body, isStore: true, timeoutMs, signal })).body;
+      return (await this.#requests.send({ method: 'POST', path, body, isStore: true, timeoutMs, signal, ...retries }))
+        .body;
     };
     return storeAll(drafts, { complete, send, onProgress });
   }

@@ -19,6 +19,10 @@ export interface Call {
   readonly body?: object | (() => string);
   /** Whether it only stores memories, and so does not depend on earlier writes. */
   readonly isStore?: boolean;
+  /** For a store: when the first attempt that may have succeeded was sent, by `performance.now()`. Undefined without one. */
+  readonly unsureSince?: () => number | undefined;
+  /** Told of each attempt of `send` that failed and is repeated. */
+  readonly onFailure?: (error: EngramError) => void;
   /** The space that it is about, whose primary answers fastest. */
   readonly space?: string;
   readonly timeoutMs?: number | undefined;
@@ -95,7 +99,10 @@ export class Requests {
     const timer = abortAfter(late, timeoutMs);
     let last: EngramError | undefined;
     try {
-      return await this.persist(call, ended, (error) => (last = error));
+      return await this.persist(call, ended, (error) => {
+        last = error;
+        call.onFailure?.(error);
+      });
     } catch (error) {
       signal?.throwIfAborted();
       if (error instanceof EngramError || !late.signal.aborted) throw error;
@@ -184,6 +191,7 @@ export class Requests {
     const { fetch, consistency } = this.#options;
     const { method, path, body } = call;
     const session = this.#session.header(call.isStore);
+    const unsureSince = call.unsureSince?.();
     const late = new AbortController();
     const init: RequestInit = {
       method,
@@ -194,6 +202,8 @@ export class Requests {
         ...(body !== undefined && { 'content-type': 'application/json' }),
         ...this.#headers(),
         ...(consistency !== undefined && { 'x-engram-consistency': consistency }),
+        // The node refuses the retry if the space was deleted meanwhile.
+        ...(unsureSince !== undefined && { 'x-engram-retry-age': String(Math.ceil(performance.now() - unsureSince)) }),
         ...(session !== '' && { [sessionHeader]: session }),
       },
       signal: ms ? AbortSignal.any([ended, late.signal]) : ended,
@@ -317,8 +327,9 @@ function noAnswer(url: string, cause: unknown): EngramError {
   });
 }
 
-/** Whether an attempt got no response, and may have reached a node all the same. */
-export function mayHaveArrived({ code, cause }: EngramError): boolean {
+/** Whether a write that failed may have happened: its node says so, or it got no response. */
+export function mayHaveArrived({ code, cause, details }: EngramError): boolean {
+  if (details['indeterminate'] === true) return true;
   if (code !== 'unavailable' || cause === undefined) return false;
   return !/^(ECONNREFUSED|ENOTFOUND)$/.test((cause as { cause?: { code?: string } }).cause?.code ?? '');
 }

@@ -1,13 +1,15 @@
 import { EngramError } from './engram-error.js';
 import type { Draft, Progress } from './memories.js';
-import { pause } from './requests.js';
+import { mayHaveArrived, pause, type Call } from './requests.js';
 import { errorIn, type WireError } from './wire.js';
+
+export type Retries = Required<Pick<Call, 'unsureSince' | 'onFailure'>>;
 
 export interface StoreAllOptions {
   /** The JSON of a draft, with an id. */
   readonly complete: (draft: Draft) => string;
   /** Stores several, and returns a result for each. */
-  readonly send: (drafts: readonly string[]) => Promise<unknown>;
+  readonly send: (drafts: readonly string[], retries: Retries) => Promise<unknown>;
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
@@ -78,8 +80,17 @@ async function storeGroup(
   const searchable = new Map<number, number>();
   const refused = new Map<number, EngramError>();
   let left = drafts.map((draft, at) => ({ draft, at }));
+  const beganAt = performance.now();
+  let isUnsure = false;
+  const retries: Retries = {
+    unsureSince: () => (isUnsure ? beganAt : undefined),
+    onFailure: (error) => void (isUnsure ||= mayHaveArrived(error)),
+  };
   for (let tries = 1; ; tries++) {
-    const results = (await send(left.map(({ draft }) => draft))) as readonly WireResult[];
+    const results = (await send(
+      left.map(({ draft }) => draft),
+      retries,
+    )) as readonly WireResult[];
     left = left.filter(({ at }, i) => {
       const { error: wire, searchable_characters: characters } = results[i] ?? {};
       if (characters !== undefined) searchable.set(at, characters);
@@ -87,6 +98,7 @@ async function storeGroup(
       if (wire === undefined) return false;
       const error = errorIn(wire);
       refused.set(at, error);
+      retries.onFailure(error);
       return error.retryable;
     });
     if (left.length === 0 || tries === triesMax) return { refused, searchable };

@@ -23,6 +23,8 @@ interface Store {
   readonly isIdGiven: boolean;
   /** Attempts that are not known to have failed. */
   unsure: number;
+  /** When the first of them was sent. */
+  sentAt: number;
   readonly query: string;
   readonly slowMs: number;
   /** Whether it shares requests only with calls of its space, which may be the one that fails. */
@@ -50,7 +52,7 @@ interface WireResult extends Pick<WireStored, 'stored_at' | 'searchable_characte
 
 function noteFailure(store: Store, error: EngramError): void {
   store.lastError = error;
-  if (error.details['indeterminate'] !== true && !mayHaveArrived(error)) store.unsure--;
+  if (!mayHaveArrived(error)) store.unsure--;
 }
 
 /** Names the id, with which the caller can repeat a write that may have happened. */
@@ -91,6 +93,7 @@ export class Stores {
         query: ack === undefined ? '' : `?ack=${encodeURIComponent(ack)}`,
         slowMs: Math.min(slowMsMax, timeoutMs / 4),
         unsure: 0,
+        sentAt: 0,
         isApart: false,
         tries: 0,
         isEnded: false,
@@ -165,10 +168,15 @@ export class Stores {
         space: first.space,
         isStore: true,
         timeoutMs: first.slowMs * 4,
+        unsureSince() {
+          const times = batch.filter(({ unsure, isEnded }) => unsure > 0 && !isEnded).map(({ sentAt }) => sentAt);
+          return times.length === 0 ? undefined : Math.min(...times);
+        },
         body() {
           // A call that has ended is not sent again.
           sent = batch.filter(({ isEnded }) => !isEnded);
-          for (const store of sent) store.unsure++;
+          const now = performance.now();
+          for (const store of sent) if (store.unsure++ === 0) store.sentAt = now;
           return isSingle ? first.json : `[${sent.map(({ json }) => json).join()}]`;
         },
       },

@@ -57,6 +57,7 @@ import {
   type SpaceList,
 } from './node/index.js';
 import { machineRam, openNode, type OpenedNode } from './node/open-node.js';
+import { retryAgeHeader } from './node/requests/retry-age.js';
 import type { PurgeReport } from './node/purge/purge-report.js';
 
 /** Options of `openMemoryNode`. Only `id` and `dataDirectory` are required. */
@@ -384,9 +385,11 @@ class ClusteredMemories extends NodeHandle implements ErasesMemories, PurgesClus
   ): Promise<Result> {
     const endsAtMs = nowMs(this.#host.clock) + timeoutMs;
     const leftMs = (): number => endsAtMs - nowMs(this.#host.clock);
-    for (;;) {
+    for (let isRetry = false; ; isRetry = true) {
+      const retryAge = isRetry ? String(Math.ceil(timeoutMs - leftMs())) : undefined;
       const operations = this.#routed.for({
-        header: (name) => (name === sessionHeader ? this.#session.token : undefined),
+        header: (name) =>
+          name === sessionHeader ? this.#session.token : name === retryAgeHeader ? retryAge : undefined,
         remainingMs: leftMs,
         requestId: '',
       });

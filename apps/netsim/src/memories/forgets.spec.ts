@@ -41,6 +41,10 @@ class Story extends MemoryCluster {
     return this.ask(node, (operations) => erasureOf(operations).forgetMatching(of, { tag, confirm: true }));
   }
 
+  delete(node: EngramProcess) {
+    return this.ask(node, (operations) => erasureOf(operations).deleteSpace(space));
+  }
+
   /** Each of these nodes is alone, and the others stay together. */
   cutOff(...alone: EngramProcess[]): void {
     const others = this.running.filter((node) => !alone.includes(node));
@@ -183,4 +187,64 @@ test('a filter forgets a memory that lost a conflict, and spares the one that ke
   expect(await story.healed()).toEqual(onEach('kept', 'secret'));
   expect(await story.forgetTag(followers[1], 'secret')).toMatchObject({ matched: 1, missingNodes: [] });
   expect(await story.healed()).toEqual(onEach('kept'));
+});
+
+const keyed = { idempotencyKey: 'k1' };
+const refused = { code: 'id_forgotten' };
+
+test('the keys of a deleted space stay refused after a purge and a failover, also in a batch', async () => {
+  const story = await Story.formed(12, 3, 'majority');
+  const { primary, followers } = story;
+  const batch = () =>
+    story.ask(followers[0], (operations) => operations.storeBatch([{ space, content: 'item', tags: [] }], keyed));
+  await story.store(primary, 'secret', keyed);
+  await batch();
+  await story.delete(primary);
+  expect(await story.settle(primary.node!.purges.run(20_000))).toMatchObject({ state: 'done' });
+  story.cutOff(primary);
+  await story.run(8_000);
+  await expect(story.store(followers[0], 'secret', keyed)).rejects.toMatchObject(refused);
+  expect(await batch()).toMatchObject([{ outcome: 'refused', error: refused }]);
+  await story.store(followers[0], 'a new life', { idempotencyKey: 'k2' });
+  expect(await story.healed()).toEqual(onEach('a new life'));
+});
+
+test('the key of a provisional write is refused once that write has met the deletion', async () => {
+  const story = await Story.formed(13);
+  const { primary, followers } = story;
+  story.cutOff(followers[0]);
+  await story.run(8_000);
+  await story.store(followers[0], 'secret', keyed);
+  await story.delete(primary);
+  expect(await story.healed()).toEqual(onEach());
+  await expect(story.store(primary, 'secret', keyed)).rejects.toMatchObject(refused);
+});
+
+test('a keyed retry that a node without a replica takes provisionally does not refill a deleted space', async () => {
+  const story = await Story.formed(14, 5);
+  const outsider = story.running.find((node) => !story.holders(space).includes(node))!;
+  await story.store(outsider, 'secret', keyed);
+  await story.delete(outsider);
+  await story.ask(outsider, (operations) => operations.setSpacePolicy(space, { partitionPolicy: 'available' }));
+  await story.run(3_000);
+  story.cutOff(outsider);
+  await story.run(8_000);
+  expect((await story.store(outsider, 'secret', keyed)).durability.reached).toBe('provisional');
+  expect(await story.healed()).toEqual(onEach());
+});
+
+test('a node that repeats a store after a lost response does not refill a space that was deleted meanwhile', async () => {
+  const story = await Story.formed(15, 3, 'majority');
+  const { primary, followers } = story;
+  const [deaf] = followers;
+  await story.store(deaf, 'opens the stream');
+  story.world.network.block([primary.id], [deaf.id]);
+  const outcome = deaf
+    .request(20_000, (operations) => operations.store({ space, content: 'secret', tags: [] }))
+    .catch((error: unknown) => error);
+  await story.becomes(() => primary.node!.engine.list(space, { limit: 10 }).memories.length === 2);
+  await story.delete(primary);
+  story.cutOff(primary);
+  expect(await story.settle(outcome)).toMatchObject(refused);
+  expect(await story.healed()).toEqual(onEach());
 });

@@ -131,6 +131,12 @@ export const IdempotencyHeader = {
       description: '1 to 255 printable ASCII characters. The same request with the same key within 24 h stores once.',
     }),
   ),
+  'x-engram-retry-age': Type.Optional(
+    Type.String({
+      description:
+        'Marks a retry: the milliseconds since the first attempt whose outcome is unknown. If the space was deleted since, the retry fails with `id_forgotten`.',
+    }),
+  ),
 };
 export const SpaceQuery = {
   space: Type.Optional(

@@ -143,3 +143,43 @@ test('a deleted space is gone, its ids can be used again, and a late repetition 
   await client.deleteSpace('default');
   expect((await client.spaces()).spaces).toEqual([{ space: 'default', memories: 0, bytes: 0 }]);
 });
+
+test('a repeated idempotency key does not refill a deleted space', async () => {
+  const store = (key: string): Promise<Ran> => engram(`store secret --space users --idempotency-key ${key}`);
+  expect((await store('k1')).code).toBe(0);
+  await client.deleteSpace('users');
+  expect(await store('k1')).toMatchObject({ code: 1, err: expect.stringContaining('was deleted') });
+  expect(await left()).toBeUndefined();
+  expect((await store('k2')).code).toBe(0);
+});
+
+test('a client that repeats stores after lost responses does not refill a space that was deleted meanwhile', async () => {
+  const losingOneResponse = (): EngramClient => {
+    let isLost = false;
+    return new EngramClient({
+      url,
+      space: 'users',
+      async fetch(to, init) {
+        const response = await fetch(to, init);
+        if (isLost) return response;
+        isLost = true;
+        await response.text();
+        await client.deleteSpace('users');
+        throw new Error('the connection was reset');
+      },
+    });
+  };
+  const refused = { code: 'id_forgotten' };
+  await expect(losingOneResponse().remember('secret')).rejects.toMatchObject(refused);
+  const gathering = losingOneResponse();
+  expect(await Promise.allSettled([gathering.remember('one'), gathering.remember('two')])).toMatchObject([
+    { reason: refused },
+    { reason: refused },
+  ]);
+  expect(await losingOneResponse().rememberMany([{ content: 'secret' }])).toMatchObject({
+    refusals: [{ error: refused }],
+  });
+  expect(await left()).toBeUndefined();
+  await client.remember('a new life');
+  expect(await left()).toBe(1);
+});

@@ -10,9 +10,6 @@ import type { IdempotencyRecord, IdempotentResult } from './record-codec.js';
 const sweepPerMark = 2;
 /** Number of keys that are indexed in one turn. */
 const marksAtOnce = 8_192;
-/** Keys that one commit looks at after a deletion, and that it removes. */
-const seenAtOnce = 16_384;
-export const keysRemovedAtOnce = 2_048;
 const usualLifetimeMs = 24 * 3_600_000;
 
 interface Entry {
@@ -25,7 +22,7 @@ interface Entry {
  * The requests that were already executed, so that a retry gets the first result instead of being executed again. Has
  * at most `keysMax` keys; when it is full, the oldest key is removed. So with more than `keysMax` keyed writes per
  * day, a key lives shorter than its expiry. Removal depends only on the operations and their clock stamps, so a
- * replay of the log produces the same table.
+ * replay of the log produces the same table. A key outlives the deletion of its space, and its generation tells so.
  */
 export class IdempotencyTable {
   /** In order of arrival. All keys have the same lifetime, so this is also the order in which they expire. */
@@ -34,10 +31,6 @@ export class IdempotencyTable {
   /** The lowest order in use. Keys from `merge`, which have no lsn, get negative orders. */
   #leastOrder = 0;
   readonly #generationOf: (space: SpaceId) => number;
-  /** The search for keys of deleted spaces, and whether another must follow. */
-  #walk: Iterator<Entry, undefined> | undefined;
-  #isWalkOwed = false;
-  #walksEnded = 0;
 
   /** `persisted` must be in order of arrival. */
   constructor(
@@ -59,7 +52,7 @@ export class IdempotencyTable {
 
   find(key: string, nowMs: number): IdempotencyRecord | undefined {
     const entry = this.#entries.get(key);
-    return entry !== undefined && nowMs < entry.record.expiresAtMs && this.#isPresent(entry) ? entry.record : undefined;
+    return entry !== undefined && nowMs < entry.record.expiresAtMs ? entry.record : undefined;
   }
 
   /**
@@ -77,8 +70,13 @@ export class IdempotencyTable {
     const { key, fingerprint, expiresAtMs } = mark;
     // A hybrid clock that a wrong wall clock has pushed ahead stays there. By it, every key would have expired when it is added.
     const nowMs = stampMs < expiresAtMs ? stampMs : expiresAtMs - usualLifetimeMs;
-    const known = this.#presentEntry(key, changed);
-    if (known !== undefined && nowMs < known.record.expiresAtMs && known.record.fingerprint === fingerprint) {
+    const known = this.#entries.get(key);
+    if (
+      known &&
+      this.#isPresent(known) &&
+      nowMs < known.record.expiresAtMs &&
+      known.record.fingerprint === fingerprint
+    ) {
       // A repeated request is logged again, but its result is already recorded.
       if (has(known.record, result)) return;
       // Changed in place: a batch of thousands of operations under one key must not copy the results thousands of
@@ -88,7 +86,7 @@ export class IdempotencyTable {
       return;
     }
     if (known !== undefined) this.#drop(key, known, changed);
-    const record = this.#newRecord(mark, result);
+    const record = newRecord(mark, result, this.#generationOf(result.space));
     this.#entries.set(key, { order: lsn, record });
     changed(lsn, record);
     this.#sweep(nowMs, changed);
@@ -97,84 +95,42 @@ export class IdempotencyTable {
   /**
    * Adds a result that another replica has recorded and that is not in the local log. Does not change existing
    * results; a known result is ignored.
+   *
+   * @param generation That of the operation, which may be of a space that was deleted since.
    */
   merge(
     mark: IdempotencyMark,
     result: IdempotentResult,
     changed: (order: number, record: IdempotencyRecord | undefined) => void,
+    generation = this.#generationOf(result.space),
   ): void {
     const { key, fingerprint } = mark;
-    const known = this.#presentEntry(key, changed);
-    if (known) {
+    const known = this.#entries.get(key);
+    const knownGeneration = known?.record.generation ?? 0;
+    if (known && knownGeneration < generation) this.#drop(key, known, changed);
+    else if (known) {
+      if (generation < this.#generationOf(result.space)) return;
       if (known.record.fingerprint !== fingerprint || has(known.record, result)) return;
       known.record.results.push(result);
       return changed(known.order, known.record);
     }
     // The key is not from an entry of the local log, so it is ordered before all keys that are.
     const order = (this.#leastOrder -= 1);
-    const record = this.#newRecord(mark, result);
+    const record = newRecord(mark, result, generation);
     this.#entries.set(key, { order, record });
     changed(order, record);
     this.#sweep(0, changed);
-  }
-
-  /** Must be called when a space was deleted. Its keys count as absent at once, and `removeDeleted` frees them. */
-  spaceDeleted(): void {
-    this.#isWalkOwed = this.#entries.size > 0;
-  }
-
-  /** Whether `removeDeleted` has more to do. */
-  get mayHaveDeleted(): boolean {
-    return this.#isWalkOwed || this.#walk !== undefined;
-  }
-
-  /** The result says whether the keys of the spaces that are deleted by now are removed, whatever is deleted meanwhile. */
-  watchRemoval(): () => boolean {
-    const enough = this.#walksEnded + 2;
-    return () => !this.mayHaveDeleted || this.#walksEnded >= enough;
-  }
-
-  /** Removes the next few keys of deleted spaces. */
-  removeDeleted(changed: (order: number, record: undefined) => void): void {
-    if (!this.mayHaveDeleted) return;
-    if (this.#walk === undefined) [this.#walk, this.#isWalkOwed] = [this.#entries.values(), false];
-    for (let seen = 0, removed = 0; seen < seenAtOnce && removed < keysRemovedAtOnce; seen++) {
-      const { value: entry } = this.#walk.next();
-      if (entry === undefined) {
-        this.#walk = undefined;
-        this.#walksEnded++;
-        return;
-      }
-      if (this.#isPresent(entry)) continue;
-      this.#drop(entry.record.key, entry, changed);
-      removed++;
-    }
   }
 
   #isPresent({ record: { results, generation = 0 } }: Entry): boolean {
     return results[0] === undefined || generation === this.#generationOf(results[0].space);
   }
 
-  #newRecord({ key, fingerprint, expiresAtMs }: IdempotencyMark, result: IdempotentResult): Entry['record'] {
-    const generation = this.#generationOf(result.space);
-    const record = { key, fingerprint, expiresAtMs, results: [result] };
-    return generation === 0 ? record : { ...record, generation };
-  }
-
-  /** Removes the entry instead if its space was deleted. */
-  #presentEntry(key: string, changed: (order: number, record: undefined) => void): Entry | undefined {
-    const entry = this.#entries.get(key);
-    if (entry === undefined || this.#isPresent(entry)) return entry;
-    this.#drop(key, entry, changed);
-    return undefined;
-  }
-
   /** Finds the marks of the operations in a space. */
   marksOf(space: SpaceId): FindMark {
     const index = new MarkIndex();
     for (const entry of this.#entries.values())
-      if (entry.record.results.some((result) => result.space === space) && this.#isPresent(entry))
-        index.add(entry.record, space);
+      if (entry.record.results.some((result) => result.space === space)) this.#index(index, entry, space);
     return index.of(space);
   }
 
@@ -185,9 +141,14 @@ export class IdempotencyTable {
   *fill(index: MarkIndex): Generator<undefined, void> {
     let added = 0;
     for (const entry of this.#entries.values()) {
-      if (this.#isPresent(entry)) index.add(entry.record);
+      this.#index(index, entry);
       if (++added % marksAtOnce === 0) yield undefined;
     }
+  }
+
+  #index(index: MarkIndex, entry: Entry, only?: SpaceId): void {
+    if (this.#isPresent(entry)) index.add(entry.record, only);
+    else index.addDeleted(entry.record, entry.order);
   }
 
   #sweep(nowMs: number, changed: (order: number, record: undefined) => void): void {
@@ -205,6 +166,15 @@ export class IdempotencyTable {
     this.#entries.delete(key);
     changed(entry.order, undefined);
   }
+}
+
+function newRecord(
+  { key, fingerprint, expiresAtMs }: IdempotencyMark,
+  result: IdempotentResult,
+  generation: number,
+): Entry['record'] {
+  const record = { key, fingerprint, expiresAtMs, results: [result] };
+  return generation === 0 ? record : { ...record, generation };
 }
 
 function has({ results }: IdempotencyRecord, { kind, space, id }: IdempotentResult): boolean {

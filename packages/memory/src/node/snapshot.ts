@@ -44,9 +44,13 @@ export function readSnapshot(
   for (const space of [...spaces].sort()) {
     if (last && space < last.space) continue;
     const generation = source.deletionOf(space)?.generation ?? 0;
-    for (const { part, id, size, operation } of itemsOf(source, space, last?.space === space ? last : undefined)) {
+    for (const { part, id, size, operation, hasGeneration } of itemsOf(
+      source,
+      space,
+      last?.space === space ? last : undefined,
+    )) {
       if (operations.length > 0 && bytes + size > bytesMax) return { operations, next };
-      operations.push(inGeneration(operation(), generation));
+      operations.push(hasGeneration ? operation() : inGeneration(operation(), generation));
       bytes += size;
       next = `${space} ${part} ${id}`;
     }
@@ -84,14 +88,17 @@ export function* snapshotParts(
 }
 
 interface SnapshotItem {
-  /** 0 deletion and policy, 1 tombstones, 2 memories, 3 conflicts. */
+  /** 0 deletion, policy and the keys of earlier generations, 1 tombstones, 2 memories, 3 conflicts. */
   readonly part: number;
   readonly id: MemoryId;
   readonly size: number;
   readonly operation: () => Operation;
+  /** Whether the operation keeps its own generation. */
+  readonly hasGeneration?: true;
 }
 
 const deletionId = 'deleted' as MemoryId;
+const keyPrefix = 'key:';
 
 /** The last item of the previous part. */
 interface SnapshotCursor {
@@ -110,10 +117,18 @@ function* itemsOf(source: SnapshotSource, space: SpaceId, last: SnapshotCursor |
   if (deletion !== undefined && lastPart < 0)
     yield { part: 0, id: deletionId, size: 64, operation: () => deletionOperation(space, deletion) };
   const policy = source.policyOf(space);
-  if (policy === undefined) return;
-  if (lastPart < 0 || (lastPart === 0 && lastId === deletionId))
+  if (policy === undefined && deletion === undefined) return;
+  if (policy !== undefined && (lastPart < 0 || (lastPart === 0 && lastId === deletionId)))
     yield { part: 0, id: '-' as MemoryId, size: 64, operation: () => ({ kind: 'set-space-policy', space, policy }) };
   const findMark = source.marksOf(space);
+  if (lastPart <= 0) {
+    const after = lastId?.startsWith(keyPrefix) === true ? Number(lastId.slice(keyPrefix.length)) : -Infinity;
+    for (const [order, forget] of findMark.deleted?.(after) ?? []) {
+      const size = 128 + forget.id.length + forget.idempotency!.key.length;
+      yield { part: 0, id: `${keyPrefix}${order}` as MemoryId, size, operation: () => forget, hasGeneration: true };
+    }
+  }
+  if (policy === undefined) return;
   /** The mark of the request that made the change, so that the receiving replica recognises a retry too. */
   const marked = (kind: 'store' | 'forget', id: MemoryId): { idempotency?: IdempotencyMark } => {
     const idempotency = findMark(kind, id);

@@ -98,10 +98,14 @@ test('in any order and with repetitions, only the last generation of each space 
         store = await openMemoryStore({ directory });
         expect(contentsOf(store)).toEqual(contents);
         for (const space of spaces)
-          for (const id of ids)
-            expect([undefined, `${store.generationOf!(space)}`]).toContain(
-              store.findIdempotencyRecord(`${space}/${id}`, 0)?.fingerprint,
+          for (const key of ids.map((id) => `${space}/${id}`)) {
+            const uses = arrived.filter((each) => 'idempotency' in each && each.idempotency?.key === key);
+            const record = store.findIdempotencyRecord(key, 0);
+            expect(record && `${record.generation ?? 0}`).toBe(record?.fingerprint);
+            expect(record && (record.generation ?? 0)).toBe(
+              uses.length === 0 ? undefined : Math.max(...uses.map(({ generation = 0 }) => generation)),
             );
+          }
         await store.close();
       }),
     ),

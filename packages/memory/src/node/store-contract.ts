@@ -275,7 +275,7 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   expired(nowMs: number): ReadonlyMap<SpaceId, readonly MemoryId[]>;
   /** One space; undefined if nothing was ever stored in it and no policy was set. */
   space(id: SpaceId): SpaceSummary | undefined;
-  /** The results of the request with this key, unless the key has expired. */
+  /** The results of the request with this key, unless the key has expired. It outlives a deletion of the space: see its `generation`. */
   findIdempotencyRecord(key: string, nowMs: number): IdempotencyRecord | undefined;
   /** Flushes, then closes lmdb even if the flush failed. Rejects with the error of the flush. */
   close(): Promise<void>;

@@ -3,7 +3,6 @@ import { backgroundClock } from '@engram/kernel/node';
 import type { Memory } from '../core/index.js';
 import { clearWordCaches } from '../core/text/word-caches.js';
 import type { StoreDatabase } from './database.js';
-import type { IdempotencyTable } from './idempotency-table.js';
 import type { PooledRecalls } from './pooled-recalls.js';
 import type { SegmentKeeper } from './segments/segment-keeper.js';
 import type { SpaceTable } from './space-table.js';
@@ -24,7 +23,6 @@ export interface StorePurge {
 export interface StorePurgeParts {
   readonly database: StoreDatabase;
   readonly spaces: SpaceTable;
-  readonly idempotency: Pick<IdempotencyTable, 'watchRemoval'>;
   readonly segments: Pick<SegmentKeeper, 'purge'> | undefined;
   readonly clock: Clock | undefined;
   readonly pool?: Pick<PooledRecalls, 'endThreads' | 'withFileClosed'> | undefined;
@@ -63,12 +61,11 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
 }
 
 /** Each commit removes a part of what deleted spaces have left, and prepares the next. */
-async function finishDeletions({ database, idempotency, flush }: StorePurgeParts, signal: AbortSignal): Promise<void> {
-  const areKeysRemoved = idempotency.watchRemoval();
+async function finishDeletions({ database, flush }: StorePurgeParts, signal: AbortSignal): Promise<void> {
   do {
     signal.throwIfAborted();
     await flush();
-  } while (database.hasDeletedRecords === true || !areKeysRemoved());
+  } while (database.hasDeletedRecords === true);
   await flush();
 }
 

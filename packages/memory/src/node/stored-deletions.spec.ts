@@ -5,7 +5,6 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { inTempDirectory } from '../../test/temp-directory.js';
 import { Database } from './database.js';
-import { keysRemovedAtOnce } from './idempotency-table.js';
 import { openMemoryStore } from './memory-store.js';
 import type { Operation } from './operation.js';
 import { Overlay } from './overlay.js';
@@ -40,25 +39,22 @@ async function filled(directory: string): Promise<{ store: MemoryStore; left: ()
   return { store, left: () => [[...database.allMemories()].length - 1, [...database.allIdempotency()].length - 1] };
 }
 
-test('a deleted space is gone at once, and each commit removes a bounded part of its records and keys', () =>
+test('a deleted space is gone at once, and each commit removes a bounded part of its records, but no key', () =>
   inTempDirectory(async (directory) => {
     const { store, left } = await filled(directory);
     store.merge([deletion]);
     const commits = [];
     for (let commit = 0; commit < 4; commit++) {
-      expect([store.findIdempotencyRecord('k999', 0), store.lookup(large, 'm999' as MemoryId).kind]).toEqual([
-        undefined,
-        'absent',
-      ]);
+      expect(store.lookup(large, 'm999' as MemoryId).kind).toBe('absent');
       expect(store.list(large).memories).toEqual([]);
       await store.flush();
       commits.push(left());
     }
     expect(commits).toEqual([
       [5_000 - removedAtOnce, 5_000],
-      [5_000 - 2 * removedAtOnce, 5_000 - keysRemovedAtOnce],
-      [0, 5_000 - 2 * keysRemovedAtOnce],
-      [0, 0],
+      [5_000 - 2 * removedAtOnce, 5_000],
+      [0, 5_000],
+      [0, 5_000],
     ]);
     expect(store.backlog().operations).toBe(0);
     await store.close();
@@ -72,7 +68,7 @@ test.each([0, 1, 2, 3])('a deletion that is interrupted after %i commits is fini
     await first.close();
 
     const second = await openMemoryStore({ directory });
-    expect([second.space(large), second.findIdempotencyRecord('k4999', 0)]).toEqual([undefined, undefined]);
+    expect([second.space(large), second.findIdempotencyRecord('k4999', 0)?.key]).toEqual([undefined, 'k4999']);
     expect(second.list(large).memories).toEqual([]);
     second.merge([stored(large, 'm998'), keyed(stored(large, 'm999', 1), 'k4999')]);
     await second.purge!.run();
@@ -80,10 +76,8 @@ test.each([0, 1, 2, 3])('a deletion that is interrupted after %i commits is fini
 
     const database = await Database.open(directory);
     expect([...database.allMemories()].map(({ id }) => id)).toEqual(['m999', 'stays']);
-    expect([...database.allIdempotency()].map(([, { key, generation }]) => [key, generation]).sort()).toEqual([
-      ['k4999', 1],
-      ['stays', undefined],
-    ]);
+    const keys = [...database.allIdempotency()].map(([, { key, generation }]) => [key, generation]);
+    expect([keys.length, keys.filter(([, generation]) => generation)]).toEqual([5_001, [['k4999', 1]]]);
     expect([...database.allDeletions()]).toEqual([[large, { generation: 1, atMs: 1, isFinished: true }]]);
     expect(database.hasRemains).toBe(false);
     await database.close();
@@ -101,6 +95,25 @@ test.each([0, 1])('a name that is used again %i commits after its deletion has o
     await store.close();
   }),
 );
+
+test('a snapshot carries the keys of a deleted space and of forgotten memories, and does not create the space', () =>
+  inTempDirectory(async (directory) => {
+    const [from, into] = [
+      await openMemoryStore({ directory: join(directory, 'from') }),
+      await openMemoryStore({ directory: join(directory, 'into') }),
+    ];
+    from.merge([keyed(stored(large, 'a'), 'first'), deletion, keyed(stored(large, 'a'), 'late')]);
+    from.merge([keyed(stored(large, 'a', 1), 'second'), { ...deletion, generation: 2 }]);
+    from.merge([
+      keyed(stored(neighbour, 'b'), 'other'),
+      { kind: 'forget', space: neighbour, id: 'b' as MemoryId, atMs: 1 },
+    ]);
+    for (const part of { [Symbol.iterator]: () => from.snapshotParts([large, neighbour], 1) }) into.merge(part);
+    const found = ['first', 'late', 'second', 'other'].map((key) => into.findIdempotencyRecord(key, 0));
+    expect(found.map((record) => record && (record.generation ?? 0))).toEqual([0, 0, 1, 0]);
+    expect([into.space(large), into.generationOf!(large)]).toEqual([undefined, 2]);
+    await Promise.all([from.close(), into.close()]);
+  }));
 
 test('a deletion that begins while the file is rewritten goes on in the new file', () =>
   inTempDirectory(async (directory) => {

@@ -38,6 +38,8 @@ export interface WriteOptions {
    * @default 0
    */
   readonly firstItem?: number;
+  /** Set for a retry: the milliseconds since an attempt that may have succeeded. It does not refill a space deleted since. @internal */
+  readonly retryAgeMs?: (() => number) | undefined;
 }
 
 /** A stored memory, and how durable it is. */

@@ -42,6 +42,7 @@ import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { RestoreWatch } from '../backup/restore-watch.js';
 import { Erasure } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
+import { RecentDeletions } from '../erasure/recent-deletions.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
 import { isInLogTail } from '../provisional/log-tail.js';
 import { LocalPurge } from '../purge/local-purge.js';
@@ -124,6 +125,7 @@ export class Engine {
   readonly #store: MemoryStore;
   readonly #clock: HybridClock;
   readonly #planner: StorePlanner;
+  readonly #deletions: RecentDeletions;
   readonly #partitions: SpacePartitions;
   readonly #locks = new KeyLocks();
   readonly #acknowledgements: AcknowledgementGate;
@@ -175,7 +177,10 @@ export class Engine {
       partitionOf: (space) => this.#partitions.of(space),
       progress: (partition) => this.#commitLog.progress?.(partition),
     });
+    this.#time = options.clock ?? backgroundClock;
+    this.#deletions = new RecentDeletions({ store, clock: this.#time, wallClockMs: options.wallClockMs });
     this.#planner = new StorePlanner({
+      deletions: this.#deletions,
       hides: (space, id) => this.unconfirmed.hides(space, id),
       store,
       locks: this.#locks,
@@ -185,7 +190,6 @@ export class Engine {
       wallClockMs: this.#wallClockMs,
       random: options.random.fork('memory-ids'),
     });
-    this.#time = options.clock ?? backgroundClock;
     this.wallClock = new GuardedClock({
       wallClockMs: options.wallClockMs,
       clock: this.#time,
@@ -330,7 +334,9 @@ export class Engine {
         partitionOf: (space) => this.#partitions.of(space),
         primaries,
         defaultLevel: () => this.#commitLog.defaultLevel,
-        plan: (draft, idempotencyKey, terms = {}) => this.#writes.plan(draft, idempotencyKey, terms),
+        plan: (draft, idempotencyKey, terms = {}, retryAgeMs) =>
+          this.#writes.plan(draft, idempotencyKey, terms, retryAgeMs),
+        onDeleted: (space, generation) => this.#deletions.note(space, generation),
         unconfirmed: this.unconfirmed,
         isInLogTail: (space, id) =>
           isInLogTail(this.#log, this.#commitLog, { partition: this.#partitions.of(space), space, id }),
@@ -600,6 +606,7 @@ export class Engine {
         first: first?.lsn,
         applied: this.#store.applied.lsn,
       });
+      this.#deletions.applying(entries);
       if (this.#unconfirmedFile) this.unconfirmed.applying(entries, () => this.#store.apply(entries));
       else this.#store.apply(entries);
       this.withoutPrimary?.applied(entries);

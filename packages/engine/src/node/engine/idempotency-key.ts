@@ -1,5 +1,8 @@
 import { EngramError } from '@engram/kernel';
 
+/** How long a key is kept. */
+export const idempotencyMs = 24 * 60 * 60 * 1000;
+
 /**
  * @param field Name under which the caller knows the key, for the error message.
  * @throws EngramError `invalid_argument` unless the key is 1 to 255 printable ASCII characters.

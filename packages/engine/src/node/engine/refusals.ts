@@ -77,6 +77,14 @@ export function earlierWriteUnconfirmed(space: SpaceId, id: MemoryId): EngramErr
   );
 }
 
+/** The refusal of a retry whose first attempt went with its space. */
+export function deletedSince(space: SpaceId, id: MemoryId): EngramError {
+  return new EngramError('id_forgotten', `Space ${space} was deleted after the first attempt to store ${id}.`, {
+    hint: 'A retry does not refill a deleted space. To store the memory anyway, send a new request, with a new idempotency key if it has one.',
+    details: { space, id },
+  });
+}
+
 export function idempotencyConflict(): EngramError {
   return new EngramError(
     'idempotency_conflict',

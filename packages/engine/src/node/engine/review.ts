@@ -12,6 +12,7 @@ import {
   type MemoryStore,
   type Operation,
 } from '@engram/memory';
+import { erasedWrite } from '../erasure/erased-writes.js';
 import { lockOf, type KeyLocks } from './key-locks.js';
 
 /** What replaces an operation of a diverged log. */
@@ -39,7 +40,7 @@ export async function lockAndReview(
   const claims = [...new Set(operations.map(lockOf))];
   for (let pending = locks.firstHeld(claims); pending; pending = locks.firstHeld(claims)) await pending;
   const release = locks.acquire(claims);
-  const answers = operations.map((operation) => reviewed(operation, store));
+  const answers = operations.map((operation) => erasedWrite(operation, store) ?? reviewed(operation, store));
   const conflicts = answers.flatMap(({ also }) =>
     also?.kind === 'conflict' ? [`${also.memory.space}/${also.memory.id}`] : [],
   );

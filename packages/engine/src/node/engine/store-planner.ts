@@ -17,10 +17,12 @@ import {
   type Operation,
   type StoreOperation,
 } from '@engram/memory';
+import type { RecentDeletions } from '../erasure/recent-deletions.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { CommitLog } from './commit-log.js';
+import { idempotencyMs } from './idempotency-key.js';
 import { dimensionLock, idempotencyLock, idLock, type KeyLocks } from './key-locks.js';
-import { checkDimension, earlierWriteUnconfirmed, idempotencyConflict } from './refusals.js';
+import { checkDimension, deletedSince, earlierWriteUnconfirmed, idempotencyConflict } from './refusals.js';
 import { idOfRequest } from './request-id.js';
 
 /** A write that passed every check. */
@@ -47,12 +49,11 @@ export interface StorePlannerParts {
   readonly partitionOf: (space: SpaceId) => number;
   /** Whether readers do not see yet what the store has under an id. */
   readonly hides: (space: SpaceId, id: MemoryId) => boolean;
+  readonly deletions: Pick<RecentDeletions, 'isWithin'>;
   readonly clock: HybridClock;
   readonly wallClockMs: () => number;
   readonly random: Random;
 }
-
-const idempotencyMs = 24 * 60 * 60 * 1000;
 
 /** Decides what a request to store a memory must append: nothing, if the same memory or request is known. */
 export class StorePlanner {
@@ -68,9 +69,15 @@ export class StorePlanner {
    * Changes nothing.
    *
    * @param provisional Set if the memory is stored without the log: what is known about its space.
+   * @param retryAgeMs See `WriteOptions`.
    * @throws EngramError for a draft that cannot be stored.
    */
-  plan(draft: MemoryDraft, idempotencyKey: string | undefined, provisional?: SpaceTerms): StorePlan {
+  plan(
+    draft: MemoryDraft,
+    idempotencyKey: string | undefined,
+    provisional?: SpaceTerms,
+    retryAgeMs?: () => number,
+  ): StorePlan {
     const nowMs = this.#parts.wallClockMs();
     const keyed = idempotencyKey === undefined ? undefined : { key: idempotencyKey, fingerprint: fingerprintOf(draft) };
     const id = draft.id ?? this.#derivedId(draft.space, keyed);
@@ -103,6 +110,8 @@ export class StorePlanner {
       }
     }
     if (this.#parts.store.versionTombstones?.has(memory) === true) throw idForgotten(memory.space, memory.id);
+    if (retryAgeMs && this.#parts.deletions.isWithin(memory.space, retryAgeMs()))
+      throw deletedSince(memory.space, memory.id);
     locks.push(idLock(memory.id));
     if (memory.embedding && provisional) checkDimension(memory.space, memory.embedding.length, provisional.dimension);
     else if (memory.embedding && this.#parts.store.space(memory.space)?.dimension === undefined) {
@@ -150,6 +159,8 @@ export class StorePlanner {
     const [result] = earlier.results;
     if (!result) throw idempotencyConflict();
     if (earlier.fingerprint !== fingerprint) throw this.#refusal(idempotencyConflict, draft.space, result.id);
+    if ((earlier.generation ?? 0) < (this.#parts.store.generationOf?.(draft.space) ?? 0))
+      throw deletedSince(draft.space, result.id);
     const found = this.#parts.store.lookup(draft.space, result.id);
     if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, result.id);
     if (found.kind === 'damaged') throw memoryDamaged(draft.space, result.id);

@@ -28,7 +28,14 @@ export interface WithoutPrimaryParts {
   /** The level that a write would have had. */
   readonly defaultLevel: () => AckLevel;
   /** Decides about a store as the primary would, from what this node has. @throws EngramError as `Engine.store` */
-  readonly plan: (draft: MemoryDraft, idempotencyKey: string | undefined, terms?: SpaceTerms) => StorePlan;
+  readonly plan: (
+    draft: MemoryDraft,
+    idempotencyKey: string | undefined,
+    terms?: SpaceTerms,
+    retryAgeMs?: () => number,
+  ) => StorePlan;
+  /** A primary has told of a deletion in a partition of which this node has no replica. @internal */
+  readonly onDeleted?: (space: SpaceId, generation: number) => void;
   /** A provisional write has reached its level, even if the same write in the log has not. */
   readonly unconfirmed: Pick<UnconfirmedWrites, 'hides' | 'show'>;
   /** Whether the log has a store of this id that no quorum is known to have. @internal */
@@ -68,7 +75,7 @@ export class WithoutPrimary {
 
   /** Begins to exchange the terms of spaces with the other nodes. @internal */
   join(driver: ClusterDriver, heard: HeardListings): void {
-    const { store, clock } = this.#parts;
+    const { store, clock, onDeleted } = this.#parts;
     const own = {
       spacesOf: (partition: number) => [
         ...new Set([
@@ -78,7 +85,7 @@ export class WithoutPrimary {
       ],
       termsOf: (space: SpaceId) => this.#ownTermsOf(space),
     };
-    this.#cluster = new ProvisionalCluster({ driver, own, heard, clock, waiting: () => this.waiting });
+    this.#cluster = new ProvisionalCluster({ driver, own, heard, clock, onDeleted, waiting: () => this.waiting });
   }
 
   /** What this node knows of the others. @internal */
@@ -139,11 +146,11 @@ export class WithoutPrimary {
   }
 
   /** @throws EngramError as `Engine.store`, and `unavailable` if the policy of the space does not allow it */
-  async store(draft: MemoryDraft, { idempotencyKey }: WriteOptions = {}): Promise<StoreResult> {
+  async store(draft: MemoryDraft, { idempotencyKey, retryAgeMs }: WriteOptions = {}): Promise<StoreResult> {
     this.#check(draft.space);
     this.#followDeletions(draft.space);
     for (;;) {
-      const planned = this.#parts.plan(draft, idempotencyKey, this.#termsOf(draft.space) ?? {});
+      const planned = this.#parts.plan(draft, idempotencyKey, this.#termsOf(draft.space) ?? {}, retryAgeMs);
       if (planned.kind === 'wait') {
         await planned.until;
         continue;

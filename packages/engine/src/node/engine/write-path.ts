@@ -80,7 +80,7 @@ export class WritePath {
   async store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
     const level = this.levelOf(draft.space, options.ack);
     for (;;) {
-      const prepared = this.plan(draft, options.idempotencyKey);
+      const prepared = this.plan(draft, options.idempotencyKey, undefined, options.retryAgeMs);
       switch (prepared.kind) {
         case 'settled':
           return {
@@ -108,7 +108,12 @@ export class WritePath {
     for (const [index, draft] of drafts.entries()) {
       try {
         const level = this.levelOf(draft.space, options.ack);
-        const prepared = this.plan(draft, itemKey(options.idempotencyKey, firstItem + index));
+        const prepared = this.plan(
+          draft,
+          itemKey(options.idempotencyKey, firstItem + index),
+          undefined,
+          options.retryAgeMs,
+        );
         // Items that are stored already, and items that must wait, are handled one by one below.
         if (prepared.kind === 'settled' || prepared.kind === 'wait') later.push(index);
         else
@@ -250,9 +255,14 @@ export class WritePath {
     return this.commit([write], level, this.#locks.acquire(write.locks));
   }
 
-  plan(draft: MemoryDraft, idempotencyKey: string | undefined, provisional?: SpaceTerms): StorePlan {
+  plan(
+    draft: MemoryDraft,
+    idempotencyKey: string | undefined,
+    provisional?: SpaceTerms,
+    retryAgeMs?: () => number,
+  ): StorePlan {
     this.#parts.checkOpen();
-    return this.#parts.planner.plan(draft, idempotencyKey, provisional);
+    return this.#parts.planner.plan(draft, idempotencyKey, provisional, retryAgeMs);
   }
 
   /** The level that the request names, else that of the space, else that of the commit log. */

@@ -6,7 +6,7 @@ import type { HeardListings } from './heard-listings.js';
 import type { OwnSpaces } from './listing-outbox.js';
 import { PeerCalls } from './peer-calls.js';
 import { termsIn, type PartitionPolicy, type SpaceTerms } from './space-terms.js';
-import { TermsExchange } from './terms-exchange.js';
+import { TermsExchange, type TermsExchangeParts } from './terms-exchange.js';
 
 export interface ProvisionalClusterParts {
   readonly driver: ClusterDriver;
@@ -14,6 +14,7 @@ export interface ProvisionalClusterParts {
   readonly heard: HeardListings;
   /** Number of provisional writes on this node. */
   readonly waiting: () => number;
+  readonly onDeleted?: TermsExchangeParts['onDeleted'];
   readonly clock: Clock;
 }
 

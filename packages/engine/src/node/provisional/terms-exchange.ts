@@ -11,6 +11,8 @@ export interface TermsExchangeParts {
   readonly calls: PeerCalls;
   readonly own: OwnSpaces;
   readonly heard: HeardListings;
+  /** Called when a listing has a later generation of a space than the one before. */
+  readonly onDeleted?: ((space: SpaceId, generation: number) => void) | undefined;
   readonly clock: Clock;
 }
 
@@ -109,7 +111,12 @@ export class TermsExchange {
       ([partition, epoch]) =>
         Number.isInteger(partition) && table[partition]?.primary === from && table[partition].epoch === epoch,
     );
-    for (const [partition, , listing] of valid) heard.set(partition, parseListing(listing));
+    for (const [partition, , json] of valid) {
+      const [before, listing] = [heard.get(partition), parseListing(json)];
+      for (const [space, { generation = 0 }] of before ? listing.spaces : [])
+        if (generation > (before!.spaces.get(space)?.generation ?? 0)) this.#parts.onDeleted?.(space, generation);
+      heard.set(partition, listing);
+    }
     return (await heard.save()) ? valid.map(([partition]) => partition) : [];
   }
 }

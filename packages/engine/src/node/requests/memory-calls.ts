@@ -29,6 +29,7 @@ import {
 } from '../messages/to-message.js';
 import type { Caller, MemoryOperations, OperationsFor } from '../routing/operations.js';
 import { refuseTokens } from '../routing/session-token.js';
+import { retryAgeOf, retrying } from './retry-age.js';
 
 /** Handlers of the calls of the Memory service that have one request and one answer. */
 export type MemoryCalls = Omit<CompleteHandlers<typeof MemoryDefinition>, 'storeStream'>;
@@ -190,7 +191,8 @@ export function operationsAlone(engine: MemoryOperations): OperationsFor {
   return (caller: Caller) => {
     refuseTokens(caller.header(sessionHeader));
     if (caller.header('x-engram-consistency') === 'linearizable') checkIsOnlyReplica(engine);
-    return engine;
+    const ageMs = retryAgeOf(caller);
+    return ageMs === undefined ? engine : retrying(engine, ageMs);
   };
 }
 

@@ -20,6 +20,7 @@ import {
   requireAdmitted,
 } from './forward-failures.js';
 import { clientHeader, forwardedByHeader, provisionalHeader } from './forwarded.js';
+import { retryAgeHeader } from './retry-age.js';
 
 /**
  * Methods with one request and one answer. `storeStream` is not forwarded as a stream, because its items belong to
@@ -68,6 +69,7 @@ const forwardedKeys = [
   'tracestate',
   'x-engram-consistency',
   provisionalHeader,
+  retryAgeHeader,
   sessionHeader,
   clientHeader,
 ];

@@ -10,6 +10,7 @@ import { storeResultOf } from '../messages/from-message.js';
 import { draftMessage } from '../messages/to-message.js';
 import { refusedLater } from '../requests/forward-failures.js';
 import { provisionalHeader } from '../requests/forwarded.js';
+import { retryAgeHeader, retryAgeOf } from '../requests/retry-age.js';
 import { checkLinearizable, isFinding } from './confirmed-reads.js';
 import type { OperationName } from './operation-names.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
@@ -36,7 +37,18 @@ export function store(
   budgetMs: number,
 ): Promise<StoreResult> {
   const draft = repeatableDraft(context, given, options);
-  return storeDraft(context, operation, draft, options, budgetMs, draft !== given);
+  return storeDraft(context, operation, draft, withRetryAge(context, options), budgetMs, draft !== given);
+}
+
+/** The options of a request that its sender may have marked as a retry. */
+function withRetryAge(context: RequestContext, options: WriteOptions): WriteOptions {
+  const ageMs = retryAgeOf(context.caller);
+  return ageMs === undefined ? options : asRetry(context, options, context.parts.router.nowMs() - ageMs);
+}
+
+/** The options for the attempts after one that began at `beganMs`, and may have succeeded. */
+function asRetry({ parts: { router } }: RequestContext, options: WriteOptions, beganMs: number): WriteOptions {
+  return options.retryAgeMs ? options : { ...options, retryAgeMs: () => router.nowMs() - beganMs };
 }
 
 /**
@@ -111,12 +123,24 @@ function storeWithRetries(
   context: RequestContext,
   terms: Terms,
   draft: MemoryDraft,
-  options: WriteOptions,
+  given: WriteOptions,
 ): Promise<StoreResult> {
-  return write(context, { ...terms, idempotent: true, bytes: () => bytesOf(draft) }, options, {
-    local: async () => context.wrote(await context.parts.engine.store(draft, options)),
+  const { attempted } = terms;
+  let options = attempted && isIndeterminate(attempted.error) ? asRetry(context, given, attempted.beganMs) : given;
+  const attempt = async (send: () => Promise<StoreResult>): Promise<StoreResult> => {
+    const beganMs = context.parts.router.nowMs();
+    try {
+      return await send();
+    } catch (error) {
+      if (isIndeterminate(error)) options = asRetry(context, options, beganMs);
+      throw error;
+    }
+  };
+  return write(context, { ...terms, idempotent: true, bytes: () => bytesOf(draft) }, given, {
+    local: () => attempt(async () => context.wrote(await context.parts.engine.store(draft, options))),
     provisional: (replica) => replica.store(draft, options),
-    remote: (node, deadlineMs, isProvisional) => forwardStore(context, node, draft, options, deadlineMs, isProvisional),
+    remote: (node, deadlineMs, isProvisional) =>
+      attempt(() => forwardStore(context, node, draft, options, deadlineMs, isProvisional)),
   });
 }
 
@@ -124,7 +148,7 @@ async function forwardStore(
   context: RequestContext,
   node: NodeId,
   draft: MemoryDraft,
-  { ack, idempotencyKey }: WriteOptions,
+  { ack, idempotencyKey, retryAgeMs }: WriteOptions,
   deadlineMs: number,
   isProvisional: boolean,
 ): Promise<StoreResult> {
@@ -132,7 +156,11 @@ async function forwardStore(
   // another node.
   completeDraft(draft, draft.id ?? ('unnamed' as MemoryId), 0);
   const request = { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey };
-  const call = context.writing(deadlineMs, true, isProvisional);
+  let call = context.writing(deadlineMs, true, isProvisional);
+  if (retryAgeMs) {
+    const { header } = call;
+    call = { ...call, header: (name) => (name === retryAgeHeader ? String(Math.ceil(retryAgeMs())) : header(name)) };
+  }
   return storeResultOf(await context.parts.requests.forward(node, 'store', request, call), draft);
 }
 
@@ -145,13 +173,15 @@ function bytesOf({ content, embedding, tags, metadata }: MemoryDraft): number {
 export async function storeBatch(
   context: RequestContext,
   given: readonly MemoryDraft[],
-  options: WriteOptions,
+  givenOptions: WriteOptions,
 ): Promise<readonly BatchResult[]> {
+  const options = withRetryAge(context, givenOptions);
   const isLinearizable = context.consistency === 'linearizable';
   if (isLinearizable) checkLinearizable(context.parts);
   const drafts = given.map((draft) => repeatableDraft(context, draft, options));
   const { engine, router, batchInFlightMax } = context.parts;
-  const endsAtMs = router.nowMs() + context.budgetMs();
+  const beganMs = router.nowMs();
+  const endsAtMs = beganMs + context.budgetMs();
   const results = new Array<BatchResult>(drafts.length);
   const ours: number[] = [];
   const theirs = new Map<NodeId | undefined, number[]>();
@@ -168,19 +198,15 @@ export async function storeBatch(
   const alone = async (index: number): Promise<void> => {
     const key = itemKey(options.idempotencyKey, (options.firstItem ?? 0) + index);
     const earlier = results[index];
+    const mayBeStored = earlier?.outcome === 'refused' && isIndeterminate(earlier.error);
+    const ofItem = mayBeStored ? asRetry(context, options, beganMs) : options;
     results[index] = await storeDraft(
       context,
       'store_batch',
       drafts[index]!,
-      key === undefined ? options : { ...options, idempotencyKey: key },
+      key === undefined ? ofItem : { ...ofItem, idempotencyKey: key },
       endsAtMs - router.nowMs(),
-    ).catch((error: unknown) =>
-      refusal(
-        earlier?.outcome === 'refused' && isIndeterminate(earlier.error) && error instanceof EngramError
-          ? refusedLater(error)
-          : error,
-      ),
-    );
+    ).catch((error: unknown) => refusal(mayBeStored && error instanceof EngramError ? refusedLater(error) : error));
   };
   const together = async (): Promise<void> => {
     // The idempotency key of an item contains its index in the whole batch, so a part of the batch cannot be stored

@@ -1,0 +1,36 @@
+import { deletionOperation, inGeneration, type MemoryStore, type Operation } from '@engram/memory';
+import { idempotencyMs } from '../engine/idempotency-key.js';
+import type { ReviewedOperation } from '../engine/review.js';
+
+/**
+ * What replaces a provisional or diverged store whose memory was erased before it arrived. Its text enters no log again, and its
+ * idempotency key does, so that a retry is refused. Undefined for any other operation.
+ */
+export function erasedWrite(
+  operation: Operation,
+  store: Pick<MemoryStore, 'deletedSpaces' | 'findIdempotencyRecord' | 'lookup' | 'versionTombstones'>,
+): ReviewedOperation | undefined {
+  if (operation.kind !== 'store') return undefined;
+  const { memory, idempotency, generation = 0 } = operation;
+  const { space, id } = memory;
+  const forget = { kind: 'forget', space, id, atMs: memory.storedAtMs, ...(idempotency && { idempotency }) } as const;
+  const deletion = store.deletedSpaces?.get(space);
+  if (deletion && generation < deletion.generation)
+    return (
+      idempotency && {
+        operation: deletionOperation(space, deletion),
+        also: inGeneration<Operation>(forget, generation),
+      }
+    );
+  if (generation !== (deletion?.generation ?? 0)) return undefined;
+  const found = store.lookup(space, id);
+  if (found.kind === 'forgotten')
+    return { operation: inGeneration<Operation>({ ...forget, atMs: found.atMs }, generation) };
+  // A node without a replica does not know the keys, and may have taken the retry of a write from before the deletion.
+  const earlier = idempotency && store.findIdempotencyRecord(idempotency.key, idempotency.expiresAtMs - idempotencyMs);
+  const isRetry = earlier && earlier.fingerprint === idempotency.fingerprint && (earlier.generation ?? 0) < generation;
+  const { versionTombstones } = store;
+  if (!versionTombstones || !((isRetry && found.kind === 'absent') || versionTombstones.has(memory))) return undefined;
+  const tombstone = inGeneration<Operation>({ ...forget, id: versionTombstones.idOf(memory) }, generation);
+  return { operation: tombstone, also: tombstone };
+}

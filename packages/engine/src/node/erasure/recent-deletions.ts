@@ -1,0 +1,54 @@
+import { nowMs, type Clock, type SpaceId } from '@engram/kernel';
+import type { LoggedOperation, MemoryStore } from '@engram/memory';
+
+export interface RecentDeletionsParts {
+  readonly store: Pick<MemoryStore, 'deletedSpaces'>;
+  readonly clock: Clock;
+  readonly wallClockMs: () => number;
+}
+
+/** The age of a retry leaves out the time that the retry itself is on its way. */
+const transitMs = 1_000;
+const rememberedMax = 10_000;
+
+/**
+ * Tells whether a space was deleted since the first attempt of a store. Without an idempotency key, nothing is left of that attempt, so
+ * durations are compared. The time of day only counts for a deletion that this process has not seen happen.
+ */
+export class RecentDeletions {
+  readonly #parts: RecentDeletionsParts;
+  /** The latest is the last. */
+  readonly #seen = new Map<SpaceId, { readonly generation: number; readonly atMs: number }>();
+
+  constructor(parts: RecentDeletionsParts) {
+    this.#parts = parts;
+  }
+
+  /** Must be called before the store applies the entries. */
+  applying(entries: readonly LoggedOperation[]): void {
+    for (const { operation } of entries)
+      if (operation?.kind === 'delete-space' && operation.generation > this.#generationOf(operation.space))
+        this.note(operation.space, operation.generation);
+  }
+
+  /** This node has just learned that a space was deleted. */
+  note(space: SpaceId, generation: number): void {
+    this.#seen.delete(space);
+    this.#seen.set(space, { generation, atMs: nowMs(this.#parts.clock) });
+    if (this.#seen.size > rememberedMax) this.#seen.delete(this.#seen.keys().next().value!);
+  }
+
+  /** Whether the space may have been deleted since an attempt of this age. */
+  isWithin(space: SpaceId, ageMs: number): boolean {
+    const { store, clock, wallClockMs } = this.#parts;
+    const [deletion, seen] = [store.deletedSpaces?.get(space), this.#seen.get(space)];
+    if (deletion === undefined) return false;
+    const agoMs =
+      seen?.generation === deletion.generation ? nowMs(clock) - seen.atMs : Math.abs(wallClockMs() - deletion.atMs);
+    return agoMs <= ageMs + transitMs;
+  }
+
+  #generationOf(space: SpaceId): number {
+    return this.#parts.store.deletedSpaces?.get(space)?.generation ?? 0;
+  }
+}

@@ -1,0 +1,32 @@
+import { describeValue, EngramError } from '@engram/kernel';
+import type { Caller, MemoryOperations } from '../routing/operations.js';
+
+/** Marks a store as the retry of an attempt that may have succeeded. The value is the milliseconds since the first such attempt. */
+export const retryAgeHeader = 'x-engram-retry-age';
+
+/** Undefined unless the request is a retry. @throws EngramError `invalid_argument` */
+export function retryAgeOf(caller: Pick<Caller, 'header'>): number | undefined {
+  const value = caller.header(retryAgeHeader);
+  if (value === undefined) return undefined;
+  if (/^\d{1,12}$/.test(value)) return Number(value);
+  throw new EngramError(
+    'invalid_argument',
+    `${retryAgeHeader} is ${describeValue(value)}; it must be a whole number of milliseconds.`,
+    { details: { field: retryAgeHeader } },
+  );
+}
+
+/** The operations of a node that runs alone, for a request that is a retry. */
+export function retrying(operations: MemoryOperations, ageMs: number): MemoryOperations {
+  const retryAgeMs = (): number => ageMs;
+  const stores: Pick<MemoryOperations, 'store' | 'storeBatch'> = {
+    store: (draft, options) => operations.store(draft, { ...options, retryAgeMs }),
+    storeBatch: (drafts, options) => operations.storeBatch(drafts, { ...options, retryAgeMs }),
+  };
+  return new Proxy(operations, {
+    get(target, name) {
+      const value: unknown = Reflect.get(Object.hasOwn(stores, name) ? stores : target, name);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+}
