@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -159,6 +159,9 @@ test('a cluster node that has a log but has lost its votes does not start, even 
     .toBe(201);
   await node.close('the test asked for it');
   rmSync(join(directory, 'node', 'cluster'), { recursive: true });
+  // A lock file is no state.
+  mkdirSync(join(directory, 'node', 'cluster'));
+  writeFileSync(join(directory, 'node', 'cluster', 'engram.lock'), '');
   for (let tries = 0; tries < 2; tries += 1) {
     await expect(start('node', alone)).rejects.toMatchObject({
       code: 'store_damaged',

@@ -8,6 +8,7 @@ import {
   type ClusterMap,
   type MapContent,
 } from '@engram/placement';
+import { lockFileName } from '@engram/kernel/node';
 import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
 import { formatProblem, isStoredOutside, storedOutside, type JoinedHow, type ReadableFormats } from '../core/index.js';
 import { clusterOfDirectory } from './storage/formation-file.js';
@@ -29,7 +30,7 @@ export async function checkPromises(dataDirectory: string, fileSystem: LogFileSy
     if (error.code === 'ENOENT') return [];
     throw error;
   });
-  if (cluster === undefined || files.length > 0) return;
+  if (cluster === undefined || files.some((name) => !name.startsWith(lockFileName))) return;
   throw new EngramError(
     'store_damaged',
     `This node belongs to cluster ${cluster} and its log has entries, but its replication state is missing: there is nothing in ${directory}.`,

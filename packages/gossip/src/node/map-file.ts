@@ -1,9 +1,9 @@
 import { mkdir, open, readFile, type FileHandle } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
-import { isDiskFull, nextTurn, removePath, replaceFile, syncDirectory } from '@engram/kernel/node';
+import { isDiskFull, lockForWriting, nextTurn, removePath, replaceFile, syncDirectory } from '@engram/kernel/node';
 import type { MapRecords, MapTree } from '../core/map-records.js';
-import { lockFile } from './file-lock.js';
+import { excludeEarlierRelease } from './earlier-release.js';
 import { headerOf, lineOf, recordsOf } from './map-file-format.js';
 
 type RecordKey = readonly [tree: MapTree, key: string];
@@ -46,8 +46,7 @@ export class MapFile {
     let unlock: (() => Promise<void>) | undefined;
     try {
       await createDirectory(dirname(path));
-      unlock = await lockFile(`${path}.lock`);
-      if (!unlock) throw new EngramError('data_directory_locked', `${path} is in use by another open map.`);
+      unlock = await lockMap(path);
       const file = new MapFile(path, name, records, unlock);
       await file.#load();
       await file.#rewrite();
@@ -154,6 +153,21 @@ export class MapFile {
     await writeChunk();
     await file.datasync();
     return bytes;
+  }
+}
+
+/** Maps share a directory, so each has a lock of its own. */
+async function lockMap(path: string): Promise<() => Promise<void>> {
+  const unlock = await lockForWriting(`${path}.lock`, path);
+  try {
+    const admit = await excludeEarlierRelease(`${path}.lock`, path);
+    return async () => {
+      await admit?.();
+      await unlock();
+    };
+  } catch (error) {
+    await unlock();
+    throw error;
   }
 }
 

@@ -27,6 +27,7 @@ export {
   syncDirectory,
 } from './system/files.js';
 export { openLocked } from './system/lock.js';
+export { lockFileName, lockForWriting, type Unlock } from './system/writer-lock.js';
 export { ipv6Zone, multicastBindAddress } from './system/network.js';
 export { isProcessRunning, stopSignals, type StopSignal } from './system/processes.js';
 export { expandHome } from './system/paths.js';

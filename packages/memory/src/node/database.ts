@@ -2,7 +2,16 @@ import { renameSync } from 'node:fs';
 import { chmod, mkdir, statfs } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import { isDiskFull, isOutOfMemory, outOfMemory, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
+import {
+  isDiskFull,
+  isOutOfMemory,
+  lockFileName,
+  lockForWriting,
+  outOfMemory,
+  retryWhileBusy,
+  syncDirectory,
+  type Unlock,
+} from '@engram/kernel/node';
 import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
 import { checkedAhead } from './check-ahead.js';
 import {
@@ -96,6 +105,8 @@ export class Database {
   #writing: Promise<unknown> = Promise.resolve();
   /** A crash could still bring the old file back. */
   #isRenameUnsynced = false;
+  /** Undefined for a copy, which the lock of its original covers. */
+  #unlock: Unlock | undefined;
 
   private constructor(directory: string, root: RootDatabase, digests: ReadonlyMap<string, number> = new Map()) {
     this.#digests = digests;
@@ -118,11 +129,27 @@ export class Database {
   }
 
   /**
-   * Throws EngramError `store_damaged`, `disk_full` or `invalid_config`; the message names the directory.
+   * Throws EngramError `data_directory_locked`, `store_damaged`, `disk_full` or `invalid_config`; the message names the directory.
    *
    * @param beforeCheck Called if there are segments, before the check of the pages blocks the thread.
    */
   static async open(directory: string, beforeCheck?: () => void): Promise<Database> {
+    const unlock = await mkdir(directory, { recursive: true })
+      .then(() => lockForWriting(join(directory, lockFileName), `The store in ${directory}`))
+      .catch((error: unknown) => {
+        throw error instanceof EngramError ? error : openFailure(error, directory);
+      });
+    try {
+      const database = await Database.#openLocked(directory, beforeCheck);
+      database.#unlock = unlock;
+      return database;
+    } catch (error) {
+      await unlock();
+      throw error;
+    }
+  }
+
+  static async #openLocked(directory: string, beforeCheck?: () => void): Promise<Database> {
     let root: RootDatabase | undefined;
     try {
       await mkdir(directory, { recursive: true });
@@ -328,7 +355,7 @@ export class Database {
     await removeCopy(this.directory);
     const tables = await this.#inOrder(async () => rawTables(this.#root));
     await checkRoomForCopy(tables, this.directory);
-    const copy = await Database.open(copyDirectory(this.directory));
+    const copy = await Database.#openLocked(copyDirectory(this.directory));
     try {
       const copiedTables = rawTables(copy.#root, tables.keys());
       await this.#inOrder(async () => {
@@ -394,6 +421,7 @@ export class Database {
     await this.#writing;
     await this.#root.close();
     this.#unmapped.close();
+    await this.#unlock?.();
   }
 
   #write(overlay: Overlay): void {

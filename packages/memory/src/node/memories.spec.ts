@@ -33,6 +33,17 @@ test('a filter that cannot be applied is refused, and does not match every memor
     expect(memories.list({ tag: undefined, metadata: {} } as never).memories).toHaveLength(1);
   }));
 
+test('a directory has one writer, also after a purge has replaced its file', () =>
+  inTempDirectory(async (directory) => {
+    const memories = await openMemories({ directory });
+    await memories.forget((await memories.remember('the door code is 4711')).id);
+    await memories.purge();
+    await expect(openMemories({ directory })).rejects.toMatchObject({ code: 'data_directory_locked' });
+    await expect(openMemoryStore({ directory })).rejects.toMatchObject({ code: 'data_directory_locked' });
+    await memories.close();
+    await (await openMemories({ directory })).close();
+  }));
+
 test('a store refuses a list with an unknown filter', () =>
   inTempDirectory(async (directory) => {
     const store = await openMemoryStore({ directory });

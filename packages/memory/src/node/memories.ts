@@ -77,7 +77,7 @@ export interface Purges {
 
 /**
  * Opens the memories in `directory`, which is created if it is missing. Only one process at a time can open them.
- * Throws EngramError `store_damaged`, `disk_full` or `invalid_options`.
+ * Throws EngramError `data_directory_locked`, `store_damaged`, `disk_full` or `invalid_options`.
  */
 export async function openMemories(options: MemoriesOptions): Promise<Memories & Purges> {
   checkOptions<MemoriesOptions>('openMemories', options, { directory: true, maxMemories: true, maxSpaces: true });

@@ -171,12 +171,12 @@ test('closing ends a purge, which is still owed, and no copy stays behind', asyn
   while (!readdirSync(directory).includes('rewrite')) await new Promise(setImmediate);
   await store.close();
   expect(await purged).toMatchObject({ code: 'shutting_down' });
-  expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'lock.mdb']);
+  expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'engram.lock', 'lock.mdb']);
 
   mkdirSync(join(directory, 'rewrite'));
   writeFileSync(join(directory, 'rewrite', 'data.mdb'), 'what a crash has left');
   const again = await opened(directory);
-  expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'lock.mdb']);
+  expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'engram.lock', 'lock.mdb']);
   expect([again.purge!.isOwed, again.space(space)?.memories]).toEqual([true, 500]);
 });
 

@@ -1,6 +1,7 @@
 import { constants, write } from 'node:fs';
 import { open, readdir, readFile, mkdir, stat, unlink } from 'node:fs/promises';
-import { replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
+import { join } from 'node:path';
+import { lockFileName, lockForWriting, replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 
 /** An open file. Offsets and lengths are in bytes. */
 export interface LogFile {
@@ -25,6 +26,11 @@ export interface LogFile {
 export interface LogFileSystem {
   /** Creates the directory and its parents. Succeeds if it exists. */
   makeDirectory(path: string): Promise<void>;
+  /**
+   * Makes the caller the only writer of the directory, until it calls the result. Rejects with `data_directory_locked`.
+   * @default no lock, for files that only one process can see
+   */
+  lock?(directory: string): Promise<() => Promise<void>>;
   /** Returns the file names without the path, in no particular order. */
   list(directory: string): Promise<readonly string[]>;
   /** Returns all bytes of a file. */
@@ -48,6 +54,7 @@ export interface LogFileSystem {
 /** The file system of the machine. */
 export const nodeFileSystem: LogFileSystem = {
   makeDirectory: async (path) => void (await mkdir(path, { recursive: true, mode: 0o700 })),
+  lock: (directory) => lockForWriting(join(directory, lockFileName), `The log in ${directory}`),
   list: (directory) => readdir(directory),
   readWhole: (path) => retryWhileBusy(() => readFile(path)),
   sizeOf: async (path) => (await stat(path)).size,

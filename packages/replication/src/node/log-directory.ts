@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
-import { isDiskFull, isOutOfMemory, outOfMemory } from '@engram/kernel/node';
+import { isDiskFull, isOutOfMemory, lockFileName, outOfMemory } from '@engram/kernel/node';
 import {
   CLEAN_SHUTDOWN_FILE,
   decodeCleanMark,
@@ -55,7 +55,8 @@ export async function listLogDirectory(fileSystem: LogFileSystem, directory: str
         checksum,
       );
     else if (isLeftover(file)) temporaryFiles.push(file);
-    else if (file !== SALVAGE_PLAN_FILE && !file.startsWith('damaged-')) unknownFiles.push(file);
+    else if (file !== SALVAGE_PLAN_FILE && !file.startsWith('damaged-') && !file.startsWith(lockFileName))
+      unknownFiles.push(file);
   }
   return {
     segments,
@@ -65,6 +66,11 @@ export async function listLogDirectory(fileSystem: LogFileSystem, directory: str
     temporaryFiles: temporaryFiles,
     unknownFiles: unknownFiles,
   };
+}
+
+/** Takes the lock, before anything is read that a writer could change. Undefined if the file system has no locks. */
+export function lockLog(fileSystem: LogFileSystem, directory: string): Promise<() => Promise<void>> | undefined {
+  return fileSystem.lock && attempt(`locking ${directory}`, fileSystem.lock(directory));
 }
 
 export async function removeLeftovers(

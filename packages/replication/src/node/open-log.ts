@@ -24,7 +24,7 @@ export interface OpenedLog {
 }
 
 /**
- * Prepares the directory for appends and returns what recovery found. Nothing is changed until recovery has read
+ * Prepares the locked directory for appends and returns what recovery found. Nothing is changed until recovery has read
  * the segments and found no damage. After each later step the directory is in a state that recovery accepts, so a
  * crash between steps is harmless.
  */
@@ -35,7 +35,6 @@ export async function prepareDirectory(
   knownDurableLsn: Lsn | undefined,
   skipsApplied: { readonly hlcHighWater: Hlc } | undefined,
 ): Promise<OpenedLog> {
-  await attempt(`creating ${directory}`, fileSystem.makeDirectory(directory));
   const listed = await listLogDirectory(fileSystem, directory);
   if (listed.salvageUnfinished) {
     throw new EngramError('log_damaged', `a salvage of ${directory} began and did not finish`, {

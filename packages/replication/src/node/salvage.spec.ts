@@ -55,7 +55,7 @@ test('a log that can be opened is not changed', async () => {
     moved: [],
     written: [],
   });
-  expect(await readdir(directory)).toEqual(Object.keys(soundFiles()));
+  expect(await readdir(directory)).toEqual([...Object.keys(soundFiles()), 'engram.lock']);
 });
 
 describe('salvage keeps everything that can be read', () => {

@@ -7,6 +7,7 @@ import {
   lsn,
   LogSalvage,
   SEGMENT_HEADER_BYTES,
+  type Lsn,
   type SalvageLoss,
 } from '../core/index.js';
 import { createWhole, ignoreMissing, nodeFileSystem, withFile, writeFully, type LogFileSystem } from './file-system.js';
@@ -15,6 +16,7 @@ import {
   checksum,
   damagedError,
   listLogDirectory,
+  lockLog,
   SALVAGE_PLAN_FILE,
   SALVAGED_SUFFIX,
   type LogDirectory,
@@ -57,8 +59,8 @@ interface SalvagePlan {
 
 /**
  * Repairs a damaged log. It keeps every entry that can be read, moves the damaged files to `damaged-<n>` in the log
- * directory, deletes nothing, and reports every loss. Afterwards the log can be opened and reports the gaps. The log
- * must not be open during a salvage. An interrupted salvage continues on the next call. Until then the log cannot be
+ * directory, deletes nothing, and reports every loss. Afterwards the log can be opened and reports the gaps. A log
+ * that is open is refused as `data_directory_locked`. An interrupted salvage continues on the next call. Until then the log cannot be
  * opened.
  */
 export async function salvageLog(directory: string, options: SalvageOptions = {}): Promise<SalvageReport> {
@@ -70,6 +72,20 @@ export async function salvageLog(directory: string, options: SalvageOptions = {}
   checkOptions<SalvageOptions>('salvageLog', options, { dryRun: true, knownDurableLsn: true, fileSystem: true });
   const { dryRun = false, fileSystem = nodeFileSystem } = options;
   const known = lsn(options.knownDurableLsn ?? 0);
+  const unlock = dryRun ? undefined : await lockLog(fileSystem, directory);
+  try {
+    return await salvageLocked(fileSystem, directory, known, dryRun);
+  } finally {
+    await unlock?.();
+  }
+}
+
+async function salvageLocked(
+  fileSystem: LogFileSystem,
+  directory: string,
+  known: Lsn,
+  dryRun: boolean,
+): Promise<SalvageReport> {
   let listed = await listLogDirectory(fileSystem, directory);
   const resumed = listed.salvageUnfinished;
   if (resumed) {

@@ -6,6 +6,7 @@ import { entryOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
 import { lsn, type LogEntry, type Lsn } from '../core/index.js';
 import { nodeFileSystem, type LogFileSystem } from './file-system.js';
+import { salvageLog } from './salvage.js';
 import { openWriteAheadLog, type WalOptions, type WriteAheadLog } from './write-ahead-log.js';
 
 const small = { segmentBytesMax: 8_192, groupBytesMax: 4_096, entryBytesMax: 2_048, retainBytes: 0 } as const;
@@ -44,6 +45,19 @@ async function killedCopy(directory: string): Promise<string> {
 }
 
 describe('a log on real files', () => {
+  test('has one writer: a second open and a salvage are refused until it is closed', async () => {
+    const directory = await temporaryDirectory();
+    const log = await opened(directory);
+    await appendNumbered(log, 1, 2);
+    await expect(opened(directory)).rejects.toMatchObject({ code: 'data_directory_locked' });
+    await expect(salvageLog(directory)).rejects.toMatchObject({ code: 'data_directory_locked' });
+    await appendNumbered(log, 3, 4);
+    await log.close();
+
+    await expect(opened(directory, { knownDurableLsn: 9 })).rejects.toMatchObject({ code: 'log_damaged' });
+    expect(await entriesIn(await opened(directory))).toEqual(numbered(1, 4));
+  });
+
   test('returns acknowledged entries after it is reopened', async () => {
     const directory = join(await temporaryDirectory(), 'data', 'log');
     const log = await opened(directory);
@@ -413,7 +427,14 @@ describe('opening', () => {
     await mkdir(join(directory, 'damaged-1'));
     const log = await opened(directory);
     expect(log.recovery.strays).toEqual([`${first}.bak`, '1.wal', 'notes.txt']);
-    expect((await readdir(directory)).sort()).toEqual([first, `${first}.bak`, '1.wal', 'damaged-1', 'notes.txt']);
+    expect((await readdir(directory)).sort()).toEqual([
+      first,
+      `${first}.bak`,
+      '1.wal',
+      'damaged-1',
+      'engram.lock',
+      'notes.txt',
+    ]);
   });
 
   test('reports which operation failed in an unusable directory', async () => {
@@ -513,7 +534,7 @@ describe('a log that is rolled', () => {
     await log.checkpoint(lsn(3));
     expect(log.status().firstLsn).toBe(1);
     await log.discard!(lsn(3));
-    expect(await readdir(directory)).toEqual(['00000000000000000004.wal']);
+    expect(await readdir(directory)).toEqual(['00000000000000000004.wal', 'engram.lock']);
     const again = await opened(await killedCopy(directory), { knownDurableLsn: 3 });
     expect(await again.append([entryOf(4)])).toEqual({ first: 4, last: 4 });
   });

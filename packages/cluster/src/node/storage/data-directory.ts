@@ -62,7 +62,7 @@ export async function openDataDirectory(
 ): Promise<DataDirectory> {
   const root = resolve(path);
   await mkdirOrExplain(root);
-  const lock = await lockDirectory(root);
+  const unlock = await lockDirectory(root);
   try {
     const isNew = !(await readdir(root)).includes('node.json') && !(await holdsData(root));
     const identity = await loadOrCreateIdentity(root, nodeId, random, formats);
@@ -73,10 +73,10 @@ export async function openDataDirectory(
       nodeId: identity,
       isNew,
       setAside: () => setAside(root),
-      release: () => lock.close(),
+      release: unlock,
     };
   } catch (error) {
-    await lock.close();
+    await unlock();
     throw error;
   }
 }

@@ -1,38 +1,22 @@
-import { readFile, type FileHandle } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { openLocked } from '@engram/kernel/node';
+import { lockFileName, lockForWriting, type Unlock } from '@engram/kernel/node';
 
 /** The byte of the lock file that every release locks on Linux. */
 const lockedByte = 4_096;
 
 /**
- * Takes the lock of a data directory, and notes this process in the lock file. Closing the handle releases it.
+ * Takes the lock of a data directory, with the call that earlier releases use.
  *
  * @throws EngramError `data_directory_locked` if another holds it, `invalid_config` if it cannot be taken
  */
-export async function lockDirectory(root: string): Promise<FileHandle> {
-  const file = join(root, 'engram.lock');
-  const handle = await openLocked(file, (fd) => lockByte(root, fd)).catch((cause: NodeJS.ErrnoException) => {
-    throw cause instanceof EngramError ? cause : cannotLock(root, cause);
-  });
-  if (handle === undefined) {
-    const holder = (await readFile(file, 'utf8').catch(() => '')).trim();
-    throw new EngramError(
-      'data_directory_locked',
-      `The data directory ${root} is in use by another engram process${holder ? ` (${holder})` : ''}.`,
-      { hint: 'Stop that process first, or start this one with another data directory.' },
-    );
-  }
-  try {
-    await handle.truncate(0);
-    await handle.write(`pid ${process.pid}, since ${new Date().toISOString()}\n`, 0);
-    return handle;
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
+export function lockDirectory(root: string): Promise<Unlock> {
+  return lockForWriting(join(root, lockFileName), `The data directory ${root}`, (fd) => lockByte(root, fd)).catch(
+    (cause: NodeJS.ErrnoException) => {
+      throw cause instanceof EngramError ? cause : cannotLock(root, cause);
+    },
+  );
 }
 
 /** Takes an open file description lock (`F_OFD_SETLK`), which also holds between containers and, on NFS 4, between machines. */

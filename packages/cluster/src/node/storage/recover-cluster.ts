@@ -1,8 +1,8 @@
 /** Reads what a stopped node has, and makes it a node of a recovered cluster. */
 import { cp, mkdir, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { EngramError, parseClusterId, type ClusterId, type NodeId, type Random } from '@engram/kernel';
-import { removePath } from '@engram/kernel/node';
+import { lockFileName, removePath } from '@engram/kernel/node';
 import {
   ballotZero,
   clusterMapCodec,
@@ -115,7 +115,7 @@ export async function recoverNode(
     // The first copy is the one from before. A later attempt must not replace it.
     if (clusterId === formerClusterId && (await readText(join(aside, 'cluster.json'))) === undefined) {
       await mkdir(aside, { recursive: true, mode: 0o700 });
-      await cp(join(path, promisesIn), join(aside, promisesIn), { recursive: true });
+      await cp(join(path, promisesIn), join(aside, promisesIn), { recursive: true, filter: isNoLock });
       await cp(join(path, 'cluster.json'), join(aside, 'cluster.json'));
     }
     // With the new id and the old vote the node reaches no majority, so a crash in between does no harm.
@@ -147,6 +147,9 @@ export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<voi
 }
 
 const asidePrefix = 'before-recovery-';
+
+/** A lock that is held cannot be copied on every system. */
+const isNoLock = (path: string): boolean => !basename(path).startsWith(lockFileName);
 
 async function membershipOf(path: string): Promise<{ readonly cluster: ClusterId; readonly clusterId: ClusterId }> {
   const text = await readText(join(path, 'cluster.json'));

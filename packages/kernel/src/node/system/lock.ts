@@ -23,7 +23,7 @@ export async function openLocked(
 ): Promise<FileHandle | undefined> {
   if (process.platform === 'darwin') return openUnless('EAGAIN', path, lockOnMacos | constants.O_NONBLOCK);
   if (process.platform === 'win32') return openUnshared(path);
-  const handle = await open(path, readWrite, 0o600);
+  const handle = await openLockFile(path);
   let isLocked = false;
   try {
     isLocked = lockDescriptor(handle.fd);
@@ -31,6 +31,11 @@ export async function openLocked(
     if (!isLocked) await handle.close();
   }
   return isLocked ? handle : undefined;
+}
+
+/** Opens or creates a lock file, and does not lock it. */
+export function openLockFile(path: string): Promise<FileHandle> {
+  return open(path, readWrite, 0o600);
 }
 
 /** Any open handle counts as the lock, also that of a virus scanner, so it gets half a second to go away. */
