@@ -78,6 +78,7 @@ export async function plan(files: readonly string[], output: string): Promise<Lo
       replicas: new Map(replicas.map(([partition, epoch, seq, promised]) => [partition, { epoch, seq, promised }])),
     })),
     newClusterId(systemRandom()),
+    Date.now(),
   );
   await writeNew(output, {
     format: 'engram-recovery-1',

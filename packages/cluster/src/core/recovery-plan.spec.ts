@@ -1,4 +1,4 @@
-import { parseClusterId, parseNodeId } from '@engram/kernel';
+import { growingMax, growingStepMax, parseClusterId, parseNodeId } from '@engram/kernel';
 import { initialTable, replicasOf, rosterNode, type MapContent, type RegisterState } from '@engram/placement/core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -42,10 +42,25 @@ const next = parseClusterId('new');
 test('the survivors become a cluster of their own, with the keys and policies of the old one', () => {
   const { state, lost } = planRecovery([survivor('n1'), survivor('n4')], next);
   expect(lost).toEqual(['n2', 'n3', 'n5']);
-  expect(state).toMatchObject({ version: 10, votersVersion: 10, voters: [{ id: 'n1' }], previousVoters: undefined });
+  expect(state).toMatchObject({ votersVersion: state.version, voters: [{ id: 'n1' }], previousVoters: undefined });
   expect(state.value).toMatchObject({ clusterId: next, policies, values: content.values });
   expect(state.value.roster.map(({ id }) => id)).toEqual(['n1', 'n4']);
   expect(state.value.removed?.map(({ id }) => id)).toEqual(['n2', 'n3', 'n5']);
+});
+
+test('the new map is above every version that the survivors may have missed, whatever the clock says', () => {
+  const versionAt = (wallClockMs: number | undefined, version = accepted.version): number =>
+    planRecovery([{ ...survivor('n1'), accepted: { ...accepted, version } }], next, wallClockMs).state.version;
+  const nowMs = Date.UTC(2027, 0);
+  const recovered = versionAt(nowMs);
+
+  for (const wallClockMs of [undefined, NaN, -1, nowMs, Date.UTC(9999, 0)])
+    for (const known of [accepted.version, recovered]) {
+      expect(versionAt(wallClockMs, known)).toBeGreaterThan(known + growingStepMax);
+      expect(versionAt(wallClockMs, known)).toBeLessThan(growingMax - 2 ** 32);
+    }
+  // A minute later, the same disks are recovered again. The first recovery has made a thousand changes a second.
+  expect(versionAt(nowMs + 60_000)).toBeGreaterThan(recovered + 60_000);
 });
 
 test('without the engine that kept their map, all nodes together become a cluster that votes', () => {
@@ -72,7 +87,7 @@ test('each partition is led by the longest replica, in an epoch above all promis
           const ends = survivors.flatMap(({ replicas }) => replicas.get(partition)?.seq ?? []);
           expect(ends).toHaveLength(copiesLeft);
           expect([primary, ...followers].every((id) => left.includes(id))).toBe(true);
-          expect(epoch).toBeGreaterThan(ends.length > 0 ? 4 : before.epoch);
+          expect(epoch).toBeGreaterThan((ends.length > 0 ? 4 : before.epoch) + 10_000);
           if (ends.length === 0) expect([outlook, end]).toEqual(['gone', undefined]);
           else expect(end?.seq).toBe(Math.max(...ends));
           // With one of three replicas, an acknowledged write may have been on the other two.

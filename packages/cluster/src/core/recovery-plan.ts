@@ -1,5 +1,5 @@
 /** Makes a cluster of the nodes that are left, when the majority of its voters is gone for good. */
-import { EngramError, type ClusterId, type NodeId } from '@engram/kernel';
+import { EngramError, growingMax, type ClusterId, type NodeId } from '@engram/kernel';
 import {
   contentOf,
   isMajority,
@@ -57,13 +57,15 @@ export interface RecoveryPlan {
 }
 
 /**
- * Plans the cluster of the survivors. Each partition is led by the replica that has the most, and gets an epoch above all
+ * Plans the cluster of the survivors. Each partition is led by the replica that has the most, and gets an epoch far above all
  * that are known. The cluster has a new id, so that nodes of the former one cannot take part in it.
  *
+ * @param wallClockMs The time since 1970. It keeps the tokens of `lead` and `lock` above those of an earlier recovery that
+ *   these survivors were no part of.
  * @throws EngramError `invalid_argument` when the survivors do not belong together, or know no map; `precondition_failed`
  *   when they are a majority and need no recovery
  */
-export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterId): RecoveryPlan {
+export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterId, wallClockMs = 0): RecoveryPlan {
   const known = survivors
     .flatMap(({ accepted }) => accepted ?? [])
     .toSorted((a, b) => b.version - a.version)
@@ -104,7 +106,7 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
     load.set(primary, load.get(primary)! + 1);
     const promised = survivors.map(({ replicas }) => replicas.get(partition)?.promised ?? 0);
     return {
-      epoch: Math.max(placement.epoch, ...promised) + 1,
+      epoch: Math.max(placement.epoch, ...promised) + missedEpochsMax,
       primary,
       followers: ends.map(({ id }) => id).filter((id) => id !== primary),
     } satisfies PartitionPlacement;
@@ -114,7 +116,7 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
     .map(({ id }) => id)
     .sort()
     .slice(0, voterCount(roster.length));
-  const version = known.version + 1;
+  const version = versionAfter(known.version, wallClockMs);
   return {
     state: {
       version,
@@ -135,6 +137,23 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
       .filter((id) => !hasStaying(id))
       .sort(),
   };
+}
+
+/**
+ * Epoch and position identify an entry. If the lost nodes have used an epoch of the recovered cluster, the replicas differ
+ * unnoticed after an undo. A replica refuses a step above `growingStepMax`, also from 0, so this leaves room for 256 recoveries.
+ */
+const missedEpochsMax = 2 ** 14;
+/** Two years of one change a second. A voter that has missed a sixteenth of this cannot follow its cluster any more. */
+const missedChangesMax = 2 ** 26;
+
+/**
+ * The tokens of `lead` and `lock` are versions of the map, so the new map must be above all that the lost nodes made without
+ * the survivors. No map changes once a microsecond, so the time in microseconds is above them. The step holds with a wrong clock.
+ */
+function versionAfter(known: number, wallClockMs: number): number {
+  const byTime = Math.min(Math.floor(wallClockMs) * 1_000, growingMax - 2 ** 40);
+  return byTime > known + missedChangesMax ? byTime : known + missedChangesMax;
 }
 
 const nothingYet: ReplicaEnd = { epoch: 0, seq: 0, promised: 0 };
