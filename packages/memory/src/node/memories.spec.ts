@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseSpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
@@ -87,8 +87,9 @@ test('a memory is on disk when the call resolves, so the end of the process lose
   inTempDirectory(async (directory) => {
     const memories = await openMemories({ directory });
     await Promise.all(Array.from({ length: 50 }, (_, i) => memories.remember(`note ${i}`)));
-    // Opens the store a second time while the first one is still open and has not been flushed or closed.
-    const seen = await openMemoryStore({ directory });
+    // Copies the file of a store that has not been flushed or closed.
+    cpSync(join(directory, 'data.mdb'), join(directory, 'copy', 'data.mdb'));
+    const seen = await openMemoryStore({ directory: join(directory, 'copy') });
     expect(seen.list(parseSpaceId('default')).memories).toHaveLength(50);
     await seen.close();
     await memories.close();
