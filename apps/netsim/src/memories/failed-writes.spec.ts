@@ -1,7 +1,7 @@
 /** A write that has failed replaces nothing that was acknowledged, and is no reason to expire anything. */
 import { restoreRecordNames } from '@engram/engine/internal/open-node';
-import type { MemoryOperations } from '@engram/engine/node';
-import type { MemoryId, SpaceId } from '@engram/kernel';
+import { erasureOf, type MemoryOperations } from '@engram/engine/node';
+import type { MemoryId, NodeId, SpaceId } from '@engram/kernel';
 import type { SpacePolicy } from '@engram/memory';
 import { expect, test } from 'vitest';
 import { MemoryCluster } from './cluster.js';
@@ -34,11 +34,14 @@ class Story extends MemoryCluster {
     return this.ask(node, (memory) => memory.setSpacePolicy(space, policy));
   }
 
+  cutOff(node: EngramProcess): void {
+    this.world.network.partition([[node.id], this.running.filter((other) => other !== node).map(({ id }) => id)]);
+  }
+
   /** Cuts the primary off while it writes. Returns it and its successor. */
   async fails(write: (primary: EngramProcess) => Promise<unknown>): Promise<[EngramProcess, EngramProcess]> {
     const away = this.primary;
-    const others = this.running.filter((other) => other !== away);
-    this.world.network.partition([[away.id], others.map(({ id }) => id)]);
+    this.cutOff(away);
     await write(away).catch((error: unknown) => expect(error).toMatchObject({ retryable: true }));
     await this.becomes(() => this.primary !== undefined && this.primary !== away);
     return [away, this.primary];
@@ -95,7 +98,7 @@ test('a primary that is cut off expires nothing that would be missed once the tt
   await story.store(story.primary, 'a');
   await story.run(700);
   const away = story.primary;
-  story.world.network.partition([[away.id], story.running.filter((other) => other !== away).map(({ id }) => id)]);
+  story.cutOff(away);
   await story.run(8_000);
   expect(away.node!.engine.space(space)).toMatchObject({ memories: 1, forgotten: 0 });
 });
@@ -129,6 +132,34 @@ test('a failed decision about a conflict does not replace an acknowledged one', 
     ({ node }) => node!.engine.listConflicts({ limit: 1, which: 'all' }).conflicts[0]!.decision?.strategy,
   );
   expect(strategies).toEqual(onEach('higher_confidence'));
+});
+
+test.each([
+  ['its intent', 2, ['before', 'after']],
+  ['the deletion itself', 3, ['after']],
+])('a deletion whose primary is cut off just before %s removes no later write', async (_, cutAt, contents) => {
+  const story = await Story.formed();
+  await story.store(story.primary, 'a', 'before');
+  const [, next] = await story.fails((primary) => {
+    const driver = primary.node!.replicated!;
+    const write = driver.write.bind(driver);
+    let writes = 0;
+    story.world.network.heal();
+    driver.write = (...asked) => {
+      if (++writes === cutAt) story.cutOff(primary);
+      return write(...asked);
+    };
+    return story.settle(erasureOf(primary.node!.engine).deleteSpace(space));
+  });
+  await story.store(next, 'b', 'after');
+  expect(await story.healed()).toEqual(onEach({ policy: {}, contents }));
+  // Each node has its turn as the primary, which looks for intents.
+  for (const { id } of story.running) {
+    await story.settle(story.primary.node!.replicated!.execute({ kind: 'promote', partition: 0, to: id as NodeId }));
+    await story.run(2_000);
+    expect(story.primary.id).toBe(id);
+  }
+  expect(await story.healed()).toEqual(onEach({ policy: {}, contents }));
 });
 
 test('nothing expires during a restore, also after a failover and a restart, and expiry goes on after it', async () => {

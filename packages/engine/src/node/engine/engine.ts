@@ -43,6 +43,7 @@ import { RestoreWatch } from '../backup/restore-watch.js';
 import { Erasure } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { RecentDeletions } from '../erasure/recent-deletions.js';
+import { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
 import { isInLogTail } from '../provisional/log-tail.js';
 import { LocalPurge } from '../purge/local-purge.js';
@@ -222,7 +223,17 @@ export class Engine {
       observe: (hlc) => void this.#clock.observe(hlc, this.#wallClockMs()),
     });
     this.#acknowledgements = new AcknowledgementGate(this.#time);
+    const deletions = new UnfinishedDeletions({
+      store,
+      locks: this.#locks,
+      commitLog: () => this.#commitLog,
+      partitions,
+      commit: (write) => this.#writes.commit([write], 'quorum', () => {}),
+      wallClockMs: options.wallClockMs,
+      clock: options.clock,
+    });
     this.#writes = new WritePath({
+      deletions,
       store,
       locks: this.#locks,
       partitions,
@@ -253,6 +264,7 @@ export class Engine {
       append: (operations) => this.#writes.restore(operations),
     });
     this.erasure = new Erasure({
+      unfinished: deletions,
       store,
       locks: this.#locks,
       commitLog: () => this.#commitLog,
@@ -267,6 +279,7 @@ export class Engine {
     this.#startedAt = this.#time.now();
     this.restoreWatch = new RestoreWatch(directory.path, fileSystem);
     this.#upkeep = new Upkeep(options, {
+      deletions,
       store,
       log,
       backup: this.backup,

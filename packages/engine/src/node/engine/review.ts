@@ -1,6 +1,6 @@
 /** Merges diverged operations with the writes that were acknowledged since, when they are appended again. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Log } from '@engram/kernel';
+import type { Log, SpaceId } from '@engram/kernel';
 import {
   deletionOperation,
   inGeneration,
@@ -13,7 +13,8 @@ import {
   type Operation,
 } from '@engram/memory';
 import { erasedWrite } from '../erasure/erased-writes.js';
-import { lockOf, type KeyLocks } from './key-locks.js';
+import { cancellationOf, isIntent, withoutEffect } from '../erasure/deletion-intent.js';
+import { lockOf, policyLock, type KeyLocks } from './key-locks.js';
 
 /** What replaces an operation of a diverged log. */
 export interface ReviewedOperation {
@@ -30,17 +31,22 @@ export interface ReviewedOperations {
   release(): void;
 }
 
-/** Reviews operations once no write of their ids is in flight, and holds back further ones until `release`. */
+/**
+ * Reviews operations once no write of their ids is in flight, and holds back further ones until `release`.
+ *
+ * @param hasDiverged Whether the store itself has applied entries of the space that its log lacks.
+ */
 export async function lockAndReview(
   operations: readonly Operation[],
   store: MemoryStore,
   locks: KeyLocks,
   log: Log | undefined,
+  hasDiverged: (space: SpaceId) => boolean,
 ): Promise<ReviewedOperations> {
-  const claims = [...new Set(operations.map(lockOf))];
+  const claims = [...new Set(operations.map((each) => (isIntent(each) ? policyLock(each.space) : lockOf(each))))];
   for (let pending = locks.firstHeld(claims); pending; pending = locks.firstHeld(claims)) await pending;
   const release = locks.acquire(claims);
-  const answers = operations.map((operation) => erasedWrite(operation, store) ?? reviewed(operation, store));
+  const answers = operations.map((operation) => erasedWrite(operation, store) ?? reviewed(operation, store, hasDiverged));
   const conflicts = answers.flatMap(({ also }) =>
     also?.kind === 'conflict' ? [`${also.memory.space}/${also.memory.id}`] : [],
   );
@@ -54,12 +60,13 @@ export async function lockAndReview(
 
 /**
  * An id keeps the memory that the store has under it. A different memory from the diverged log becomes an open
- * conflict. A space keeps its policy, and a conflict its decision. A memory that was forgotten in either log stays forgotten. What was written to a space
- * before its deletion is replaced by that deletion, so that its text enters no log again.
+ * conflict. A space keeps its policy, and a conflict its decision. A memory that was forgotten in either log stays forgotten.
+ * What was written to a space before its deletion is replaced by that deletion, so that its text enters no log again.
  */
 export function reviewed(
   operation: Operation,
   store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'deletedSpaces'>,
+  hasDiverged: (space: SpaceId) => boolean,
 ): ReviewedOperation {
   const space = spaceOfOperation(operation);
   const deletion = store.deletedSpaces?.get(space);
@@ -67,6 +74,12 @@ export function reviewed(
   if (deletion !== undefined && generation < deletion.generation)
     return { operation: deletionOperation(space, deletion) };
   if (generation > (deletion?.generation ?? 0)) return { operation };
+  if (isIntent(operation)) {
+    // Its deletion was never appended, and would now remove later writes. An intent of this log under the same id stays.
+    const found = store.lookup(space, operation.id);
+    if (found.kind === 'forgotten' && found.atMs < 0 && !hasDiverged(space)) return { operation };
+    return { operation: withoutEffect(operation), also: cancellationOf(operation) };
+  }
   const { operation: kept, also } = inPresentGeneration(operation, store);
   return { operation: inGeneration(kept, generation), ...(also && { also: inGeneration(also, generation) }) };
 }

@@ -9,6 +9,7 @@ interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget' | 'isRestor
   readonly store: MemoryStore;
   readonly log: WriteAheadLog;
   readonly backup: { readonly retainFrom: number | undefined };
+  readonly deletions: { round(): Promise<void> };
   readonly clock: Clock;
   /** Undefined until it is open. Nobody knows before then which entries the cluster still needs. */
   readonly commitLog: () => CommitLog | undefined;
@@ -107,6 +108,7 @@ export class Upkeep {
 
   async #expire(): Promise<void> {
     try {
+      if (this.#parts.commitLog() !== undefined) await this.#parts.deletions.round();
       const hasWarned = this.#expiry.awaitsRestore;
       const forgotten = await this.#expiry.round();
       if (this.#expiry.awaitsRestore && !hasWarned)

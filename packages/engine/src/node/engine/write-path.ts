@@ -10,7 +10,9 @@ import {
 } from '@engram/memory';
 import type { AcknowledgementGate } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
+import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { deletionFormat, notFinalized } from '../erasure/erasure.js';
+import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import { splitBatches } from './batch-parts.js';
 import type { CommitLog, LogWrite } from './commit-log.js';
@@ -35,6 +37,7 @@ export interface WritePathParts {
   readonly planner: StorePlanner;
   readonly state: MemoryState;
   readonly unconfirmed: UnconfirmedWrites;
+  readonly deletions: Pick<UnfinishedDeletions, 'check'>;
   readonly acknowledgements: AcknowledgementGate;
   readonly clock: HybridClock;
   readonly logger: EngineLog | undefined;
@@ -277,6 +280,7 @@ export class WritePath {
   /** Appends writes of one partition. Resolves once they are visible and have reached the requested level. */
   async commit(writes: readonly Write[], level: AckLevel, release: () => void): Promise<Durability> {
     try {
+      if (this.#commitLog.isReplicated) this.#parts.deletions.check(writes);
       if (this.#parts.hidesWrites()) this.#parts.unconfirmed.sending(writes, level);
       const durability = await this.#commitLog.write(
         writes.map((write) => this.#logWriteOf(write)),
@@ -302,7 +306,10 @@ export class WritePath {
     const locks = [...new Set(operations.map(lockOf))];
     for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
     for (const operation of operations) checkRestorable(this.#store, operation);
-    const writes = operations.map((operation) => writeOf(spaceOfOperation(operation), operation, []));
+    // A deletion that had only begun at the moment of the backup is not carried out.
+    const writes = operations.map((operation) =>
+      writeOf(spaceOfOperation(operation), isIntent(operation) ? withoutEffect(operation) : operation, []),
+    );
     await this.commit(writes, lastingLevel(this.#commitLog), this.#backdating(operations, this.#locks.acquire(locks)));
   }
 
@@ -317,7 +324,9 @@ export class WritePath {
   }
 
   async review(operations: readonly Operation[]): Promise<ReviewedOperations> {
-    const reviewed = await lockAndReview(operations, this.#store, this.#locks, this.#parts.logger);
+    const hasDiverged = (space: SpaceId): boolean =>
+      this.#commitLog.progress?.(this.#partitions.of(space))?.hasDiverged === true;
+    const reviewed = await lockAndReview(operations, this.#store, this.#locks, this.#parts.logger, hasDiverged);
     return { ...reviewed, release: this.#backdating(operations, reviewed.release) };
   }
 

@@ -1,10 +1,11 @@
 import { EngramError, type SpaceId } from '@engram/kernel';
-import { deletionOperation, type MemoryStore, type Operation } from '@engram/memory';
+import { deletionOperation, inGeneration, type MemoryStore, type Operation } from '@engram/memory';
 import type { CommitLog } from '../engine/commit-log.js';
 import type { AckLevel, Durability } from '../engine/engine-types.js';
 import { idLock, policyLock, type KeyLocks } from '../engine/key-locks.js';
 import { indeterminate, spaceNotFound } from '../engine/refusals.js';
 import { newWrite, writeOf, type Write } from '../engine/store-planner.js';
+import { newIntent } from './deletion-intent.js';
 import {
   checkForgetFilter,
   type DeletedSpace,
@@ -14,13 +15,15 @@ import {
   type ForgottenStep,
 } from './erasure-operations.js';
 import { nextMatching } from './matching.js';
+import type { UnfinishedDeletions } from './unfinished-deletions.js';
 
 export interface ErasureParts {
   readonly store: Pick<
     MemoryStore,
-    'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'space' | 'versionTombstones'
+    'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'lookup' | 'space' | 'versionTombstones'
   >;
   readonly locks: KeyLocks;
+  readonly unfinished: UnfinishedDeletions;
   readonly commitLog: () => CommitLog;
   readonly partitionOf: (space: SpaceId) => number;
   /** @throws EngramError while this node takes no writes */
@@ -69,7 +72,7 @@ export class Erasure implements ErasureOperations {
   }
 
   async deleteSpace(space: SpaceId, request: DeleteSpaceRequest = {}): Promise<DeletedSpace> {
-    const { store, commitLog, wallClockMs } = this.#parts;
+    const { store, commitLog, unfinished } = this.#parts;
     return this.#locked([policyLock(space)], async () => {
       this.#checkWritable(space);
       if (commitLog().mayWrite?.(deletionFormat) !== true) throw notFinalized('Deleting a space');
@@ -86,16 +89,30 @@ export class Erasure implements ErasureOperations {
         : { kind: 'set-space-policy', space, policy: summary!.policy };
       // The log of the partition may lack a deletion that this store has, so it is appended again.
       if (generation < present) return { memories: 0, generation, durability: await this.#append(space, unchanged) };
-      // A deletion that reaches no quorum takes effect when this node returns, perhaps long after the client gave up. So a primary that
-      // may be cut off first tries an entry that changes nothing.
-      if (commitLog().isReplicated) await this.#append(space, unchanged).catch(nothingDeleted);
-      const deletion = deletionOperation(space, { generation: generation + 1, atMs: wallClockMs() });
-      return {
-        memories: memories(),
-        generation,
-        durability: await this.#append(space, deletion).catch(perhapsDeleted),
-      };
+      // An intent that reaches no quorum in time may still do so later. So a primary that may be cut off first tries an entry that
+      // changes nothing.
+      if (commitLog().isReplicated && !unfinished.has(space))
+        await this.#append(space, unchanged).catch(nothingDeleted);
+      return { memories: memories(), generation, durability: await this.#delete(space, generation + 1) };
     });
+  }
+
+  async #delete(space: SpaceId, generation: number): Promise<Durability> {
+    const { store, commitLog, unfinished, wallClockMs } = this.#parts;
+    let hasBegun = false;
+    try {
+      if (commitLog().isReplicated) {
+        await this.#append(space, inGeneration(newIntent(store, space, wallClockMs()), generation - 1));
+        hasBegun = true;
+      }
+      const durability = await this.#append(space, deletionOperation(space, { generation, atMs: wallClockMs() }));
+      unfinished.remove(space);
+      return durability;
+    } catch (error) {
+      if (!(error instanceof EngramError) || !(hasBegun || isIndeterminate(error))) throw error;
+      if (commitLog().isReplicated) unfinished.add(space);
+      throw indeterminate(error, 'The space may be deleted all the same. Repeat the request to be sure.');
+    }
   }
 
   /** Whatever the level of the space is: a lower one could lose the deletion, and a higher one refuse it. */
@@ -157,14 +174,6 @@ function nothingDeleted(error: unknown): never {
   const { indeterminate: _, ...details } = error.details;
   const hint = 'Nothing was deleted. Try again once most replicas of the space can be reached.';
   throw new EngramError(error.code, error.message, { hint, details, cause: error });
-}
-
-function perhapsDeleted(error: unknown): never {
-  if (!isIndeterminate(error)) throw error;
-  throw indeterminate(
-    error,
-    'The space may still be deleted later. Repeat the request until it succeeds before you use the name again.',
-  );
 }
 
 function isIndeterminate(error: unknown): error is EngramError {
