@@ -135,6 +135,26 @@ test('a failed decision about a conflict does not replace an acknowledged one', 
 });
 
 test.each([
+  ['another id', 'b'],
+  ['the same id', 'a'],
+])('a failed first vector does not fix the dimension against an acknowledged one under %s', async (_, id) => {
+  const story = await Story.formed();
+  const store = (node: EngramProcess, id: string, ...vector: number[]) =>
+    story.ask(node, (memory) =>
+      memory.store({ space, id: id as MemoryId, content: id, tags: [], embedding: Float32Array.from(vector) }),
+    );
+  const [, next] = await story.fails((primary) => store(primary, 'a', 1, 0, 0));
+  await store(next, id, 0, 1);
+  await store(next, 'c', 0.125, 1);
+  await story.healed();
+  for (const { node } of story.running) {
+    const cue = { embedding: Float32Array.of(0, 1) };
+    const { memories } = await story.settle(node!.engine.recall({ spaces: [space], cue, limit: 2 }));
+    expect([node!.engine.space(space).dimension, memories.map(({ memory }) => memory.id)]).toEqual([2, [id, 'c']]);
+  }
+});
+
+test.each([
   ['its intent', 2, ['before', 'after']],
   ['the deletion itself', 3, ['after']],
 ])('a deletion whose primary is cut off just before %s removes no later write', async (_, cutAt, contents) => {

@@ -351,6 +351,17 @@ describe('memory store: operations', () => {
       expect(opened.space(travel)?.dimension).toBe(2);
     }));
 
+  test('a snapshot keeps the dimension of a space, also if a vector of another one comes first', () =>
+    withStore(async (source) => {
+      const embeddings = [Float32Array.of(1, 0), Float32Array.of(1, 2, 3)] as const;
+      source.apply(logged([store('m2', { embedding: embeddings[0] }), store('m1', { embedding: embeddings[1] })]));
+      await withStore(async (replica) => {
+        replica.merge(source.readSnapshot([travel], '', 1e6).operations);
+        expect(replica.space(travel)).toEqual(source.space(travel));
+        expect(replica.recall([travel], { embedding: embeddings[0] }, { limit: 5 }).hits[0]?.id).toBe('m2');
+      });
+    }));
+
   test('a request is found by its idempotency key, also after a restart', () =>
     inTempDirectory(async (directory) => {
       const key = 'any \0 text, however long: '.repeat(200);

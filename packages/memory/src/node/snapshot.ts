@@ -9,6 +9,7 @@ import {
   type IdempotencyMark,
   type Operation,
   type SpacePolicy,
+  type StoreOperation,
 } from './operation.js';
 import type { PendingRecord } from './overlay.js';
 import { memoryRecord } from './record-codec.js';
@@ -22,6 +23,8 @@ export interface SnapshotSource {
   pendingOf(space: SpaceId, after: MemoryId | undefined): readonly (readonly [MemoryId, PendingRecord])[];
   /** Undefined for an unknown space. */
   policyOf(space: SpaceId): SpacePolicy | undefined;
+  /** See `MemoryStore.withDimension`. */
+  withDimension(operation: StoreOperation): StoreOperation;
   /** Undefined for a space that was never deleted. */
   deletionOf(space: SpaceId): SpaceDeletion | undefined;
   /** Finds the idempotency marks of the requests that changed the space. */
@@ -150,11 +153,12 @@ function* itemsOf(source: SnapshotSource, space: SpaceId, last: SnapshotCursor |
         part: 2,
         id,
         size: bytes.byteLength,
-        operation: () => ({
-          kind: 'store',
-          memory: memoryRecord.decode(bytes, { space, id }),
-          ...marked('store', id),
-        }),
+        operation: () =>
+          source.withDimension({
+            kind: 'store',
+            memory: memoryRecord.decode(bytes, { space, id }),
+            ...marked('store', id),
+          }),
       };
   }
   for (const conflict of source.conflictsOf(space, lastPart === 3 ? lastId : undefined)) {

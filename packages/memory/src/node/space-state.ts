@@ -159,12 +159,7 @@ export class SpaceState {
   /** Returns true if the record of the space changed: its first embedding fixes the dimension. */
   add(memory: Memory, bytes: number): boolean {
     const first = this.#dimension === undefined && memory.embedding !== undefined;
-    if (first) this.#dimension = memory.embedding!.length;
-    // Until now, the index can only have late vectors.
-    if (first && this.#index.dimension !== undefined && this.#index.dimension !== this.#dimension) {
-      this.#index.removeVectors();
-      this.#host.onGone(this.space);
-    }
+    if (first) this.setDimension(memory.embedding!.length);
     const held = this.#held?.get(memory.id);
     if (held) {
       held.stored = memory;
@@ -175,6 +170,24 @@ export class SpaceState {
     this.#bytesMost = Math.max(this.#bytesMost, this.#bytes);
     this.#host.counted(this.partition, 1, bytes);
     return first;
+  }
+
+  /** Vectors of another dimension leave the index. */
+  setDimension(dimension: number): void {
+    if (this.#dimension !== undefined) {
+      this.#dropNext();
+      this.#embedded = undefined;
+    }
+    this.#dimension = dimension;
+    if (this.#index.dimension === undefined || this.#index.dimension === dimension) return;
+    this.#index.removeVectors();
+    this.#host.onGone(this.space);
+  }
+
+  /** For a memory that readers see, and whose vector has got the dimension of the space. */
+  indexAgain(memory: Memory): void {
+    if (!this.#belongsInIndex(memory.id) || !this.#leaveIndex(memory.id, memory)) return;
+    this.#enterIndex(memory);
   }
 
   /** @param memory Undefined if it cannot be read any more. */

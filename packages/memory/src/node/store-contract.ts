@@ -2,7 +2,7 @@ import { parseSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Cue, MemoryFilter, Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
 import type { StoreIntegrity } from './damaged-memories.js';
 import type { DeprecatedStoreMethods } from './deprecated.js';
-import type { ConflictDecision, LoggedOperation, Operation } from './operation.js';
+import type { ConflictDecision, LoggedOperation, Operation, StoreOperation } from './operation.js';
 import type { Position } from './overlay.js';
 import type { IdempotencyRecord } from './record-codec.js';
 import type { RecallIndexes } from './recall-indexes.js';
@@ -269,6 +269,11 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   generationOf?(space: SpaceId): number;
   /** Snapshots and fingerprints must name these spaces too. Every store of this package has it. */
   readonly deletedSpaces?: DeletedSpaces;
+  /**
+   * Makes an operation name the dimension of its space if its vector has another one, so that no store takes that for the space's.
+   * @internal
+   */
+  withDimension?(operation: StoreOperation): StoreOperation;
   /** The spaces whose policy has a time to live, in milliseconds. Whoever writes to the log forgets what has expired. */
   readonly lifetimes: ReadonlyMap<SpaceId, number>;
   /** By space, the memories whose own time of expiry has come. They stay until whoever writes to the log forgets them. */

@@ -14,7 +14,7 @@ import {
 } from '@engram/memory';
 import { erasedWrite } from '../erasure/erased-writes.js';
 import { cancellationOf, isIntent, withoutEffect } from '../erasure/deletion-intent.js';
-import { lockOf, policyLock, type KeyLocks } from './key-locks.js';
+import { dimensionLock, lockOf, policyLock, type KeyLocks } from './key-locks.js';
 
 /** What replaces an operation of a diverged log. */
 export interface ReviewedOperation {
@@ -43,7 +43,7 @@ export async function lockAndReview(
   log: Log | undefined,
   hasDiverged: (space: SpaceId) => boolean,
 ): Promise<ReviewedOperations> {
-  const claims = [...new Set(operations.map((each) => (isIntent(each) ? policyLock(each.space) : lockOf(each))))];
+  const claims = [...new Set(operations.flatMap(claimsOf))];
   for (let pending = locks.firstHeld(claims); pending; pending = locks.firstHeld(claims)) await pending;
   const release = locks.acquire(claims);
   const answers = operations.map((operation) => erasedWrite(operation, store) ?? reviewed(operation, store, hasDiverged));
@@ -58,6 +58,12 @@ export async function lockAndReview(
   return { operations: answers, release };
 }
 
+function claimsOf(operation: Operation): readonly string[] {
+  if (isIntent(operation)) return [policyLock(operation.space)];
+  const hasVector = 'memory' in operation && operation.memory.embedding !== undefined;
+  return hasVector ? [lockOf(operation), dimensionLock(operation.memory.space)] : [lockOf(operation)];
+}
+
 /**
  * An id keeps the memory that the store has under it. A different memory from the diverged log becomes an open
  * conflict. A space keeps its policy, and a conflict its decision. A memory that was forgotten in either log stays forgotten.
@@ -65,7 +71,7 @@ export async function lockAndReview(
  */
 export function reviewed(
   operation: Operation,
-  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'deletedSpaces'>,
+  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'withDimension' | 'deletedSpaces'>,
   hasDiverged: (space: SpaceId) => boolean,
 ): ReviewedOperation {
   const space = spaceOfOperation(operation);
@@ -86,7 +92,7 @@ export function reviewed(
 
 function inPresentGeneration(
   operation: Operation,
-  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space'>,
+  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'withDimension'>,
 ): ReviewedOperation {
   switch (operation.kind) {
     case 'store':
@@ -95,7 +101,7 @@ function inPresentGeneration(
       const others = operation.kind === 'conflict' ? operation.others : [];
       const decision =
         operation.kind === 'conflict' ? lasting(store.conflict(space, id)?.decision, operation.decision) : undefined;
-      return besides(operation, [operation.memory, ...others], store.lookup(space, id), decision);
+      return withDimension(besides(operation, [operation.memory, ...others], store.lookup(space, id), decision), store);
     }
     case 'set-space-policy': {
       // An empty policy may have been set on purpose, so it stays like any other.
@@ -108,6 +114,13 @@ function inPresentGeneration(
     case 'delete-space':
       return { operation };
   }
+}
+
+/** A vector of another dimension may have fixed that of the space where it was applied first. */
+function withDimension(answer: ReviewedOperation, store: Pick<MemoryStore, 'withDimension'>): ReviewedOperation {
+  const { operation, also } = answer;
+  const marked = operation.kind === 'store' ? store.withDimension?.(operation) : undefined;
+  return marked === undefined || marked === operation ? answer : { operation: marked, also: also ?? marked };
 }
 
 /** The present decision stays. It gets a higher number than a diverged one, so that it also wins where that was applied. */
