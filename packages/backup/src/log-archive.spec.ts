@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EngramError } from '@engram/kernel';
 import { ManualClock, parseMemoryId, parseSpaceId } from '@engram/kernel';
-import { openEngine, type Engine, type EngineOptions } from '@engram/engine/node';
+import { decodeLogChunk, encodeLogChunk, openEngine, type Engine, type EngineOptions } from '@engram/engine/node';
 import { Random } from '@engram/kernel';
 import { backgroundClock, systemRandom } from '@engram/kernel/node';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -165,6 +165,26 @@ test('nothing expires during a restore, also after a restart in which the node h
   expect(engine.space(space)).toMatchObject({ memories: 2, policy: {} });
   await restores().advance(backup, 1, true);
   await expect.poll(() => engine.list(space, { limit: 10 }).memories.map(({ id }) => id)).toEqual(['a']);
+});
+
+test('an entry that was appended again after the moment is not restored, although it has an earlier time', async () => {
+  const engine = await open('data');
+  await store(engine, 'a');
+  await (await archive(engine)).close();
+  await store(engine, 'b');
+  const moment = new Date().toISOString();
+  await pause(2);
+  await store(engine, 'c');
+  await engine.erasure.deleteSpace(space);
+  const readLog = engine.backup.readLog.bind(engine.backup);
+  engine.backup.readLog = async (...asked) => {
+    const { chunk, ...part } = await readLog(...asked);
+    const entries = chunk ? decodeLogChunk(chunk) : [];
+    const backdated = entries.map((entry) => (entry === entries.at(-1) ? { ...entry, hlc: 1n } : entry));
+    return { ...part, chunk: chunk && encodeLogChunk(backdated) };
+  };
+  await archived(await archive(engine));
+  expect(await restoredTo(moment)).toEqual(['a', 'b']);
 });
 
 test('an encrypted copy elsewhere follows, and can be restored to the same moments', async () => {

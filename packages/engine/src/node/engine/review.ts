@@ -46,7 +46,9 @@ export async function lockAndReview(
   const claims = [...new Set(operations.flatMap(claimsOf))];
   for (let pending = locks.firstHeld(claims); pending; pending = locks.firstHeld(claims)) await pending;
   const release = locks.acquire(claims);
-  const answers = operations.map((operation) => erasedWrite(operation, store) ?? reviewed(operation, store, hasDiverged));
+  const answers = operations.map(
+    (operation) => erasedWrite(operation, store) ?? reviewed(operation, store, hasDiverged),
+  );
   const conflicts = answers.flatMap(({ also }) =>
     also?.kind === 'conflict' ? [`${also.memory.space}/${also.memory.id}`] : [],
   );
