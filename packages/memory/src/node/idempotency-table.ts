@@ -1,5 +1,5 @@
 import type { SpaceId } from '@engram/kernel';
-import { MarkIndex, type FindMark } from './mark-index.js';
+import { MarkIndex } from './mark-index.js';
 import type { IdempotencyMark } from './operation.js';
 import type { IdempotencyRecord, IdempotentResult } from './record-codec.js';
 
@@ -126,12 +126,12 @@ export class IdempotencyTable {
     return results[0] === undefined || generation === this.#generationOf(results[0].space);
   }
 
-  /** Finds the marks of the operations in a space. */
-  marksOf(space: SpaceId): FindMark {
-    const index = new MarkIndex();
+  /** The marks of the operations in some spaces. */
+  marksOf(spaces: readonly SpaceId[]): MarkIndex {
+    const [index, wanted] = [new MarkIndex(), new Set(spaces)];
     for (const entry of this.#entries.values())
-      if (entry.record.results.some((result) => result.space === space)) this.#index(index, entry, space);
-    return index.of(space);
+      if (entry.record.results.some(({ space }) => wanted.has(space))) this.#index(index, entry);
+    return index;
   }
 
   /**
@@ -146,8 +146,8 @@ export class IdempotencyTable {
     }
   }
 
-  #index(index: MarkIndex, entry: Entry, only?: SpaceId): void {
-    if (this.#isPresent(entry)) index.add(entry.record, only);
+  #index(index: MarkIndex, entry: Entry): void {
+    if (this.#isPresent(entry)) index.add(entry.record);
     else index.addDeleted(entry.record, entry.order);
   }
 

@@ -18,10 +18,8 @@ export class MarkIndex {
   readonly #spaces = new Map<SpaceId, Record<'store' | 'forget', Map<MemoryId, IdempotencyRecord>>>();
   readonly #deleted = new Map<SpaceId, (readonly [order: number, record: IdempotencyRecord])[]>();
 
-  /** @param only Adds only the results in this space. @default all */
-  add(record: IdempotencyRecord, only?: SpaceId): void {
+  add(record: IdempotencyRecord): void {
     for (const { kind, space, id } of record.results) {
-      if (only !== undefined && space !== only) continue;
       let marks = this.#spaces.get(space);
       if (marks === undefined) this.#spaces.set(space, (marks = { store: new Map(), forget: new Map() }));
       marks[kind].set(id, record);
