@@ -220,6 +220,18 @@ test('the key of a provisional write is refused once that write has met the dele
   await expect(story.store(primary, 'secret', keyed)).rejects.toMatchObject(refused);
 });
 
+test('the key of a write that was forgotten before its hand-over outlives a deletion', async () => {
+  const story = await Story.formed(16);
+  const [away] = story.followers;
+  story.cutOff(away);
+  await story.run(8_000);
+  await story.store(away, 'secret', keyed);
+  await story.forget(away);
+  await story.healed();
+  await story.delete(away);
+  await expect(story.store(away, 'secret', keyed)).rejects.toMatchObject({ ...refused, details: { id } });
+});
+
 test('a keyed retry that a node without a replica takes provisionally does not refill a deleted space', async () => {
   const story = await Story.formed(14, 5);
   const outsider = story.running.find((node) => !story.holders(space).includes(node))!;

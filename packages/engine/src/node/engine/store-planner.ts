@@ -94,7 +94,7 @@ export class StorePlanner {
       locks.push(idempotencyLock(key));
       idempotency = { key, fingerprint, expiresAtMs: nowMs + idempotencyMs };
       const earlier = this.#parts.store.findIdempotencyRecord(key, nowMs);
-      const known = earlier && this.#storedBefore(draft, fingerprint, earlier);
+      const known = earlier && this.#storedBefore(draft, id, fingerprint, earlier);
       if (known) return this.#again(known, locks, idempotency);
     }
     if (id !== undefined) {
@@ -155,14 +155,21 @@ export class StorePlanner {
   }
 
   /** Handles an idempotency key that was used before: the same draft gets the same answer, another one is refused. */
-  #storedBefore(draft: MemoryDraft, fingerprint: string, earlier: IdempotencyRecord): Memory | undefined {
+  #storedBefore(
+    draft: MemoryDraft,
+    id: MemoryId | undefined,
+    fingerprint: string,
+    earlier: IdempotencyRecord,
+  ): Memory | undefined {
     const [result] = earlier.results;
     if (!result) throw idempotencyConflict();
     if (earlier.fingerprint !== fingerprint) throw this.#refusal(idempotencyConflict, draft.space, result.id);
+    // The result of a forget may name a version tombstone, which the caller does not know.
+    const named = (result.kind === 'forget' && id) || result.id;
     if ((earlier.generation ?? 0) < (this.#parts.store.generationOf?.(draft.space) ?? 0))
-      throw deletedSince(draft.space, result.id);
+      throw deletedSince(draft.space, named);
     const found = this.#parts.store.lookup(draft.space, result.id);
-    if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, result.id);
+    if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, named);
     if (found.kind === 'damaged') throw memoryDamaged(draft.space, result.id);
     if (found.kind === 'absent') return undefined;
     // Another memory took the id while only one node knew of this request.

@@ -190,7 +190,9 @@ export class WithoutPrimary {
       ? store.versionTombstones?.idOf(waiting.memory) === version
       : isInTail || this.#parts.unconfirmed.hides(space, id);
     const forget = { kind: 'forget', space, id: (isUnconfirmed && version) || id, atMs: wallClockMs() } as const;
-    const durability = await this.#keep(newWrite(store, forget, [idLock(id)]));
+    // The store is not handed over, so the forget carries its key.
+    const key = waiting?.idempotency && { idempotency: waiting.idempotency };
+    const durability = await this.#keep(newWrite(store, { ...forget, ...key }, [idLock(id)]));
     // If the store cannot be taken back, it is handed over, and its tombstone keeps it out.
     if (waiting) await writes.replicated([waiting]).catch(() => undefined);
     return { durability };
