@@ -77,13 +77,13 @@ export class CoreCluster {
       });
   }
 
-  #core(name: string, storageId = `disk-${name}`): ReplicationCore {
+  #core(name: string, storageId = `disk-${name}`, start = emptyStart): ReplicationCore {
     const clusterId = (this.#options.cluster?.[name] ?? 'test') as ClusterId;
     return new ReplicationCore(
       { clusterId, nodeId: id(name), storageId },
       Random.fromSeed(name),
       crc32,
-      emptyStart,
+      start,
       this.#options.options,
     );
   }
@@ -98,6 +98,14 @@ export class CoreCluster {
       snapshots: new Map(),
       effects: [],
     });
+  }
+
+  /** The node restarts with its log and its store. */
+  restart(name: string): void {
+    for (const other of this.members.keys()) this.cut(name, other);
+    const member = this.members.get(name)!;
+    const start = { records: [], entries: member.log, nextLsn: lsn(member.next) };
+    this.members.set(name, { ...member, core: this.#core(name, undefined, start) });
   }
 
   lead(entry: PartitionAssignment): void {

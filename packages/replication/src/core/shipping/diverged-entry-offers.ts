@@ -47,6 +47,7 @@ export class DivergedEntryOffers {
         this.#walks.delete(copy.partition);
         continue;
       }
+      copy.hadDiverged = true;
       const walk = this.#walks.get(copy.partition);
       if (walk !== undefined && walk.until > now) continue;
       if (this.#offerTarget(copy) !== undefined) this.#read(copy, copy.diverged.lsn!, now);
@@ -140,11 +141,7 @@ export class DivergedEntryOffers {
    * readable replica.
    */
   #remove(copy: PartitionReplica, now: Instant): void {
-    if (
-      (copy.lineage.seq === 0 && !copy.hasChunks) ||
-      copy.diverged.ranges.length > 0 ||
-      this.#offerTarget(copy) !== 'peer'
-    )
+    if (!copy.hasData || copy.diverged.ranges.length > 0 || this.#offerTarget(copy) !== 'peer')
       return void (copy.spareSince = undefined);
     copy.spareSince ??= now;
     if (now < plusMs(copy.spareSince, this.#shared.options.removeCopyMs)) return;

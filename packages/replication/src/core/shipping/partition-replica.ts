@@ -80,6 +80,8 @@ export class PartitionReplica {
   spareSince: Instant | undefined;
   /** Whether chunks of a snapshot were merged. The store then has data to remove, even if the snapshot never ended. */
   hasChunks = false;
+  /** Whether entries have diverged. They stay in the store after they were handed over, even if the log is empty without them. */
+  hadDiverged = false;
   /** The last `seq` that was read from the log during the start. */
   #replayed = 0;
   /** Steps that wait, run in order. */
@@ -117,7 +119,7 @@ export class PartitionReplica {
 
   /** True if the store may hold data of the partition. */
   get hasData(): boolean {
-    return !this.isEmpty || this.hasChunks || this.isBeingRemoved;
+    return !this.isEmpty || this.hasChunks || this.hadDiverged || this.isBeingRemoved;
   }
 
   get position(): Position {
@@ -212,7 +214,7 @@ export class PartitionReplica {
     this.logIndex.clear();
     this.durable = this.committed = this.confirmed = this.primarySeq = 0;
     this.following = this.install = this.awaitsEntriesAt = this.spareSince = undefined;
-    this.hasChunks = false;
+    this.hasChunks = this.hadDiverged = false;
   }
 
   /** The store has a snapshot of the primary's log up to `install.at`. The log continues after it. */

@@ -46,6 +46,16 @@ test('a replica that counts in an assignment it does not know yet keeps what it 
   expect(cluster.members.get('c')!.core.partition(7)!.entriesSetAside).toBe(0);
 });
 
+test('a replica that restarts after its place was taken hands over its whole log, and is removed', () => {
+  const cluster = moved();
+  cluster.restart('c');
+  cluster.lead(entryOf(2, 'a', ['a', 'b', 'd']));
+  cluster.advance(3_000);
+  expect([cluster.position('c'), cluster.members.get('c')!.core.hasData(7)]).toEqual(['0/0', true]);
+  cluster.advance(10_000);
+  expect([held(cluster, 'c'), held(cluster, 'a')]).toEqual([[], texts]);
+});
+
 test('a node that is assigned again is filled from the beginning', () => {
   const cluster = moved();
   cluster.advance(10_000);

@@ -691,7 +691,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       if (reign !== undefined || entry === undefined) continue;
       // A primary that could not start tries again, and a replica that is not needed any more is removed after a while.
       if (entry.primary === nodeId) return false;
-      if ((!copy.isEmpty || copy.hasChunks) && !isHolder(entry, nodeId)) return false;
+      if (copy.hasData && !isHolder(entry, nodeId)) return false;
     }
     return true;
   }
