@@ -1,3 +1,4 @@
 import { application } from '../../tsup.library.mjs';
 
-export default application(['src/main.ts']);
+// `@engram/backup` is private, so it becomes part of the build.
+export default { ...application(['src/main.ts']), noExternal: ['@engram/backup'] };

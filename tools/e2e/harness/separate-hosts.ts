@@ -36,6 +36,14 @@ export class SeparateHosts {
     return `10.91.0.${number}`;
   }
 
+  /** Connects the network namespace of this process, which reaches all hosts at any time. It must be one of its own. */
+  attach(): void {
+    ip('link', 'add', 'eth0', 'type', 'veth', 'peer', 'name', 'port0', 'netns', this.#switch);
+    ip('addr', 'add', `${this.address(254)}/24`, 'dev', 'eth0');
+    ip('link', 'set', 'eth0', 'up');
+    ip('-n', this.#switch, 'link', 'set', 'port0', 'master', 'bridge', 'up');
+  }
+
   /** The command that runs another command on a host. */
   on(number: number): readonly [string, ...string[]] {
     return ['ip', 'netns', 'exec', this.#host(number)];

@@ -6,7 +6,7 @@ import { expandHome } from '@engram/kernel/node';
 import { clusterFlaws } from '../clusters/flaws.js';
 import { clusterScenarios } from '../clusters/scenarios.js';
 import { memoryFlaws } from '../memories/flaws.js';
-import { allHabits, habits } from '../memories/habits.js';
+import { allHabits, habits } from '../model/habits.js';
 import { memoryScenarios } from '../memories/scenarios.js';
 import { plantedBugs } from '../planted-bugs/index.js';
 import { scenarios } from '../scenarios/index.js';

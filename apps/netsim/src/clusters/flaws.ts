@@ -3,7 +3,7 @@ import { patched } from '@engram/cluster/testing';
 import { LeaseGranter, LeaseHolder } from '@engram/placement';
 import { ReplicationCore, WriteAheadLogCore, type LogEffect, type ReplicationEffect } from '@engram/replication/core';
 import { memoryFlaws } from '../memories/flaws.js';
-import type { Habit } from '../memories/habits.js';
+import type { Habit } from '../model/habits.js';
 import { named } from '../named.js';
 
 /** A realistic bug in the code of a node, planted on purpose to prove that a check finds it. */

@@ -1,7 +1,7 @@
 import type { FaultKind } from '@engram/cluster/internal/simulation';
 import { EngramError, Random } from '@engram/kernel';
 import { commandName } from '../command-name.js';
-import type { Habit } from '../memories/habits.js';
+import type { Habit } from '../model/habits.js';
 import { memoriesStorm } from '../memories/scenarios.js';
 import { endOf, nodesOf, type ClusterFault } from './fault.js';
 import { clusterFlawNamed } from './flaws.js';

@@ -2,9 +2,8 @@ import { Ledger, Nemesis, type Cluster } from '@engram/cluster/internal/simulati
 import { simulateCluster, type History, type SimulatedEvent } from '@engram/cluster/testing';
 import { EngramError } from '@engram/kernel';
 import { SimFailure } from '@engram/kernel/sim';
-import { memoriesLinearizable } from '../memories/linearizable-scenario.js';
-import { playLinearizable } from '../memories/linearizable.js';
 import { MemoryRun } from '../memories/play.js';
+import type { Overlaps } from '../model/overlaps.js';
 import type { CheckResult, Verdict } from '../run-plan.js';
 import { clusterChecks } from './checks/index.js';
 import { Clients, keys, partitions } from './clients.js';
@@ -21,6 +20,8 @@ export interface ClusterReport {
   readonly voidBecause: readonly string[];
   /** How often things happened. */
   readonly facts?: Readonly<Record<string, number>>;
+  /** Of whole nodes: how often each operation met each fault and background job. */
+  readonly overlaps?: Overlaps;
   /** The end of the trace, with the log of every node. */
   readonly lines?: readonly string[];
 }
@@ -57,12 +58,9 @@ export async function runCluster(plan: ClusterPlan, options: RunClusterOptions =
 }
 
 function play(plan: ClusterPlan, options: RunClusterOptions, plant: () => (() => void) | undefined): Promise<Played> {
-  const { memories, scenario } = plan;
-  if (memories && scenario !== memoriesLinearizable.name) return new MemoryRun(plan, memories, options).play(plant);
+  if (plan.memories) return new MemoryRun(plan, plan.memories, options).play(plant);
   const mend = plant();
-  return (memories ? playLinearizable(plan, memories, options) : playLedger(plan, options))
-    .catch(crashed)
-    .finally(mend);
+  return playLedger(plan, options).catch(crashed).finally(mend);
 }
 
 function crashed(error: unknown): Played {

@@ -17,12 +17,14 @@ export interface MemoryClusterOptions {
   readonly compareEvery?: string;
   /** How often memories expire. @default as on a real node */
   readonly expireEveryMs?: number | undefined;
+  /** Replicas move and are deleted within seconds, so that both happen while there are faults. @default false */
+  readonly movesSoon?: boolean;
 }
 
 /** Machines that run whole nodes. */
 export class MemoryCluster extends Simulation {
   readonly events: SimulatedEvent[] = [];
-  readonly #machines: readonly Machine[];
+  readonly allMachines: readonly Machine[];
 
   constructor({
     seed,
@@ -32,20 +34,21 @@ export class MemoryCluster extends Simulation {
     joiner = false,
     compareEvery = '5s',
     expireEveryMs,
+    movesSoon = false,
   }: MemoryClusterOptions) {
     super(seed, transcript);
     const seeds = Array.from({ length: nodes }, (_, index) => swimAddressOf(index + 1));
-    const settings = { partitions, seeds, expireEveryMs, compareEvery };
-    this.#machines = Array.from({ length: nodes + Number(joiner) }, (_, index) => {
+    const settings = { partitions, seeds, expireEveryMs, compareEvery, movesSoon };
+    this.allMachines = Array.from({ length: nodes + Number(joiner) }, (_, index) => {
       const machine = new Machine(this.world, index + 1, settings, (event) => this.events.push(event));
       machine.isAlone = index === nodes;
       return machine.switchOn();
     });
   }
 
-  /** The machines of the cluster, without one whose node runs alone. */
+  /** The machines of the cluster, without one whose node runs alone or was removed. */
   get machines(): readonly Machine[] {
-    return this.#machines.filter(({ isAlone }) => !isAlone);
+    return this.allMachines.filter(({ isAlone, isRetired }) => !isAlone && !isRetired);
   }
 
   /** The processes of the cluster that are alive and have started. */
@@ -64,11 +67,48 @@ export class MemoryCluster extends Simulation {
   get isReady(): boolean {
     const { map, running, machines } = this;
     if (map === undefined || running.length < machines.length || map.voters.length < 3) return false;
-    return map.table.every(
-      (placement, partition) =>
-        replicasOf(placement).length === 3 &&
-        running.some(({ id, node }) => id === placement.primary && node?.replicated?.leads(partition) === true),
-    );
+    return map.table.every((placement) => replicasOf(placement).length === 3) && !this.isFailingOver;
+  }
+
+  /** Whether a partition has no primary that accepts writes. */
+  get isFailingOver(): boolean {
+    const { map, running } = this;
+    const isLed = (primary: string, partition: number): boolean =>
+      running.some(({ id, node }) => id === primary && node?.replicated?.leads(partition) === true);
+    return map?.table.every(({ primary }, partition) => isLed(primary, partition)) !== true;
+  }
+
+  /** Whether a running node has provisional or diverged writes that their primary lacks. */
+  get isHandingOver(): boolean {
+    return this.running.some(({ node }) => {
+      const driver = node!.replicated;
+      const hasDiverged = (partition: number): boolean =>
+        (driver?.core?.partition(partition)?.entriesSetAside ?? 0) > 0;
+      return (
+        (node!.engine.withoutPrimary?.waiting ?? 0) > 0 || [...(driver?.map()?.table.keys() ?? [])].some(hasDiverged)
+      );
+    });
+  }
+
+  /** Whether the cluster is ready, every node knows the newest map, and no write is still to arrive. */
+  get isSettled(): boolean {
+    const version = this.map?.version;
+    const knowsMap = ({ node }: EngramProcess): boolean => node?.replicated?.map()?.version === version;
+    return this.isReady && this.running.every(knowsMap) && !this.isHandingOver;
+  }
+
+  /** The files of all machines, whether their nodes run or not. A store counts as several files of one name. */
+  *files(): Iterable<readonly [name: string, bytes: Buffer]> {
+    const buffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (const { id, disk, tables } of this.machines) {
+      for (const [path, bytes] of disk.contents()) yield [`${id}:${path}`, buffer(bytes)];
+      for (const bytes of tables.bytes()) yield [`${id}:store`, buffer(bytes)];
+    }
+  }
+
+  /** The names of those that have a text. */
+  filesWith(text: string): string[] {
+    return [...new Set([...this.files()].flatMap(([name, bytes]) => (bytes.includes(text) ? [name] : [])))];
   }
 
   /** The processes that have a replica of a space. */
@@ -85,9 +125,16 @@ export class MemoryCluster extends Simulation {
 
   /** Restarts the node that ran alone as a node of the cluster. It has stored nothing: a node with data cannot join. */
   join(): void {
-    const joiner = this.#machines.at(-1)!;
+    const joiner = this.allMachines.at(-1)!;
     joiner.isAlone = false;
     joiner.restart();
+  }
+
+  /** Switches a machine off for good. */
+  retire(id: string): void {
+    const machine = this.machines.find((each) => each.id === id)!;
+    machine.isRetired = true;
+    machine.kill();
   }
 
   /** The state of the cluster, for the message of a failure. */
@@ -96,6 +143,11 @@ export class MemoryCluster extends Simulation {
       if (startFailure !== undefined) return `${id} does not start (${startFailure})`;
       return process ? `${id} knows map ${process.node?.replicated?.map()?.version ?? '-'}` : `${id} is down`;
     });
-    return `${nodes.join(', ')}; voters ${this.map?.voters.map(({ id }) => id).join() ?? '-'}`;
+    const states = [
+      ...(this.isFailingOver ? ['a partition has no primary'] : []),
+      ...(this.isHandingOver ? ['writes are not handed over'] : []),
+      `replicas ${this.map?.table.map((placement) => replicasOf(placement).join('+')).join()}`,
+    ];
+    return `${nodes.join(', ')}; voters ${this.map?.voters.map(({ id }) => id).join() ?? '-'}; ${states.join('; ')}`;
   }
 }

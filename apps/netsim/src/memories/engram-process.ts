@@ -1,8 +1,18 @@
+import { agreedRecord, copiesOf, NodesOfCluster, Restores } from '@engram/backup/node';
 import { formationBlocker, settingsOfOptions, type NodeSettings } from '@engram/cluster/internal/membership';
 import { messageBytesMax, resolveClusterNodeOptions } from '@engram/cluster/node';
 import { closeInTime, leaveCluster, openNode, type NodeHost, type OpenedNode } from '@engram/engine/internal/open-node';
 import { memoryCalls, type Caller, type MemoryOperations } from '@engram/engine/node';
-import { EngramError, nowMs, parseDuration, parseNodeId, type Log, type MemoryId, type SpaceId } from '@engram/kernel';
+import {
+  EngramError,
+  nowMs,
+  parseDuration,
+  parseNodeId,
+  type Clock,
+  type Log,
+  type MemoryId,
+  type SpaceId,
+} from '@engram/kernel';
 import { within } from '@engram/kernel/node';
 import type { SimEnv } from '@engram/kernel/sim';
 import { simulatedDatabase, simulatedThreads } from '@engram/memory/testing';
@@ -12,15 +22,28 @@ import type { Machine } from './machine.js';
 /** The content of a memory in a store, nothing if there is none, or unknown. */
 type Copy = { readonly kind: 'content'; readonly content: string } | { readonly kind: 'nothing' | 'unknown' };
 
+/** What a node of a cluster makes backups and restores with. */
+interface BackupParts {
+  readonly nodes: NodesOfCluster;
+  readonly restores: Restores;
+  readonly clock: Clock;
+  readonly wallClockMs: () => number;
+  /** Aborts when the node stops. */
+  readonly stopping: AbortSignal;
+}
+
 /** A node that other nodes can reach. */
 interface Serving {
   readonly node: OpenedNode;
+  readonly backups?: BackupParts;
   /** Refuses new requests of other nodes, and waits for those in progress. */
   closeGrpc(graceMs: number): Promise<void>;
 }
 
 const dataDirectory = '/data';
 const stopMs = 10_000;
+/** Small, so that the few memories of a run need several chunks. */
+const backupMessageBytesMax = 16_384;
 const clusterKey = Buffer.alloc(32, 7).toString('base64');
 
 /** One process of a node with the production code. Only its clock, disk, database file and sockets are simulated. */
@@ -42,6 +65,10 @@ export class EngramProcess {
       machine.startFailure = error.message;
       machine.giveUp(env, error);
     });
+  }
+
+  get backups(): BackupParts | undefined {
+    return this.#serving?.backups;
   }
 
   /** Handles SIGTERM: hands over, leaves the cluster, finishes its requests and exits. */
@@ -128,12 +155,24 @@ export class EngramProcess {
       messageBytesMax,
     });
     const answer = toCallHandler(MemoryDefinition, calls, { messageBytesMax, node: cluster.id, time: host });
-    await cluster.listenAt(machine.grpcAddress, answer);
+    const { driver } = cluster;
+    const { clock, wallClockMs } = host;
+    const stop = new AbortController();
+    const nodes = new NodesOfCluster(engine, { partitions, messageBytesMax: backupMessageBytesMax }, { driver, clock });
+    const restores = new Restores({
+      nodes,
+      record: agreedRecord(driver),
+      partitionOf: (space) => driver.partitionOf(space),
+      copies: () => copiesOf(driver.map()),
+    });
+    await cluster.listenAt(machine.grpcAddress, nodes.answering({ answer, stopping: stop.signal }).answer);
     const closeGrpc = async (graceMs: number): Promise<void> => {
+      stop.abort(new EngramError('shutting_down', 'The node was stopped.'));
       cluster.beginClose();
       await within(graceMs, cluster.driver.links.forwardedAnswered(), host.clock);
+      await nodes.close();
     };
-    return { node, closeGrpc };
+    return { node, backups: { nodes, restores, clock, wallClockMs, stopping: stop.signal }, closeGrpc };
   }
 
   async #start(machine: Machine): Promise<void> {
@@ -161,10 +200,15 @@ export class EngramProcess {
   }
 }
 
-function settingsOf(host: NodeHost, { id, swimAddress, grpcAddress, settings }: Machine, log: Log): NodeSettings {
+function settingsOf(host: NodeHost, machine: Machine, log: Log): NodeSettings {
+  const { id, swimAddress, grpcAddress, settings, isOutdated } = machine;
   const { partitions, seeds, compareEvery } = settings;
   const addresses = { listen: swimAddress, listenPeers: grpcAddress, join: seeds, expect: seeds.length };
   const options = { id, dataDirectory, ...addresses, keys: [clusterKey], policies: { partitions }, log };
-  const { replication, ...others } = settingsOfOptions(host, resolveClusterNodeOptions(options));
+  const tuning = {
+    ...(isOutdated && { formats: { 1: '0.1.0' } }),
+    ...(settings.movesSoon === true && { core: { stabilizationMs: 2_000 }, replication: { removeCopyMs: 3_000 } }),
+  };
+  const { replication, ...others } = settingsOfOptions(host, resolveClusterNodeOptions(options), tuning);
   return { ...others, replication: { ...replication, compareEveryMs: parseDuration(compareEvery) } };
 }

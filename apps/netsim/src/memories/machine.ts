@@ -12,6 +12,7 @@ export interface ClusterSettings {
   /** How often replicas are compared, such as `5s`. */
   readonly compareEvery: string;
   readonly expireEveryMs?: number | undefined;
+  readonly movesSoon?: boolean;
 }
 
 /** A machine for a whole node. Its disk also has the tables of a store. */
@@ -19,6 +20,10 @@ export class Machine extends SimulatedMachine<EngramProcess> {
   readonly settings: ClusterSettings;
   /** Whether its node is configured without a cluster and belongs to none. */
   isAlone = false;
+  /** Whether its node was decommissioned and switched off. */
+  isRetired = false;
+  /** Whether its node starts as a release that reads only format 1. */
+  isOutdated = false;
   /** A commit of the store is one transaction, so a power cut loses it completely or not at all. */
   tables = new SimulatedTables();
   /** The latest process that opened this disk, alive or dead. The entries that it had applied are durable here. */

@@ -1,95 +1,112 @@
 import { allOf, Nemesis } from '@engram/cluster/internal/simulation';
-import { checkHistory, DriverContract, type History } from '@engram/cluster/testing';
-import { replicasOf } from '@engram/placement';
+import { DriverContract } from '@engram/cluster/testing';
+import type { SpaceId } from '@engram/kernel';
+import { partitionOf, replicasOf } from '@engram/placement';
 import { seconds, shortened } from '../checkers/checker.js';
+import { keysOf } from '../clusters/clients.js';
 import { isRepair } from '../clusters/fault.js';
-import type { ClusterHistory } from '../clusters/history.js';
+import type { ClusterHistory, Write } from '../clusters/history.js';
 import type { ClusterPlan, MemorySettings } from '../clusters/plan.js';
 import type { Played, RunClusterOptions } from '../clusters/run-cluster.js';
-import { Clients } from './clients.js';
+import { Clients } from '../model/clients.js';
+import { Journal, settle, type Call } from '../model/journal.js';
+import { judge, violationsOf, type Judgement, type Settled } from '../model/judge.js';
+import { Operator, removalMsMax } from '../model/operator.js';
+import { overlapsOf, type Condition } from '../model/overlaps.js';
+import { readReplicas } from '../model/read-back.js';
+import { recordHistoryOf } from '../model/record-history.js';
+import type { Circumstances } from '../model/space-model.js';
 import { MemoryCluster } from './cluster.js';
-import { Eraser } from './eraser.js';
+import { ConditionWatch } from './conditions.js';
 import { plantLiar } from './liar.js';
-import { Purger } from './purger.js';
-import { faultsFromMs } from './scenarios.js';
+import { runRestore, type RestoreRun } from './restore-run.js';
+import { faultsFromMs, yearMs } from './scenarios.js';
+import { SimulatedBackups } from './simulated-backups.js';
+import { SimulatedTarget } from './simulated-target.js';
 
 const formMs = 30_000;
 /** The time after the last fault within which every replica must be correct. */
 const healMs = 90_000;
 /** After that, every node must accept writes within this time. */
 const serveMs = 15_000;
-/** And then a purge must end. It waits a minute for each replica that has moved away. */
-const purgeMs = 200_000;
+/** And then a purge must end. */
+const purgeMs = 60_000;
+/** Often enough for a round to fall between any two requests. */
+const expireEveryMs = 500;
+/** The clients go on after the last fault until this many of their writes are acknowledged. */
+const acknowledgedLeast = 300;
+/** Enough for several nodes to lead one, and few enough for operations to meet. */
+const spacesMax = 4;
 
-/** The checks that look into the nodes. `checkHistory` adds those of the answers to clients. */
+/** The checks that look into the nodes. The model adds those of the responses to clients. */
 export const nodeChecks = {
-  'quorum-has-it': 'A write that is acknowledged at quorum is on two disks at that moment.',
   'ready-is-ready': 'Once all nodes say that they are ready, each takes writes to every space.',
   recovers: `Within ${healMs / 1_000} s after the last fault the cluster is whole, and every node votes and takes writes.`,
   'needs-no-repair': 'Replication leaves no difference for the comparison of replicas to repair.',
-  'purged-is-gone': 'Once a purge is done, no file of any node has a text that was forgotten before it began.',
-  'erased-is-gone':
-    'No replica has a memory of a deleted space or of a forgotten tag, and each has what was stored afterwards.',
   'driver-contract': 'A driver keeps the votes of its core, and delivers nothing from a closed stream.',
   'no-crash': 'No node throws, or uses the clock of the real machine.',
 } as const;
-export type Violation = (check: keyof typeof nodeChecks, what: string) => void;
 
 /** Thrown to end a run whose planted bug has shown. */
 const hasShown = new Error('the planted bug has shown');
 
-/** Runs whole nodes with clients under the faults of a plan. Then the faults end, and the guarantees are checked. */
+/** Runs whole nodes with the clients of the model under the faults of a plan. Then the faults end, and the model judges. */
 export class MemoryRun {
   readonly #plan: ClusterPlan;
   readonly #settings: MemorySettings;
-  readonly #endsAt: RegExp | undefined;
+  readonly #options: RunClusterOptions;
   readonly #cluster: MemoryCluster;
   readonly #nemesis: Nemesis;
+  readonly #target: SimulatedTarget;
+  readonly #journal: Journal;
   readonly #clients: Clients;
-  readonly #purger: Purger | undefined;
-  readonly #eraser: Eraser | undefined;
+  readonly #operator: Operator;
+  readonly #backups: SimulatedBackups;
+  readonly #watch: ConditionWatch;
   readonly #violations: { readonly check: string; readonly text: string }[] = [];
   readonly #facts: Record<string, number> = {};
   #formed: Pick<ClusterHistory, 'formedAtMs' | 'firstPrimaries'> | undefined;
   #quietAtMs = Infinity;
   #equalAtMs: number | undefined;
-  /** The answers to clients, and once the cluster has recovered the contents of its replicas. */
-  #requests: History | undefined;
+  #settled: Settled | undefined;
+  #restored: RestoreRun | undefined;
 
-  constructor(plan: ClusterPlan, settings: MemorySettings, { transcript = 0, endsAt }: RunClusterOptions) {
+  constructor(plan: ClusterPlan, settings: MemorySettings, options: RunClusterOptions) {
     const { seed, names, schedule } = (this.#plan = plan);
-    this.#settings = settings;
-    this.#endsAt = endsAt;
+    const { partitions, habits } = (this.#settings = settings);
+    const { transcript = 0 } = (this.#options = options);
     const joiner = schedule.some(({ kind }) => kind === 'join');
-    const { partitions } = settings;
-    const expireEveryMs = settings.habits.includes('clocks') ? 1_000 : undefined;
-    const cluster = (this.#cluster = new MemoryCluster({
+    const cluster = new MemoryCluster({
       expireEveryMs,
       seed,
       nodes: names.length,
       partitions,
       transcript,
       joiner,
-    }));
+      movesSoon: true,
+    });
+    this.#cluster = cluster;
     this.#nemesis = new Nemesis(
       cluster.world,
       () => cluster.machines,
-      () => cluster.join(),
+      () => void this.#join(),
     );
     this.#nemesis.supervise();
-    this.#clients = new Clients({ cluster, settings, violation: this.#violation, count: this.#count });
-    if (settings.habits.includes('purges'))
-      this.#purger = new Purger({ cluster, settings, violation: this.#violation, count: this.#count });
-    if (settings.habits.includes('deletes'))
-      this.#eraser = new Eraser({ cluster, settings, violation: this.#violation, count: this.#count });
+    const target = (this.#target = new SimulatedTarget(cluster));
+    const journal = (this.#journal = new Journal(keysOf(partitions).slice(0, spacesMax), () => cluster.nowMs));
+    this.#clients = new Clients({ target, journal, habits, random: cluster.world.random('clients') });
+    this.#operator = new Operator({ target, journal, habits, random: cluster.world.random('operator') });
+    this.#backups = new SimulatedBackups(target, cluster.world.random('archive'));
+    this.#watch = new ConditionWatch(cluster, this.#nemesis);
     const random = cluster.world.random('disks');
     for (const machine of cluster.machines) {
       machine.diskSyncMs = random.pick([0.3, 1, 5, 30]);
       machine.diskCopiesOnWrite = random.chance(0.5);
     }
+    cluster.machines[0]!.isOutdated = habits.includes('upgrade');
   }
 
-  readonly #violation: Violation = (check, what) =>
+  readonly #violation = (check: keyof typeof nodeChecks, what: string): void =>
     void this.#violations.push({ check, text: `${seconds(this.#cluster.nowMs)}: ${what}` });
 
   readonly #count = (what: string): void => void (this.#facts[what] = (this.#facts[what] ?? 0) + 1);
@@ -97,83 +114,104 @@ export class MemoryRun {
   /** @param plant Plants a bug. That comes last, so that the contract sees what a faulty driver tells its core. */
   async play(plant: () => (() => void) | undefined): Promise<Played> {
     const random = this.#cluster.world.random('liar');
-    const end = allOf(
+    const attempt = (work: () => Promise<void>, ...ends: readonly ((() => void) | undefined)[]): Promise<boolean> =>
+      work()
+        .then(
+          () => true,
+          (error: Error) => (error === hasShown || this.#violation('no-crash', error.message), false),
+        )
+        .finally(allOf(...ends));
+    const hasEnded = await attempt(
+      () => this.#live(),
       new DriverContract((what) => this.#violation('driver-contract', what)).watch(),
       plant(),
       this.#settings.habits.includes('liar')
         ? plantLiar(random.pick(this.#plan.names), random, this.#count)
         : undefined,
     );
-    try {
-      await this.#live();
-    } catch (error) {
-      if (error !== hasShown) this.#violation('no-crash', (error as Error).message);
-    } finally {
-      end();
-    }
+    if (hasEnded) await attempt(() => this.#restore(), plant());
     return this.#result();
   }
 
   async #live(): Promise<void> {
-    const [cluster, clients] = [this.#cluster, this.#clients];
-    const { habits } = this.#settings;
-    const work = (): Promise<unknown> => clients.work(() => cluster.nowMs >= this.#quietAtMs);
+    const [cluster, journal] = [this.#cluster, this.#journal];
+    const { habits, clients, pauseMsMax } = this.#settings;
+    const isQuiet = (): boolean => cluster.nowMs >= this.#quietAtMs;
+    const hasEnough = (): boolean =>
+      isQuiet() && (journal.acknowledged >= acknowledgedLeast || cluster.nowMs >= this.#quietAtMs + healMs);
+    const work = (): Promise<unknown> => this.#clients.work(clients, pauseMsMax, hasEnough);
     const early = habits.includes('early') ? work() : undefined;
     if (await this.#run(formMs, () => cluster.machines.every(({ process }) => process?.saysReady()), 1))
-      await this.#finish(clients.holdToReadiness(cluster.running));
+      await this.#finish(this.#holdToReadiness());
     if (!(await this.#run(formMs, () => cluster.isReady)))
       return this.#violation('recovers', `no cluster after ${formMs / 1_000} s: ${cluster.described()}`);
-    if (habits.includes('diary')) await this.#finish(clients.openDiary());
-    if (habits.includes('clocks')) await this.#finish(clients.limitLifetimes());
+    // The next start of the node is its upgrade.
+    cluster.machines[0]!.isOutdated = false;
     this.#formed = { formedAtMs: cluster.nowMs, firstPrimaries: cluster.map!.table.map(({ primary }) => primary) };
     const laterMs = Math.max(0, Math.ceil(cluster.nowMs) - faultsFromMs);
     this.#quietAtMs = this.#plan.quietAtMs + laterMs;
     this.#nemesis.schedule(this.#plan.schedule, laterMs);
-    const working = Promise.all([
-      early ?? work(),
-      this.#purger?.work(() => cluster.nowMs >= this.#quietAtMs),
-      this.#eraser?.work(() => cluster.nowMs >= this.#quietAtMs),
-    ]);
-    await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#hasWrongAnswerShown(), 1_000);
-    if (this.#hasWrongAnswerShown()) return;
+    this.#watch.start();
+    if (habits.includes('backups')) void this.#backups.archive();
+    const working = Promise.all([early ?? work(), this.#operator.work(this.#quietAtMs - cluster.nowMs, isQuiet)]);
+    await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#endIfShown(), 1_000);
     this.#nemesis.repair();
-    // The last requests are answered or time out.
-    await this.#finish(working);
+    await this.#finish(working, healMs + removalMsMax);
+    this.#endIfShown();
+    if (journal.calls.some(({ kinds, outcome }) => kinds[0] === 'removal' && outcome !== 'ok'))
+      this.#violation('recovers', `a decommissioned node does not leave the roster: ${cluster.described()}`);
     await this.#checkRecovery();
-    if (this.#eraser) await this.#checkErased(this.#eraser);
-    if (this.#purger) await this.#purgeAtLast(this.#purger);
+    if (habits.includes('purges')) await this.#purgeAtLast();
   }
 
-  async #checkErased(eraser: Eraser): Promise<void> {
-    // What a node still has to hand over could bring something back.
-    const isHandedOver = (): boolean =>
-      this.#cluster.running.every(({ node }) => node!.engine.status().provisional === 0);
-    await this.#run(healMs, () => isHandedOver() && eraser.problems().length === 0, 1_000);
-    for (const problem of eraser.problems()) this.#violation('erased-is-gone', problem);
+  /** A join lasts until the node says that it is ready. */
+  async #join(): Promise<void> {
+    const cluster = this.#cluster;
+    cluster.join();
+    const joiner = cluster.machines.at(-1)!;
+    const call = this.#journal.begin(['join'], joiner.id, {});
+    while (joiner.process?.saysReady() !== true && !joiner.isRetired) await cluster.sleep(100);
+    settle(call, { outcome: 'ok', result: undefined }, cluster.nowMs);
   }
 
-  async #purgeAtLast(purger: Purger): Promise<void> {
-    const endsAtMs = this.#cluster.nowMs + purgeMs;
-    const purged = purger.purge(() => this.#cluster.nowMs > endsAtMs);
-    await this.#finish(purged, 2 * purgeMs);
-    const report = await Promise.race([purged, undefined]);
-    if (report?.state !== 'done')
-      this.#violation('recovers', `a purge does not end after everything was repaired: ${JSON.stringify(report)}`);
+  /** Nodes that report ready must accept writes to any partition at the first attempt. */
+  #holdToReadiness(): Promise<unknown> {
+    return Promise.all(
+      this.#target.nodes().flatMap((node) =>
+        [...this.#journal.spaces.keys()].map(async (space) => {
+          const stored = await this.#clients.probe(space, node);
+          if (stored.outcome === 'ok') return;
+          const refusal = `${node} said that it is ready, and refused a write to ${space}: ${stored.code}`;
+          this.#violation('ready-is-ready', refusal);
+        }),
+      ),
+    );
   }
 
   /** Every replica must contain the acknowledged writes, and every node must accept writes again. */
   async #checkRecovery(): Promise<void> {
-    const [cluster, clients] = [this.#cluster, this.#clients];
+    const [cluster, journal, target] = [this.#cluster, this.#journal, this.#target];
+    const spaces = [...journal.spaces.keys()];
+    const holders = (space: string): readonly string[] => cluster.holders(space as SpaceId).map(({ id }) => id);
     // No waiting corrects what a client was told.
-    const told = new Set(wrongAnswers(clients.history()));
-    const isRight = (): boolean => {
-      this.#requests = cluster.isReady ? clients.historyWithReplicas() : undefined;
-      return this.#requests !== undefined && wrongAnswers(this.#requests).every((text) => told.has(text));
+    const told = new Set(violationsOf(this.#judged()));
+    const endsAtMs = cluster.nowMs + healMs;
+    const compare = async (): Promise<void> => {
+      for (let pauseMs = 200; cluster.nowMs < endsAtMs; await cluster.sleep(pauseMs)) {
+        if (!cluster.isSettled) continue;
+        this.#settled = await readReplicas(target, journal, holders);
+        if (this.#settled && violationsOf(this.#judged()).every((text) => told.has(text))) {
+          this.#equalAtMs = cluster.nowMs;
+          break;
+        }
+        pauseMs = Math.min(2 * pauseMs, endsAtMs - cluster.nowMs);
+      }
+      for (const space of spaces) await this.#clients.readPolicy(space, target.nodes()[0]!);
     };
-    if (await this.#run(healMs, isRight, 1_000)) this.#equalAtMs = cluster.nowMs;
-    else if (!cluster.isReady) this.#violation('recovers', `the cluster is not whole again: ${cluster.described()}`);
-    for (const process of cluster.running) {
-      const { id, node } = process;
+    await this.#finish(compare(), 2 * healMs);
+    if (this.#settled === undefined)
+      this.#violation('recovers', `the cluster is not whole again: ${cluster.described()}`);
+    for (const { id, node } of cluster.running) {
       const { repaired = 0 } = node?.replicated?.comparisons() ?? {};
       // No simulated disk loses single records, so a difference is a defect of replication.
       if (repaired > 0)
@@ -183,19 +221,65 @@ export class MemoryRun {
         );
       if (node?.replicated?.hasLostVote === true)
         this.#violation('recovers', `${id} does not vote any more, although its disk never failed`);
-      await this.#finish(clients.storeThrough(process), serveMs, `${id} takes no writes after everything was repaired`);
+      const store = async (): Promise<void> => {
+        while ((await this.#clients.probe(spaces[0]!, id)).outcome !== 'ok') await cluster.sleep(200);
+      };
+      await this.#finish(store(), serveMs, `${id} takes no writes after everything was repaired`);
     }
   }
 
-  /** Replicas may catch up, but a wrong answer to a client stays wrong, so a run can end at it. */
-  #hasWrongAnswerShown(): boolean {
-    const endsAt = this.#endsAt;
-    return endsAt !== undefined && wrongAnswers(this.#clients.history()).some((text) => endsAt.test(text));
+  async #purgeAtLast(): Promise<void> {
+    await this.#finish(this.#backups.cancel());
+    const endsAtMs = this.#cluster.nowMs + purgeMs;
+    const purged = this.#operator.purge(() => this.#cluster.nowMs > endsAtMs);
+    await this.#finish(purged, 2 * purgeMs);
+    const report = await Promise.race([purged, undefined]);
+    if (report?.state !== 'done')
+      this.#violation('recovers', `a purge does not end after everything was repaired: ${JSON.stringify(report)}`);
+  }
+
+  async #restore(): Promise<void> {
+    const { chains } = this.#backups;
+    if (chains.length === 0) return;
+    const random = this.#cluster.world.random('restore');
+    const longest = chains.reduce((a, b) => (b.length > a.length ? b : a));
+    const chain = random.chance(0.7) ? longest : random.pick(chains);
+    this.#restored = await runRestore({
+      plan: this.#plan,
+      journal: this.#journal,
+      parts: random.chance(0.5) ? chain : chain.slice(0, 1 + random.below(chain.length)),
+      startMs: this.#cluster.nowMs,
+      expireEveryMs,
+      transcript: this.#options.transcript ?? 0,
+    });
+    const { problem } = this.#restored;
+    if (problem !== undefined) this.#violation('recovers', `the restored cluster cannot be read: ${problem}`);
+  }
+
+  get #circumstances(): Circumstances {
+    const jumps = this.#nemesis.caused.map((fault) => (fault.kind === 'jump-wall-clock' ? Math.abs(fault.byMs) : 0));
+    return {
+      epochMs: this.#target.epochMs,
+      // Clocks drift by up to 500 ppm. A jump by a year must be doubted, and a small one cannot be.
+      clockErrorMs: jumps.reduce((sum, ms) => sum + (ms < yearMs ? ms : 0), 100),
+      hasLostDisk: this.#nemesis.hasLostDisk,
+    };
+  }
+
+  #judged(): readonly Judgement[] {
+    return judge(this.#journal, this.#circumstances, this.#settled);
+  }
+
+  /** Replicas may catch up, but a wrong response to a client stays wrong, so a run can end at it. */
+  #endIfShown(): false {
+    const { endsAt } = this.#options;
+    if (endsAt && violationsOf(this.#judged()).some((text) => endsAt.test(text))) throw hasShown;
+    return false;
   }
 
   /** Lets time pass. Throws once the violation that ends the run has occurred. */
   async #run(forMs: number, until: () => boolean, everyMs?: number): Promise<boolean> {
-    const hasEnded = (): boolean => this.#violations.some(({ text }) => this.#endsAt?.test(text));
+    const hasEnded = (): boolean => this.#violations.some(({ text }) => this.#options.endsAt?.test(text));
     const isOver = await this.#cluster.run(forMs, () => hasEnded() || until(), everyMs);
     if (hasEnded()) throw hasShown;
     return isOver;
@@ -209,21 +293,22 @@ export class MemoryRun {
 
   #result(): Played {
     const { world, events, map, nowMs: endMs } = this.#cluster;
+    const journal = this.#journal;
     const faults = this.#nemesis.caused;
-    const broken = faults.filter((fault) => !isRepair(fault));
+    const broken = faults.filter((fault) => !isRepair(fault) && fault.kind !== 'join');
     for (const { of, kind } of broken) this.#count(of ?? kind);
     if (this.#nemesis.hasLostDisk) this.#count('lost-disk');
-    const { acknowledged = 0 } = this.#facts;
-    const requests = this.#requests ?? this.#clients.history();
+    for (const call of journal.calls) for (const fact of factsOf(call)) this.#count(fact);
     const found = [
-      // No client reports the coverage of its searches.
-      ...checkHistory(requests).checks.filter(({ name }) => name !== 'calibrated-coverage'),
+      ...this.#judged(),
       ...Object.entries(nodeChecks).map(([name, promise]) => {
         const violations = this.#violations.flatMap(({ check, text }) => (check === name ? [text] : []));
         return { name, promise, violations };
       }),
     ];
+    const { acknowledged } = journal;
     const quietAtMs = Math.min(this.#quietAtMs, endMs);
+    const restored = this.#restored?.cluster.world;
     return {
       hash: world.hash(),
       checks: found.map(({ name, promise, violations }) => ({
@@ -232,19 +317,20 @@ export class MemoryRun {
         violations: shortened(violations),
       })),
       voidBecause: [
-        ...(acknowledged < 15 ? [`only ${acknowledged} writes were acknowledged`] : []),
+        ...(acknowledged < acknowledgedLeast ? [`only ${acknowledged} operations were acknowledged`] : []),
         ...(broken.length < 2 ? ['hardly anything broke'] : []),
       ],
-      facts: this.#facts,
-      lines: world.transcript.lines(),
-      requests,
+      facts: { ...this.#facts, acknowledged },
+      overlaps: overlapsOf(journal.calls, this.#conditions()),
+      lines: [...world.transcript.lines(), ...(restored?.transcript.lines().map((line) => `restored ${line}`) ?? [])],
+      requests: recordHistoryOf(journal, this.#circumstances),
       history: this.#formed && {
         ...this.#formed,
         plan: { ...this.#plan, quietAtMs },
         faults,
         // The first start of each node is no news.
         events: events.filter(({ kind, atMs }) => kind !== 'ready' || atMs > faultsFromMs),
-        writes: this.#clients.writes,
+        writes: writesOf(journal, this.#settings.partitions),
         replicas: (map?.table ?? []).map((placement) =>
           replicasOf(placement).map((node) => ({ node, writes: new Set() })),
         ),
@@ -254,7 +340,38 @@ export class MemoryRun {
       },
     };
   }
+
+  #conditions(): readonly Condition[] {
+    const ofOperator = this.#journal.calls.flatMap(({ kinds: [name], startMs, endMs }) =>
+      name === 'purge' || name === 'backup' ? [{ name, fromMs: startMs, untilMs: endMs }] : [],
+    );
+    return [
+      ...this.#watch.conditions(),
+      ...this.#backups.archiving,
+      ...ofOperator,
+      ...(this.#restored?.conditions ?? []),
+    ];
+  }
 }
 
-const wrongAnswers = (history: History): readonly string[] =>
-  checkHistory(history).checks.flatMap(({ violations }) => violations);
+const factsOf = ({ kinds, outcome, code }: Call): readonly string[] =>
+  outcome === 'ok' ? kinds : [`${outcome} ${code}`];
+
+/** The stores, for the transcript and the timeline. Those whose id was taken or forgotten are no trouble. */
+function writesOf({ spaces }: Journal, partitions: number): readonly Write[] {
+  const outcomes = { ok: 'acknowledged', refused: 'failed', unknown: 'unknown' } as const;
+  return [...spaces]
+    .flatMap(([space, { versions }]) => versions.flatMap(({ stores }) => stores.map((store) => ({ ...store, space }))))
+    .filter(({ code = '', endMs }) => endMs < Infinity && !/^id|^embedding|^no_connection/.test(code))
+    .sort((a, b) => a.startMs - b.startMs)
+    .map(({ node, space, ack = 'quorum', startMs, endMs, outcome, code }, number) => ({
+      number,
+      node,
+      partition: partitionOf(space as SpaceId, partitions),
+      ack,
+      startMs,
+      endMs,
+      outcome: outcomes[outcome],
+      ...(code !== undefined && { reason: code }),
+    }));
+}

@@ -4,7 +4,6 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
-import { filesWith } from './purger.js';
 
 const space = 'notes' as SpaceId;
 const secret = 'secret' as MemoryId;
@@ -76,7 +75,7 @@ test('a purge under writes sends no snapshot, and session tokens hold after it a
   const story = await Story.begin();
   const { cluster, primary, follower } = story;
   const { token } = (await story.ask((operations) => operations.forget(space, secret))).durability;
-  expect(filesWith(cluster, text)).toHaveLength(6);
+  expect(cluster.filesWith(text)).toHaveLength(6);
   // It lags behind the quorum.
   story.machineOf(follower).diskSyncMs = 150;
   let [isOver, written] = [false, 0];
@@ -112,7 +111,7 @@ test('a missing node is named, the others purge without it, and it is purged whe
   const report = await story.purge();
   expect(report.state).toBe('incomplete');
   expect(report.nodes.filter(({ state }) => state !== 'purged')).toMatchObject([{ node: away.id, state: 'missing' }]);
-  expect(new Set(filesWith(cluster, text).map((file) => file.split(':')[0]))).toEqual(new Set([away.id]));
+  expect(new Set(cluster.filesWith(text).map((file) => file.split(':')[0]))).toEqual(new Set([away.id]));
   away.restart();
   await story.expectPurged(report.id);
 });
@@ -141,7 +140,7 @@ test('provisional writes are handed over first, and leave no text', async () => 
   const draft = { space, id: 'withdrawn' as MemoryId, content: text, tags: [] };
   await story.ask((operations) => operations.store(draft), follower);
   for (const id of [secret, draft.id]) await story.ask((operations) => operations.forget(space, id), follower);
-  expect(filesWith(cluster, text).join()).toContain('provisional');
+  expect(cluster.filesWith(text).join()).toContain('provisional');
   const { id, nodes } = await story.purge(1_000, undefined, follower);
   expect(nodes.find(({ node }) => node === follower.id)?.reason).toContain('provisional writes wait');
   cluster.world.network.heal();
@@ -168,7 +167,7 @@ test.each(['forgotten', 'deleted'])('the patterns of %s memories go, also on nod
   const drafts = ids.map((id, day) => ({ space, id, content: `${text} harbour`, tags: [], whenMs: day * 86_400_000 }));
   await story.ask((operations) => operations.storeBatch(drafts, { ack: 'all' }));
   await story.ask((operations) => operations.patterns(space, 20));
-  const inPatterns = (): number => filesWith(cluster, text).filter((file) => file.includes('patterns')).length;
+  const inPatterns = (): number => cluster.filesWith(text).filter((file) => file.includes('patterns')).length;
   expect(await cluster.run(60_000, () => inPatterns() === 5)).toBe(true);
   if (how === 'deleted') await story.ask((operations) => operations.erasure!.deleteSpace(space));
   else for (const id of [secret, ...ids]) await story.ask((operations) => operations.forget(space, id));

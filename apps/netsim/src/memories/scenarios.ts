@@ -1,19 +1,24 @@
 import { randomFaults, type ClusterFault, type FaultKind } from '@engram/cluster/internal/simulation';
 import type { Random } from '@engram/kernel';
 import type { ClusterScenario } from '../clusters/scenario.js';
+import { allHabits, type Habit } from '../model/habits.js';
 import { calmMs as membershipCalmMs, type Scenario } from '../scenario.js';
 import { asymmetric } from '../scenarios/asymmetric.js';
 import { cascading } from '../scenarios/cascading.js';
 import { cleanSplit } from '../scenarios/clean-split.js';
 import { congestion } from '../scenarios/congestion.js';
 import { flapping } from '../scenarios/flapping.js';
-import { allHabits } from './habits.js';
-import { memoriesLinearizable } from './linearizable-scenario.js';
 
 /** A lease expires within two seconds, so a fifth of the time that membership needs is enough. */
 const pace = 5;
 /** The time of the first fault. If the cluster forms later, all faults move by the difference. */
 export const faultsFromMs = membershipCalmMs / pace;
+
+export const yearMs = 365 * 86_400_000;
+
+const someHabits = (random: Random): readonly Habit[] => allHabits.filter(() => random.chance(0.5));
+/** These need faults of their own, or would change the nodes that a fixed schedule names. */
+const ofSchedules: readonly Habit[] = ['upgrade', 'joiner', 'removals', 'full-disks', 'lost-disk', 'clocks'];
 
 /** The faults of a scenario of membership, for whole nodes. */
 function withMemories(scenario: Scenario, summary: string): ClusterScenario {
@@ -22,12 +27,12 @@ function withMemories(scenario: Scenario, summary: string): ClusterScenario {
     summary,
     afterwardsMs: 5_000,
     nodesLeast: scenario.nodesLeast,
-    memories: () => ({
+    memories: (random) => ({
       nodes: 5,
       partitions: 5,
       clients: 24,
       pauseMsMax: 800,
-      habits: ['repeats', 'forgets', 'reads', 'searches', 'diary'],
+      habits: someHabits(random).filter((habit) => !ofSchedules.includes(habit)),
     }),
     schedule(names, random) {
       const actions = scenario.schedule(names, random) as readonly ClusterFault[];
@@ -45,7 +50,7 @@ function withMemories(scenario: Scenario, summary: string): ClusterScenario {
   };
 }
 
-const stormMs = 15_000;
+const stormMs = 10_000;
 const stormKinds = [
   'power-cut',
   'kill',
@@ -56,30 +61,40 @@ const stormKinds = [
   'ring',
   'pause',
   'slow-disk',
+  'disturb',
+  'drift',
 ] as const;
 
 /** One clock jumps by a year, in either direction, and is set right again. */
 function wrongClock(random: Random, names: readonly string[], untilMs: number): readonly ClusterFault[] {
   const jump = { kind: 'jump-wall-clock', node: random.pick(names) } as const;
-  const byMs = random.pick([-365, 365]) * 86_400_000;
+  const byMs = random.pick([-yearMs, yearMs]);
   return [
     { ...jump, atMs: faultsFromMs + random.below(stormMs / 2), byMs },
     { ...jump, atMs: untilMs - random.below(stormMs / 4), byMs: -byMs },
   ];
 }
 
+/** The outdated node is stopped, and starts as the present release. */
+function upgrade(random: Random, node: string): readonly ClusterFault[] {
+  const atMs = faultsFromMs + random.below(stormMs / 2);
+  return [
+    { atMs, kind: 'stop', node },
+    { atMs: atMs + 500, kind: 'restart', node },
+  ];
+}
+
 /** Each run has a few habits and kinds of faults, because all of them together would hide each other. */
 export const memoriesStorm: ClusterScenario = {
   name: 'memories-storm',
-  summary:
-    'The seed chooses the size of the cluster, what its clients do, and a few kinds of faults for fifteen seconds.',
+  summary: 'The seed chooses the size of the cluster, what its clients do, and a few kinds of faults for ten seconds.',
   afterwardsMs: 0,
   memories: (random) => ({
     nodes: random.pick([3, 3, 4, 5]),
     partitions: 1 + random.below(8),
-    clients: 4,
-    pauseMsMax: 60,
-    habits: allHabits.filter(() => random.chance(0.5)),
+    clients: 16,
+    pauseMsMax: 500,
+    habits: someHabits(random),
   }),
   schedule(names, random, { habits = [], faults } = {}) {
     const kinds: FaultKind[] = random.shuffle(stormKinds).slice(0, 2 + random.below(3));
@@ -102,7 +117,39 @@ export const memoriesStorm: ClusterScenario = {
         losesDisk: habits.includes('lost-disk'),
       }),
       ...(habits.includes('joiner') ? [join] : []),
+      ...(habits.includes('upgrade') ? upgrade(random, names[0]!) : []),
       ...(habits.includes('clocks') ? wrongClock(random, names, untilMs) : []),
+    ];
+  },
+};
+
+const otherKinds = stormKinds.filter((kind) => kind !== 'ring' && kind !== 'disturb');
+
+/** Only operations that leave each id a plain record, so that the check of linearizability judges all of them. */
+export const memoriesLinearizable: ClusterScenario = {
+  name: 'memories-linearizable',
+  summary: 'Clients store, forget and get the same ids through cuts, crashes, pauses and clock drift.',
+  afterwardsMs: 300,
+  // Each node leads a partition, so that every fault hits a primary.
+  memories: () => ({
+    nodes: 3,
+    partitions: 3,
+    clients: 24,
+    pauseMsMax: 300,
+    habits: ['repeats', 'contests', 'forgets', 'reads'],
+  }),
+  schedule(nodes, random, { faults } = {}) {
+    const [victim, ...others] = random.shuffle(nodes) as [string, ...string[]];
+    const atMs = faultsFromMs + random.below(400);
+    const healAtMs = atMs + 3_000 + random.below(1_200);
+    const kinds = faults ?? random.shuffle(otherKinds).slice(0, 3);
+    // Half of the runs leave the first failover undisturbed.
+    const fromMs = random.chance(0.5) ? atMs : healAtMs - 500;
+    const untilMs = faultsFromMs + 5_000;
+    return [
+      { atMs, kind: 'partition', groups: [[victim], others.sort()], of: 'partition' },
+      { atMs: healAtMs, kind: 'heal' },
+      ...randomFaults(random, { nodes, kinds, fromMs, untilMs, everyMs: 600, lastsMsMax: 3_000 }),
     ];
   },
 };

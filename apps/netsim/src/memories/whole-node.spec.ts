@@ -7,8 +7,7 @@ import { runCluster, type ClusterReport } from '../clusters/run-cluster.js';
 import { clusterScenarioNamed } from '../clusters/scenarios.js';
 import { storyOf } from '../clusters/story.js';
 import { memoryFlaws } from './flaws.js';
-import { memoriesLinearizable } from './linearizable-scenario.js';
-import { memoriesStorm, memoryScenarios } from './scenarios.js';
+import { memoriesLinearizable, memoriesStorm, memoryScenarios } from './scenarios.js';
 
 const storm = (seed: number, choices?: Partial<ClusterChoices>) =>
   clusterPlanOf(memoriesStorm, { seed: String(seed), ...choices });

@@ -1,0 +1,123 @@
+/** The API of a cluster as plain data, so that simulated nodes and real processes serve the same clients. */
+import type { HistoryPosition } from '@engram/cluster/testing';
+
+export type Level = 'local' | 'replica' | 'quorum' | 'all';
+export type Consistency = 'linearizable' | 'primary' | 'any';
+
+/** A memory to store. Its content is unique, and begins with a word that no other memory has. */
+export interface Draft {
+  readonly id?: string;
+  readonly content: string;
+  readonly tags: readonly string[];
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly embedding?: readonly number[];
+}
+
+export interface Policy {
+  readonly ack?: Level;
+  readonly partitionPolicy?: 'majority' | 'available';
+  readonly ttlMs?: number;
+}
+
+export type Filter = { readonly tag: string } | { readonly metadata: Readonly<Record<string, string>> };
+
+export interface WriteTerms {
+  readonly ack?: Level;
+  readonly idempotencyKey?: string;
+}
+
+/** A request that certainly had no effect, or whose outcome is unknown. */
+export interface Failure {
+  readonly outcome: 'refused' | 'unknown';
+  readonly code: string;
+}
+
+export type Outcome<Result> = { readonly outcome: 'ok'; readonly result: Result } | Failure;
+
+export interface Written {
+  readonly reached: Level | 'provisional';
+}
+
+export interface Stored extends Written {
+  readonly id: string;
+  readonly position?: HistoryPosition | undefined;
+  /** The number of disks that have the memory at the moment of the response. Only a simulation knows it. */
+  readonly disks?: number;
+}
+
+export interface Shown {
+  readonly space: string;
+  readonly id: string;
+  readonly content: string;
+  /** Only lists say it. */
+  readonly isSuperseded?: boolean;
+}
+
+export interface Found {
+  readonly memories: readonly Shown[];
+  /** Whether the response says that it may lack something. */
+  readonly partial: boolean;
+  /** Set if a list has another page. */
+  readonly hasMore?: boolean;
+}
+
+export interface FilterStep extends Written {
+  readonly next?: string | undefined;
+  readonly missingNodes: readonly string[];
+}
+
+export interface PurgeState {
+  readonly id: string;
+  readonly state: 'done' | 'running' | 'incomplete';
+}
+
+/** The requests of one client to one node. Each resolves once the node has responded or died. */
+export interface NodeApi {
+  store(space: string, draft: Draft, terms: WriteTerms): Promise<Outcome<Stored>>;
+  storeBatch(space: string, drafts: readonly Draft[], terms: WriteTerms): Promise<Outcome<readonly Outcome<Stored>[]>>;
+  forget(space: string, id: string, terms: WriteTerms): Promise<Outcome<Written>>;
+  forgetMatching(space: string, filter: Filter, cursor: string | undefined): Promise<Outcome<FilterStep>>;
+  setPolicy(space: string, policy: Policy): Promise<Outcome<unknown>>;
+  /** The dry run of a deletion. */
+  generationOf(space: string): Promise<Outcome<number>>;
+  deleteSpace(space: string, generation: number | undefined): Promise<Outcome<unknown>>;
+  /** The reads succeed with nothing if the space or the memory does not exist. */
+  get(space: string, id: string): Promise<Outcome<Found>>;
+  list(space: string): Promise<Outcome<Found>>;
+  recall(spaces: readonly string[], cue: { text: string } | { embedding: readonly number[] }): Promise<Outcome<Found>>;
+  policy(space: string): Promise<Outcome<{ readonly policy: Policy; readonly partial: boolean }>>;
+  /** The memories that lost their id to another one. */
+  conflicts(): Promise<Outcome<Found>>;
+  resolveConflict(space: string, id: string, strategy: 'keep_both' | 'undo'): Promise<Outcome<unknown>>;
+  purge(id: string | undefined): Promise<Outcome<PurgeState>>;
+  finalize(): Promise<Outcome<unknown>>;
+  /** Resolves to whether the node has left the roster. */
+  decommission(node: string): Promise<Outcome<boolean>>;
+  /** Resolves when the backup is complete. */
+  backUp(): Promise<Outcome<unknown>>;
+}
+
+/** A cluster under test, and the clock of its clients. */
+export interface Target {
+  /** The nodes that clients may try. */
+  nodes(): readonly string[];
+  api(node: string, consistency?: Consistency): NodeApi;
+  nowMs(): number;
+  /** The time of day at which `nowMs` was 0. */
+  readonly epochMs: number;
+  sleep(ms: number): Promise<unknown>;
+  /** The first words of contents that are in any file of any node, each with such a file. */
+  marksOnDisks(): ReadonlyMap<string, string>;
+  /** Switches a node off for good. */
+  retire(node: string): void;
+}
+
+/** Letters only, and no vowels: the analyser neither splits nor stems it. */
+export const markPattern = /zq[bcdfghjkmp]{6}x/g;
+export const markNumbered = (number: number): string =>
+  `zq${String(number)
+    .padStart(6, '0')
+    .replace(/\d/g, (digit) => 'bcdfghjkmp'[Number(digit)]!)}x`;
+export const markOf = (content: string): string => content.slice(0, 9);
+/** A word that some contents have, for recalls from all spaces at once. */
+export const landmark = 'landmark';

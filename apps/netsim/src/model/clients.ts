@@ -1,0 +1,338 @@
+/** The generator: clients that choose at random among all operations of the API, in any space and through any node. */
+import type { Random } from '@engram/kernel';
+import { landmark, markOf, type Consistency, type Found, type Outcome, type Policy, type Stored } from './api.js';
+import type { Target, WriteTerms } from './api.js';
+import { Drafts } from './drafts.js';
+import type { Habit } from './habits.js';
+import { settle, type FilterForget, type Forget, type Journal, type Operation, type Scope } from './journal.js';
+import type { Store, Version } from './journal.js';
+import { isAcknowledged } from './space-model.js';
+
+export interface ClientsOptions {
+  readonly target: Target;
+  readonly journal: Journal;
+  readonly random: Random;
+  readonly habits: readonly Habit[];
+}
+
+/** A store or a batch, which a client can send again as it was. */
+interface Request {
+  readonly space: string;
+  readonly versions: readonly Version[];
+  readonly terms: WriteTerms;
+  readonly isBatch: boolean;
+}
+
+type Move = readonly [
+  habit: Habit | undefined,
+  weight: number,
+  make: (space: string, node: string) => Promise<unknown>,
+];
+
+/** A recall from several spaces may be answered by a replica that has heard from its primary within this time. */
+const searchStaleMs = 2_000;
+/** How often a client repeats a request whose outcome is unknown, or a filter that has missed a node. */
+const triesMax = 6;
+
+export class Clients {
+  readonly #target: Target;
+  readonly #journal: Journal;
+  readonly #random: Random;
+  readonly #habits: readonly Habit[];
+  readonly #drafts: Drafts;
+  readonly #spaces: readonly string[];
+  readonly #moves: readonly Move[];
+  readonly #repeatable: Request[] = [];
+  /** Spaces that a client has deleted, and no client has stored to since. */
+  readonly #emptied = new Set<string>();
+
+  constructor({ target, journal, random, habits }: ClientsOptions) {
+    this.#target = target;
+    this.#journal = journal;
+    this.#random = random;
+    this.#habits = habits;
+    this.#drafts = new Drafts(random.fork('drafts'), habits, () => target.epochMs + target.nowMs());
+    this.#spaces = [...journal.spaces.keys()];
+    const changesPolicy = (['policies', 'diary', 'expiry'] as const).find((habit) => this.#has(habit)) ?? 'policies';
+    const moves: readonly Move[] = [
+      [undefined, 30, (space, node) => this.#storeNew(space, node, 1)],
+      ['batches', 3, (space, node) => this.#storeNew(space, node, 2 + random.below(random.chance(0.1) ? 150 : 8))],
+      ['repeats', 5, (_, node) => this.#repeatEarlier(node)],
+      ['forgets', 12, (space, node) => this.#forget(space, node, this.#recent(space)?.id)],
+      ['filters', 2, (space, node) => this.#forgetMatching(space, node)],
+      [changesPolicy, 4, (space, node) => this.#setPolicy(space, node)],
+      ['deletes', 0.7, (space, node) => this.#delete(space, node)],
+      ['contests', 0.5, (_, node) => this.#resolveConflict(node)],
+      ['reads', 14, (space, node) => this.#read(space, node)],
+      ['searches', 1, (_, node) => this.#search(node)],
+    ];
+    // Each run favours other operations.
+    this.#moves = moves
+      .filter(([habit]) => habit === undefined || this.#has(habit))
+      .map(([habit, weight, make]) => [habit, weight * random.pick([0.5, 1, 1, 2]), make]);
+  }
+
+  /** Runs clients until `isOver`. Each pauses for up to `pauseMsMax` between two moves. */
+  async work(clients: number, pauseMsMax: number, isOver: () => boolean): Promise<void> {
+    const total = this.#moves.reduce((sum, [, weight]) => sum + weight, 0);
+    const client = async (): Promise<void> => {
+      for (await this.#pause(pauseMsMax); !isOver(); await this.#pause(pauseMsMax)) {
+        let dice = total * this.#random.float();
+        const [, , make] = this.#moves.find(([, weight]) => (dice -= weight) <= 0) ?? this.#moves[0]!;
+        await make(this.#random.pick(this.#spaces), this.#anyNode());
+      }
+    };
+    await Promise.all(Array.from({ length: clients }, client));
+  }
+
+  /** Stores one memory at quorum. */
+  async probe(space: string, node: string): Promise<Outcome<unknown>> {
+    const versions = [this.#newVersion(space, this.#drafts.plain(), false)];
+    return this.#send({ space, versions, terms: { ack: 'quorum' }, isBatch: false }, node, false);
+  }
+
+  async #storeNew(space: string, node: string, count: number): Promise<void> {
+    const random = this.#random;
+    const hasKey = this.#has('repeats') && random.chance(0.4);
+    const versions = Array.from({ length: count }, () =>
+      this.#newVersion(space, this.#drafts.next(space, this.#recent(space)?.id), hasKey),
+    );
+    const terms = { ...this.#level(), ...(hasKey && { idempotencyKey: markOf(versions[0]!.draft.content) }) };
+    const request = { space, versions, terms, isBatch: count > 1 };
+    // Without an id or a key, a retry is another memory.
+    const isRepeatable = this.#has('repeats') && (hasKey || versions.every(({ draft }) => draft.id !== undefined));
+    let { outcome } = await this.#send(request, node);
+    if (isRepeatable && count < 10) this.#repeatable.push(request);
+    // A user who has made a mistake takes it back at once, and at the same node.
+    if (this.#has('forgets') && random.chance(0.1)) return this.#forget(space, node, versions[0]!.id);
+    if (outcome === 'unknown' && !isRepeatable) return this.#contest(space, node, versions[0]!.id);
+    for (let tries = 1; isRepeatable && outcome === 'unknown' && tries < triesMax; tries++) {
+      await this.#pause(500);
+      ({ outcome } = await this.#send(request, this.#anyNode()));
+    }
+  }
+
+  /** Mistakes show around a write of unknown outcome. So the client reads its id at the same node, and takes it through another. */
+  async #contest(space: string, node: string, id: string | undefined): Promise<void> {
+    if (id === undefined || !this.#has('contests')) return;
+    await this.#get(space, node, id, this.#random.pick(['primary', 'any'] as const));
+    const versions = [this.#newVersion(space, { ...this.#drafts.next(space, undefined), id }, false)];
+    for (let tries = 1; tries < triesMax; tries++) {
+      await this.#pause(800);
+      const sent = await this.#send({ space, versions, terms: this.#level(), isBatch: false }, this.#anyNode());
+      if (sent.outcome === 'ok' || sent.code.startsWith('id_')) break;
+    }
+    await this.#get(space, node, id, 'linearizable');
+  }
+
+  async #repeatEarlier(node: string): Promise<void> {
+    if (this.#repeatable.length > 0) await this.#send(this.#random.pick(this.#repeatable.slice(-40)), node);
+  }
+
+  async #send(
+    { space, versions, terms, isBatch }: Request,
+    node: string,
+    isLinearizable = terms.ack !== undefined && this.#random.chance(0.3),
+  ): Promise<Outcome<unknown>> {
+    const drafts = versions.map(({ draft }) => draft);
+    const kinds: Operation[] = [isBatch ? 'batch' : 'store'];
+    if (versions[0]!.stores.length > 0) kinds.push('retry');
+    if (drafts.some(({ metadata }) => 'engram.supersedes' in metadata)) kinds.push('correction');
+    if (drafts.some(({ embedding }) => embedding)) kinds.push('vector');
+    if (this.#emptied.delete(space)) kinds.push('reuse');
+    const call = this.#journal.begin(kinds, node, { ack: terms.ack, isLinearizable });
+    const stores = versions.map((version): Store => version.stores[version.stores.push({ ...call }) - 1]!);
+    const api = this.#target.api(node, isLinearizable ? 'linearizable' : undefined);
+    let results: readonly Outcome<Stored>[];
+    if (isBatch) {
+      const batch = await api.storeBatch(space, drafts, terms);
+      results = batch.outcome === 'ok' ? batch.result : drafts.map(() => batch);
+    } else results = [await api.store(space, drafts[0]!, terms)];
+    for (const [index, result] of results.entries()) {
+      settle(stores[index]!, result, this.#target.nowMs());
+      if (result.outcome !== 'ok') continue;
+      Object.assign(stores[index]!, result.result);
+      versions[index]!.id ??= result.result.id;
+    }
+    return this.#journal.end(call, results.find(({ outcome }) => outcome === 'unknown') ?? results[0]!);
+  }
+
+  async #forget(space: string, node: string, id: string | undefined): Promise<void> {
+    if (id === undefined) return;
+    const terms = this.#level();
+    for (let tries = 1; tries < triesMax; tries++, node = this.#anyNode()) {
+      const isLinearizable = terms.ack !== undefined && this.#random.chance(0.3);
+      const call: Forget = this.#journal.begin(['forget'], node, { id, ack: terms.ack, isLinearizable });
+      this.#journal.of(space).forgets.push(call);
+      const api = this.#target.api(node, isLinearizable ? 'linearizable' : undefined);
+      const forgotten = this.#journal.end(call, await api.forget(space, id, terms));
+      if (forgotten.outcome === 'ok') call.reached = forgotten.result.reached;
+      if (forgotten.outcome !== 'unknown' || !this.#has('repeats')) return;
+      await this.#pause(500);
+    }
+  }
+
+  /** Repeats the filter until no node is missing, as the command asks. */
+  async #forgetMatching(space: string, node: string): Promise<void> {
+    const filter = this.#drafts.filter(space);
+    for (let tries = 1; tries < 4 * triesMax; tries++, node = this.#anyNode()) {
+      const call: FilterForget = this.#journal.begin(['filter'], node, { filter, isComplete: true });
+      this.#journal.of(space).filters.push(call);
+      let step = await this.#target.api(node).forgetMatching(space, filter, undefined);
+      while (step.outcome === 'ok') {
+        const { next, missingNodes, reached } = step.result;
+        call.isComplete &&= missingNodes.length === 0;
+        if (call.reached !== 'local') call.reached = reached;
+        if (next === undefined) break;
+        step = await this.#target.api(this.#anyNode()).forgetMatching(space, filter, next);
+        if (step.outcome === 'refused') step = { ...step, outcome: 'unknown' };
+      }
+      this.#journal.end(call, step);
+      if (step.outcome === 'ok' ? call.isComplete : step.code === 'space_not_found') return;
+      await this.#pause(400);
+    }
+  }
+
+  async #setPolicy(space: string, node: string): Promise<void> {
+    const random = this.#random;
+    const policy: Policy = {
+      ...(this.#has('diary') && random.chance(0.7) && { partitionPolicy: 'available' }),
+      ...(this.#has('policies') && random.chance(0.3) && { ack: random.pick(['local', 'quorum', 'all'] as const) }),
+      ...(this.#has('expiry') && random.chance(0.25) && { ttlMs: random.pick([1_000, 3_000, 3_600_000]) }),
+    };
+    const isSet = await this.#sendPolicy(space, node, policy);
+    const { ttlMs, ...without } = policy;
+    if (ttlMs === undefined || random.chance(0.3)) return;
+    // The time to live was a mistake. The operator takes it back, and looks at what is left.
+    await this.#pause(isSet ? 700 : 1);
+    for (let tries = 1; tries < triesMax && !(await this.#sendPolicy(space, this.#anyNode(), without)); tries++)
+      await this.#pause(500);
+    await this.#list(space, this.#anyNode(), 'primary');
+  }
+
+  async #sendPolicy(space: string, node: string, policy: Policy): Promise<boolean> {
+    const call = this.#journal.begin(['policy'], node, { policy });
+    this.#journal.of(space).policies.push(call);
+    this.#journal.end(call, await this.#target.api(node).setPolicy(space, policy));
+    return isAcknowledged(call);
+  }
+
+  /** Most clients name the generation, and repeat a deletion whose outcome is unknown. */
+  async #delete(space: string, node: string): Promise<void> {
+    const askedMs = this.#target.nowMs();
+    const counted = this.#random.chance(0.8) ? await this.#target.api(node).generationOf(space) : undefined;
+    if (counted !== undefined && counted.outcome !== 'ok') return;
+    const generation = counted?.result;
+    for (let tries = this.#random.chance(0.2) ? 1 : 4 * triesMax; tries > 0; tries--, node = this.#anyNode()) {
+      const call = this.#journal.begin(['deletion'], node, { generation, askedMs });
+      this.#journal.of(space).deletions.push(call);
+      const deleted = this.#journal.end(call, await this.#target.api(node).deleteSpace(space, generation));
+      if (deleted.outcome === 'ok') {
+        this.#drafts.deleted(space);
+        return void this.#emptied.add(space);
+      }
+      if (generation === undefined || ['space_not_found', 'precondition_failed'].includes(deleted.code)) return;
+      await this.#pause(400);
+    }
+  }
+
+  async #resolveConflict(node: string): Promise<void> {
+    const api = this.#target.api(node);
+    const listed = await api.conflicts();
+    const ours =
+      listed.outcome === 'ok' ? listed.result.memories.filter(({ space }) => this.#spaces.includes(space)) : [];
+    if (ours.length === 0) return;
+    const { space, id } = this.#random.pick(ours);
+    this.#journal.of(space).resolvedIds.add(id);
+    const call = this.#journal.begin(['resolve'], node, {});
+    this.#journal.end(call, await api.resolveConflict(space, id, this.#random.chance(0.7) ? 'keep_both' : 'undo'));
+  }
+
+  async #read(space: string, node: string): Promise<void> {
+    const consistency = this.#random.pick(['linearizable', 'primary', 'primary', 'any'] as const);
+    const version = this.#recent(space);
+    const dice = this.#random.float();
+    if (dice < 0.08) return this.#list(space, node, consistency);
+    if (dice < 0.2 || version?.id === undefined) return this.readPolicy(space, node);
+    if (dice < 0.75) return this.#get(space, node, version.id, consistency);
+    const { content, embedding } = version.draft;
+    const cue = embedding ? { embedding } : { text: markOf(content) };
+    const scope = { kind: 'recall', word: markOf(content) } as const;
+    await this.#record([space], node, scope, consistency, this.#target.api(node, consistency).recall([space], cue));
+  }
+
+  async readPolicy(space: string, node: string): Promise<void> {
+    const call = this.#journal.begin(['read'], node, {});
+    const read = this.#journal.end(call, await this.#target.api(node).policy(space));
+    if (read.outcome === 'ok' && !read.result.partial)
+      this.#journal.of(space).policyReads.push({ ...call, policy: read.result.policy });
+  }
+
+  #get(space: string, node: string, id: string, consistency: Consistency): Promise<void> {
+    const asked = this.#target.api(node, consistency).get(space, id);
+    return this.#record([space], node, { kind: 'get', id }, consistency, asked);
+  }
+
+  #list(space: string, node: string, consistency: Consistency): Promise<void> {
+    return this.#record([space], node, { kind: 'list' }, consistency, this.#target.api(node, consistency).list(space));
+  }
+
+  #search(node: string): Promise<void> {
+    const asked = this.#target.api(node).recall(this.#spaces, { text: landmark });
+    return this.#record(this.#spaces, node, { kind: 'recall', word: landmark }, 'primary', asked);
+  }
+
+  async #record(
+    spaces: readonly string[],
+    node: string,
+    scope: Scope,
+    consistency: Consistency,
+    asked: Promise<Outcome<Found>>,
+  ): Promise<void> {
+    const call = this.#journal.begin(['read'], node, {});
+    const read = this.#journal.end(call, await asked);
+    if (read.outcome !== 'ok') return;
+    const { memories, partial, hasMore } = read.result;
+    for (const space of spaces)
+      this.#journal.of(space).reads.push({
+        node,
+        startMs: call.startMs - (spaces.length > 1 ? searchStaleMs : 0),
+        endMs: call.endMs,
+        scope: hasMore === true ? { kind: 'list', lastId: memories.at(-1)?.id ?? '' } : scope,
+        level: partial ? 'any' : consistency,
+        memories: memories.filter((memory) => memory.space === space),
+      });
+  }
+
+  #newVersion(space: string, draft: Version['draft'], hasKey: boolean): Version {
+    const version = { space, draft, hasKey, id: draft.id, stores: [] };
+    this.#journal.of(space).versions.push(version);
+    return version;
+  }
+
+  /** Mostly a recent version, because those are the ones that a replica may lack. */
+  #recent(space: string): Version | undefined {
+    const { versions } = this.#journal.of(space);
+    const among = this.#random.chance(0.7) ? Math.min(12, versions.length) : versions.length;
+    return among === 0 ? undefined : versions.at(-1 - this.#random.below(among));
+  }
+
+  #level(): Pick<WriteTerms, 'ack'> {
+    const dice = this.#random.float();
+    if (dice < 0.7) return {};
+    if (this.#has('levels') && dice < 0.85) return { ack: 'local' };
+    return { ack: dice < 0.97 ? 'quorum' : 'all' };
+  }
+
+  #has(habit: Habit): boolean {
+    return this.#habits.includes(habit);
+  }
+
+  #anyNode(): string {
+    return this.#random.pick(this.#target.nodes());
+  }
+
+  #pause(msMax: number): Promise<unknown> {
+    return this.#target.sleep(1 + this.#random.below(msMax));
+  }
+}

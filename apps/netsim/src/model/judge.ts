@@ -1,0 +1,230 @@
+/** Compares every response in a journal with the model. */
+import { checkHistory, checkLinearizability } from '@engram/cluster/testing';
+import { seconds } from '../checkers/checker.js';
+import { markOf, type Shown } from './api.js';
+import type { Call, Journal, Read, SpaceJournal, Store, Version } from './journal.js';
+import { recordHistoryOf } from './record-history.js';
+import { isAcknowledged, isFirm, mayAct, SpaceModel, type Circumstances } from './space-model.js';
+
+export const promises = {
+  'nothing-lost':
+    'An acknowledged memory is found until a forget, a deletion or an expiry that is in force removes it.',
+  'stays-removed': 'What an acknowledged forget, filter or deletion has removed never comes back.',
+  'nothing-invented': 'What is read was stored there before, once, by a request that was not refused.',
+  'policy-holds': 'A space has the policy that was acknowledged last, or one that was requested since.',
+  'space-is-whole': 'A list marks exactly the corrected memories, and its vectors have one dimension.',
+  'quorum-has-it': 'A write that is acknowledged at quorum is on two disks at that moment.',
+  'purged-is-gone': 'Once a purge is done, no file of any node has a text that was forgotten before it began.',
+  'replicas-equal': 'Once the faults are over, all replicas become equal, and nothing that is overdue remains.',
+} as const;
+
+export interface Judgement {
+  readonly name: string;
+  readonly promise: string;
+  /** Each begins with its time: `12.345 s: …`. */
+  readonly violations: readonly string[];
+}
+
+/** The state of a cluster whose faults are over. */
+export interface Settled {
+  /** By space, what each replica lists. */
+  readonly reads: ReadonlyMap<string, readonly Read[]>;
+  readonly inConflicts: readonly Shown[];
+}
+
+type Report = (check: keyof typeof promises, atMs: number, text: string) => void;
+
+/** Expiry may take this long after a memory is due. */
+const overdueMs = 60_000;
+
+export function judge(journal: Journal, circumstances: Circumstances, settled?: Settled): readonly Judgement[] {
+  const found: { readonly check: string; readonly atMs: number; readonly text: string }[] = [];
+  const report: Report = (check, atMs, text) => void found.push({ check, atMs, text });
+  const inConflicts = new Set(settled?.inConflicts.map(({ content }) => content));
+  for (const [space, ofSpace] of journal.spaces) {
+    const judged = new SpaceJudge(space, ofSpace, circumstances, report);
+    const last = settled?.reads.get(space) ?? [];
+    for (const read of [...ofSpace.reads, ...last]) judged.read(read, inConflicts);
+    judged.stores();
+    judged.policies();
+    judged.replicas(last);
+    for (const purge of journal.purges) judged.purge(purge, purge.onDisks);
+  }
+  const records = recordHistoryOf(journal, circumstances);
+  return [
+    ...Object.entries(promises).map(([name, promise]) => ({
+      name,
+      promise,
+      violations: found
+        .filter(({ check }) => check === name)
+        .sort((a, b) => a.atMs - b.atMs)
+        .map(({ atMs, text }) => `${seconds(atMs)}: ${text}`),
+    })),
+    ...checkLinearizability(records).checks,
+    ...checkHistory(records).checks.filter(({ name }) => name === 'one-primary'),
+  ];
+}
+
+export const violationsOf = (judged: readonly Judgement[]): readonly string[] =>
+  judged.flatMap(({ violations }) => violations);
+
+class SpaceJudge {
+  readonly #space: string;
+  readonly #journal: SpaceJournal;
+  readonly #model: SpaceModel;
+  readonly #circumstances: Circumstances;
+  readonly #report: Report;
+  readonly #byContent: ReadonlyMap<string, Version>;
+  /** The current reads that have shown each version. */
+  readonly #sightings = new Map<Version, Read[]>();
+  /** Each version is reported once. */
+  readonly #reported = new Set<Version>();
+
+  constructor(space: string, journal: SpaceJournal, circumstances: Circumstances, report: Report) {
+    this.#space = space;
+    this.#journal = journal;
+    this.#model = new SpaceModel(journal, circumstances);
+    this.#circumstances = circumstances;
+    this.#report = report;
+    this.#byContent = new Map(journal.versions.map((version) => [version.draft.content, version]));
+  }
+
+  /** Takes the reads in the order of their ends. */
+  read(read: Read, inConflicts: ReadonlySet<string>): void {
+    const shown = this.#versionsIn(read);
+    if (read.level === 'any') return;
+    const isSettled = read.level === 'settled';
+    for (const version of shown) {
+      const erasure = this.#model.erasureOf(version, { fromMs: read.startMs, untilMs: read.endMs }, isSettled);
+      if (erasure) this.#once('stays-removed', version, read, `is back on ${where(read)}; ${described(erasure)}`);
+      if (read.level === 'restored') continue;
+      this.#sightings.set(version, [...(this.#sightings.get(version) ?? []), read]);
+      if (isSettled && this.#model.dueMs(version) + overdueMs + 2 * this.#circumstances.clockErrorMs < read.startMs)
+        this.#once('replicas-equal', version, read, `has not expired on ${read.node}`);
+    }
+    for (const version of this.#journal.versions) {
+      if (shown.has(version) || !this.#isIn(version, read)) continue;
+      const proof = this.#proofOf(version, read, inConflicts);
+      if (proof) this.#once('nothing-lost', version, read, `does not exist on ${where(read)}; ${proof}`);
+    }
+    if (read.scope.kind === 'list' && read.scope.lastId === undefined) this.#wholeList(read, shown);
+  }
+
+  stores(): void {
+    for (const version of this.#journal.versions)
+      for (const store of version.stores.filter(isAcknowledged)) {
+        if (store.id !== version.id) this.#once('nothing-invented', version, store, `was stored as ${store.id} too`);
+        const during = { fromMs: store.startMs, untilMs: store.endMs };
+        if (isFirm(store) && (store.disks ?? 2) < 2 && !this.#model.mayBeGone(version, during))
+          this.#once('quorum-has-it', version, store, `was acknowledged at quorum, and is on ${store.disks} disks`);
+      }
+  }
+
+  policies(): void {
+    for (const { node, startMs, endMs, policy } of this.#journal.policyReads) {
+      if (this.#model.mayHavePolicy(policy, { fromMs: startMs, untilMs: endMs })) continue;
+      const last = this.#model.lastPolicyChange(startMs);
+      const since = last ? `; ${JSON.stringify(last.policy)} was acknowledged at ${seconds(last.endMs)}` : '';
+      this.#report('policy-holds', endMs, `${this.#space} has the policy ${JSON.stringify(policy)} on ${node}${since}`);
+    }
+  }
+
+  replicas([first, ...others]: readonly Read[]): void {
+    const contents = ({ memories }: Read) => new Set(memories.map(({ id, content }) => `${id} "${content}"`));
+    for (const other of others) {
+      const [ours, theirs] = [contents(first!), contents(other)];
+      const odd = [...ours, ...theirs].find((each) => !ours.has(each) || !theirs.has(each));
+      if (odd === undefined) continue;
+      const [has, lacks] = ours.has(odd) ? [first!, other] : [other, first!];
+      this.#report('replicas-equal', other.endMs, `${has.node} has ${this.#space}/${odd}, and ${lacks.node} has not`);
+    }
+  }
+
+  purge(purge: Call, onDisks: ReadonlyMap<string, string>): void {
+    for (const version of this.#journal.versions) {
+      const file = onDisks.get(markOf(version.draft.content));
+      if (file === undefined || this.#journal.resolvedIds.has(version.id!)) continue;
+      // A retry brings the text along, whether or not it is stored.
+      if (version.stores.some(({ endMs }) => endMs >= purge.startMs)) continue;
+      const erasure = this.#model.erasureOf(version, { fromMs: purge.startMs, untilMs: purge.endMs }, true);
+      // A filter does not see a version that has lost its id to another one.
+      if (erasure === undefined || ('filter' in erasure && this.#model.rivalsOf(version).length > 0)) continue;
+      this.#once('purged-is-gone', version, purge, `is in ${file} after a purge; ${described(erasure)}`);
+    }
+  }
+
+  #versionsIn(read: Read): ReadonlySet<Version> {
+    const versions = new Set<Version>();
+    for (const { id, content } of read.memories) {
+      // The resolution of a conflict stores a version under the id with a number.
+      if (this.#journal.resolvedIds.has(id.replace(/\.\d+$/, '')) && id.includes('.')) continue;
+      const version = this.#byContent.get(content);
+      const wasSent = version?.stores.some((store) => mayStore(store) && store.startMs <= read.endMs) === true;
+      if (wasSent && (version!.id ?? id) === id && !versions.has(version!)) versions.add(version!);
+      else
+        this.#report(
+          'nothing-invented',
+          read.endMs,
+          `${where(read)} has "${content}" as ${this.#space}/${id}; ${wasSent ? 'it has another id' : 'no request that could store it was made'}`,
+        );
+    }
+    return versions;
+  }
+
+  #isIn({ id, draft }: Version, { scope }: Read): boolean {
+    if (id === undefined) return false;
+    if (scope.kind === 'get') return id === scope.id;
+    if (scope.kind === 'list') return scope.lastId === undefined || id <= scope.lastId;
+    const corrects = (other: Version): boolean => other.draft.metadata['engram.supersedes'] === id;
+    return draft.content.includes(scope.word) && !this.#journal.versions.some(corrects);
+  }
+
+  /** Why a read must have a version. Undefined if it need not. */
+  #proofOf(version: Version, read: Read, inConflicts: ReadonlySet<string>): string | undefined {
+    const { restored } = read;
+    if (restored && this.#model.dueMs(version, restored.ttlMs) <= restored.readMs) return undefined;
+    const acknowledged = version.stores.filter((store) => isAcknowledged(store) && store.endMs < read.startMs);
+    const firm = acknowledged.findLast(isFirm);
+    if (firm) {
+      const seen = this.#sightings.get(version)?.findLast(({ endMs }) => endMs < read.startMs);
+      const fromMs = Math.max(firm.startMs, seen?.startMs ?? 0);
+      if (this.#model.mayBeGone(version, { fromMs, untilMs: read.endMs })) return undefined;
+      return `its write was acknowledged at ${seconds(firm.endMs)}${seen ? `, and it was read at ${seconds(seen.endMs)}` : ''}`;
+    }
+    const [weak] = acknowledged;
+    if (!weak || read.level !== 'settled' || this.#circumstances.hasLostDisk || inConflicts.has(version.draft.content))
+      return undefined;
+    if (this.#model.mayBeDropped(version, { fromMs: version.stores[0]!.startMs, untilMs: read.endMs }))
+      return undefined;
+    return `its write was acknowledged as ${weak.reached} by ${weak.node} at ${seconds(weak.endMs)}`;
+  }
+
+  #wholeList(read: Read, shown: ReadonlySet<Version>): void {
+    const versionOf = ({ content }: Shown): Version | undefined => this.#byContent.get(content);
+    const corrected = new Set(read.memories.map((memory) => versionOf(memory)?.draft.metadata['engram.supersedes']));
+    const wrong = read.memories.find(({ id, isSuperseded }) => corrected.has(id) !== isSuperseded);
+    const say = (text: string): void => this.#report('space-is-whole', read.endMs, `${where(read)} lists ${text}`);
+    if (wrong)
+      say(`${this.#space}/${wrong.id} as ${wrong.isSuperseded ? 'corrected, without' : 'current, with'} a correction`);
+    const dimensions = new Set([...shown].flatMap(({ draft }) => draft.embedding?.length ?? []));
+    if (dimensions.size > 1) say(`vectors of ${[...dimensions].join(' and ')} dimensions in ${this.#space}`);
+  }
+
+  #once(check: keyof typeof promises, version: Version, { endMs }: Pick<Call, 'endMs'>, text: string): void {
+    if (this.#reported.has(version)) return;
+    this.#reported.add(version);
+    const { id = '?', draft, stores, hasKey } = version;
+    const sent = `sent ${hasKey ? 'with' : 'without'} a key to ${stores.slice(0, attemptsShownMax).map(attempt).join(', ')}`;
+    this.#report(check, endMs, `${this.#space}/${id} "${draft.content}" ${text} (${sent})`);
+  }
+}
+
+/** A node may have repeated a write by itself, and then found it forgotten. */
+const mayStore = (store: Store): boolean => mayAct(store) || store.code === 'id_forgotten';
+
+const attemptsShownMax = 6;
+const attempt = ({ node, startMs, endMs, outcome, code, reached }: Store): string =>
+  `${node} from ${seconds(startMs)} to ${seconds(endMs)}: ${reached ?? `${outcome} ${code}`}`;
+const where = ({ node, level, scope }: Read): string => `${node} (${scope.kind}, ${level})`;
+const described = ({ kinds, node, endMs, ...call }: Call): string =>
+  `${node} acknowledged a ${kinds[0]}${'reached' in call ? ` as ${String(call.reached)}` : ''} at ${seconds(endMs)}`;

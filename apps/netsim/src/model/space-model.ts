@@ -1,0 +1,187 @@
+/**
+ * What the API promises about one space. Requests overlap and outcomes are unknown, so the model keeps no single state. It answers two
+ * questions about a version and a moment: may it be gone, and must it be gone?
+ *
+ * A *firm* write has reached a quorum, and holds from its response on. A weaker one holds once the cluster has settled, unless a disk
+ * was lost. A write of unknown outcome may take effect at any later time, but never in place of one that was acknowledged after it.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { Filter, Policy } from './api.js';
+import type { Call, Deletion, PolicyChange, SpaceJournal, Version, Write } from './journal.js';
+
+/** What the model must know of a run besides the journal. */
+export interface Circumstances {
+  /** The time of day at which the clock of the journal was 0. */
+  readonly epochMs: number;
+  /** How far the clocks of the nodes may be off without being doubted. */
+  readonly clockErrorMs: number;
+  readonly hasLostDisk: boolean;
+}
+
+/** The time in which something may act. */
+export interface Span {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export const isFirm = ({ outcome, reached }: Write): boolean =>
+  outcome === 'ok' && (reached === 'quorum' || reached === 'all' || reached === 'replica');
+export const isAcknowledged = ({ outcome }: Call): boolean => outcome === 'ok';
+export const mayAct = ({ outcome }: Call): boolean => outcome !== 'refused';
+
+const earliest = (times: readonly number[]): number => times.reduce((a, b) => Math.min(a, b), Infinity);
+
+export function matches({ draft }: Version, filter: Filter): boolean {
+  if ('tag' in filter) return draft.tags.includes(filter.tag);
+  return Object.entries(filter.metadata).every(([key, value]) => draft.metadata[key] === value);
+}
+
+export class SpaceModel {
+  readonly #journal: SpaceJournal;
+  readonly #circumstances: Circumstances;
+  readonly #byId = new Map<string | undefined, Version[]>();
+  readonly #forgets = new Map<string | undefined, Write[]>();
+  readonly #deletions: readonly (Span & { readonly call: Deletion })[];
+  /** The policies that the space may have had. A deletion sets the empty one. */
+  readonly #policies: readonly (Span & { readonly policy: Policy })[];
+
+  constructor(journal: SpaceJournal, circumstances: Circumstances) {
+    this.#journal = journal;
+    this.#circumstances = circumstances;
+    const add = <Item extends { readonly id: string | undefined }>(
+      map: Map<string | undefined, object[]>,
+      item: Item,
+    ) => map.set(item.id, [...(map.get(item.id) ?? []), item]);
+    for (const version of journal.versions) if (version.id !== undefined) add(this.#byId, version);
+    for (const forget of journal.forgets.filter(mayAct)) add(this.#forgets, forget);
+    this.#deletions = journal.deletions
+      .filter(mayAct)
+      .map((call) => ({ call, fromMs: call.startMs, untilMs: this.#overAtMs(call) }));
+    const replaced = (fromMs: number, endMs: number, policy: Policy) => ({
+      fromMs,
+      untilMs: this.#replacedAtMs(endMs),
+      policy,
+    });
+    this.#policies = [
+      replaced(-Infinity, -Infinity, {}),
+      ...journal.policies.filter(mayAct).map(({ startMs, endMs, policy }) => replaced(startMs, endMs, policy)),
+      ...this.#deletions.map(({ fromMs, untilMs }) => replaced(fromMs, untilMs, {})),
+    ];
+  }
+
+  /** The other versions that clients have stored under the same id. */
+  rivalsOf(version: Version): readonly Version[] {
+    return (this.#byId.get(version.id) ?? []).filter((other) => other !== version);
+  }
+
+  mayHavePolicy(policy: Policy, during: Span): boolean {
+    return this.#policies.some((each) => overlap(each, during) && isDeepStrictEqual(each.policy, policy));
+  }
+
+  /** The last policy change that was acknowledged before a moment. */
+  lastPolicyChange(beforeMs: number): PolicyChange | undefined {
+    return this.#journal.policies.findLast((call) => isAcknowledged(call) && call.endMs < beforeMs);
+  }
+
+  /** Whether anything can have removed a version that was there, on a quorum, when `during` began. */
+  mayBeGone(version: Version, during: Span): boolean {
+    const forgets = (this.#forgets.get(version.id) ?? []).map(spanOf);
+    return [...forgets, ...this.bulkRemovals(version)].some((span) => overlap(span, during));
+  }
+
+  /**
+   * The same for a version that has reached no quorum. It arrives late, and then meets whatever has happened to its id: a tombstone
+   * from any time, or one that was meant for another version.
+   */
+  mayBeDropped(version: Version, during: Span): boolean {
+    const ever = { ...during, fromMs: -Infinity };
+    const isProvisional = version.stores.some(({ reached }) => reached === 'provisional');
+    return (
+      this.mayBeGone(version, during) ||
+      this.#forgets.has(version.id) ||
+      this.rivalsOf(version).some((rival) => this.mayBeGone(rival, ever)) ||
+      // A node that has not heard of a deletion writes to the generation that it knows.
+      (isProvisional && this.#deletions.some((span) => overlap(span, ever)))
+    );
+  }
+
+  /** The times in which a filter, a deletion or expiry may remove a version. */
+  bulkRemovals(version: Version): readonly Span[] {
+    const filters = this.#journal.filters.filter((call) => mayAct(call) && matches(version, call.filter));
+    const byTtl = this.#policies.flatMap(({ fromMs, untilMs, policy }) => {
+      const dueMs = Math.max(fromMs, this.dueMs(version, policy.ttlMs));
+      return dueMs <= untilMs && dueMs < Infinity ? [{ fromMs: dueMs, untilMs }] : [];
+    });
+    return [...filters.map(spanOf), ...this.#deletions, ...byTtl];
+  }
+
+  /** The earliest time at which a version may expire. */
+  dueMs({ draft, stores }: Version, ttlMs = Infinity): number {
+    if (draft.tags.includes('pinned')) return Infinity;
+    const { epochMs, clockErrorMs } = this.#circumstances;
+    const own = draft.metadata['engram.expires_at'];
+    return (
+      Math.min(own === undefined ? Infinity : Date.parse(own) - epochMs, stores[0]!.startMs + ttlMs) - clockErrorMs
+    );
+  }
+
+  /**
+   * An acknowledged call because of which a version must be gone throughout `during`.
+   *
+   * @param isSettled Whether every node has handed over what only it had.
+   */
+  erasureOf(version: Version, during: Span, isSettled: boolean): Call | undefined {
+    const { filters, deletions } = this.#journal;
+    const stores = version.stores.filter(({ startMs }) => startMs <= during.untilMs);
+    const wasBefore = (ms: number, is: (store: Write) => boolean) => stores.some((each) => is(each) && each.endMs < ms);
+    const hasEndedBefore = (ms: number) => stores.every((each) => !mayAct(each) || each.endMs < ms);
+    const holdsWeak = isSettled && !this.#circumstances.hasLostDisk;
+    const isDone = (call: Call): boolean => isAcknowledged(call) && call.endMs < during.fromMs;
+    const holds = (call: Write): boolean => isDone(call) && (isFirm(call) || holdsWeak);
+    const erasures = [
+      // A weak forget is about the memory that its node had under the id.
+      ...(this.#forgets.get(version.id) ?? []).filter(
+        (call) => holds(call) && (isFirm(call) || this.rivalsOf(version).length === 0),
+      ),
+      ...filters.filter(
+        (call) =>
+          holds(call) &&
+          matches(version, call.filter) &&
+          (wasBefore(call.startMs, isFirm) || (call.isComplete && hasEndedBefore(call.startMs))),
+      ),
+      ...deletions.filter((call) => isDone(call) && stores.some((each) => mayAct(each) && each.endMs < call.askedMs)),
+    ];
+    return erasures.find((erasure) => !this.#mayBeStoredAgain(version, erasure, during.untilMs));
+  }
+
+  /** A deletion frees ids, so a retry stores its memory again. One with an idempotency key that a quorum had does not. */
+  #mayBeStoredAgain({ stores, hasKey }: Version, erasure: Call, byMs: number): boolean {
+    return this.#deletions.some(({ call, untilMs }) => {
+      if (untilMs < erasure.startMs || call.startMs > byMs) return false;
+      if (hasKey && stores.some((store) => isFirm(store) && store.endMs < call.startMs)) return false;
+      return stores.some((store) => mayAct(store) && store.endMs >= call.askedMs && store.startMs <= byMs);
+    });
+  }
+
+  /** From when on a deletion can remove nothing more: once its generation is known to be deleted. */
+  #overAtMs(deletion: Deletion): number {
+    if (deletion.generation === undefined) return isAcknowledged(deletion) ? deletion.endMs : Infinity;
+    const covers = ({ generation = -1 }: Deletion): boolean => generation >= deletion.generation!;
+    return earliest(
+      this.#journal.deletions.flatMap((call) => (isAcknowledged(call) && covers(call) ? call.endMs : [])),
+    );
+  }
+
+  /** From when on a policy whose request has ended at `endMs` is certainly replaced. */
+  #replacedAtMs(endMs: number): number {
+    const { policies, deletions } = this.#journal;
+    const later = [
+      ...policies.filter(({ startMs }) => startMs > endMs),
+      ...deletions.filter(({ askedMs }) => askedMs > endMs),
+    ];
+    return earliest(later.filter(isAcknowledged).map((call) => call.endMs));
+  }
+}
+
+const overlap = (a: Span, b: Span): boolean => a.fromMs <= b.untilMs && b.fromMs <= a.untilMs;
+const spanOf = (call: Write): Span => ({ fromMs: call.startMs, untilMs: isFirm(call) ? call.endMs : Infinity });
