@@ -1,5 +1,4 @@
 /** The composition root: configuration, node, APIs, stop. What is opened goes on one stack, and closes in the reverse order. */
-import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { guardKeysLeftOff, openAccess, withdrawLocalAccess, type OpenedAccess } from '@engram/api/access';
 import { ServerMetrics } from '@engram/api/metrics';
@@ -13,7 +12,7 @@ import { machineHost, refuseToLeave } from '@engram/cluster/node';
 import { closeInTime, leaveCluster, machineRam, openNode, type OpenedNode } from '@engram/engine/internal/open-node';
 import { SpacePartitions } from '@engram/engine/node';
 import { formatAddress, type SpaceId } from '@engram/kernel';
-import { CloseStack } from '@engram/kernel/node';
+import { CloseStack, diskSpace } from '@engram/kernel/node';
 import type { Logger } from 'pino';
 import { openClusterKeys } from './keys-file.js';
 import { callable, closeHttp, fromHere } from './listen.js';
@@ -110,7 +109,7 @@ export function startServer(
     );
     metrics.observe({
       certificates: () => certificates.states(Date.now()),
-      disk: () => statfs(dataDirectory),
+      disk: () => diskSpace(dataDirectory),
       ram: () => node.ram?.status(),
       backups: () => backup.counters(),
       spans: () => tracing?.counts,

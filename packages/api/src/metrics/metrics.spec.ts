@@ -156,7 +156,7 @@ test('a split network, copies that differ and a filling disk can be seen', async
   };
   metrics.observe({
     placement: () => placement,
-    disk: () => Promise.resolve({ bavail: 10, blocks: 100, bsize: 4_096 }),
+    disk: () => Promise.resolve({ freeBytes: 40_960, sizeBytes: 409_600 }),
   });
   const values = async (names: readonly string[]) => {
     const text = await metrics.render();

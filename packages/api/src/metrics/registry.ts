@@ -1,7 +1,6 @@
-import type { StatsFs } from 'node:fs';
 import type { RamStatus } from '@engram/engine/internal/open-node';
 import type { ErrorCode, NodeId } from '@engram/kernel';
-import { within } from '@engram/kernel/node';
+import { within, type DiskSpace } from '@engram/kernel/node';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import {
   operationNames,
@@ -58,7 +57,7 @@ export interface MetricSources {
   /** Whether another node has said that it stops. */
   readonly hasLeft: (node: NodeId) => boolean;
   /** The file system of the data directory. */
-  readonly disk: () => Promise<Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'>>;
+  readonly disk: () => Promise<DiskSpace>;
   readonly ram: () => RamStatus | undefined;
   readonly backups: () => BackupCounters;
   /** Undefined where nothing is traced. */
@@ -214,8 +213,8 @@ export class ServerMetrics {
   async #readDisk(): Promise<void> {
     const disk = await this.#sources.disk?.();
     if (disk === undefined) return;
-    this.#gauges.engram_disk_free_bytes.set(disk.bavail * disk.bsize);
-    this.#gauges.engram_disk_size_bytes.set(disk.blocks * disk.bsize);
+    this.#gauges.engram_disk_free_bytes.set(disk.freeBytes);
+    this.#gauges.engram_disk_size_bytes.set(disk.sizeBytes);
   }
 
   #countItems(outcome: BatchOutcome, items: number): void {

@@ -16,6 +16,7 @@ export { runAsync } from './run-async.js';
 export { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { atFixedRate } from './fixed-rate.js';
 export { isOutOfMemory, outOfMemory } from './system/out-of-memory.js';
+export { diskSpace, type DiskSpace } from './system/disk-space.js';
 export { isBrokenPipe, isDiskFull } from './system/error-codes.js';
 export {
   fileIdentity,

@@ -2,10 +2,10 @@
  * lmdb leaves what it deletes in its free pages and in the gaps of used ones, and its file never shrinks. So a store gets rid of
  * forgotten text by copying its records into a new file, which then replaces the old one.
  */
-import { link, statfs } from 'node:fs/promises';
+import { link } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { removePath } from '@engram/kernel/node';
+import { diskSpace, removePath } from '@engram/kernel/node';
 import type { Database as Table, Key, RootDatabase } from 'lmdb';
 
 export const dataFile = 'data.mdb';
@@ -121,8 +121,7 @@ export function rawTables(root: RootDatabase, names: Iterable<string> = [...root
 }
 
 async function checkRoom(directory: string, bytes: number): Promise<void> {
-  const { bavail, bsize } = await statfs(directory);
-  const [free, needed] = [bavail * bsize, bytes + reserveBytes];
+  const [free, needed] = [(await diskSpace(directory)).freeBytes, bytes + reserveBytes];
   if (free >= needed) return;
   const mebibytes = (count: number): number => Math.ceil(count / 2 ** 20);
   throw new EngramError(

@@ -1,8 +1,9 @@
 import { renameSync } from 'node:fs';
-import { chmod, mkdir, statfs } from 'node:fs/promises';
+import { chmod, mkdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import {
+  diskSpace,
   isDiskFull,
   isOutOfMemory,
   lockFileName,
@@ -484,8 +485,8 @@ export class Database {
   async #isFull(error: unknown, bytes: number): Promise<boolean> {
     if (isDiskFull(error) || codeOf(error) === mapFull) return true;
     if (codeOf(error) !== inputOutputError) return false;
-    const room = await statfs(this.directory).then(
-      ({ bavail, bsize }) => bavail * bsize,
+    const room = await diskSpace(this.directory).then(
+      ({ freeBytes }) => freeBytes,
       () => Infinity,
     );
     return room < roomForCommit(bytes);

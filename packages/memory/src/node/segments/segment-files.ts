@@ -1,8 +1,8 @@
 import { closeSync, openSync, readdirSync, readSync, readv } from 'node:fs';
-import { mkdir, open, statfs } from 'node:fs/promises';
+import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { removePath } from '@engram/kernel/node';
+import { diskSpace, removePath } from '@engram/kernel/node';
 
 /** Fills the target with the next bytes of a file. Throws if the file ends before that. */
 export type ReadInto = (target: Uint8Array) => void;
@@ -50,8 +50,8 @@ export function segmentFilesIn(directory: string): SegmentFiles {
     },
     async write(file, bytes, chunks) {
       await mkdir(directory, { recursive: true, mode: 0o700 });
-      const { bavail, bsize } = await statfs(directory);
-      if (bavail * bsize < 2 * bytes + reserveBytes) throw new Error(`the disk of ${directory} has too little room`);
+      const { freeBytes } = await diskSpace(directory);
+      if (freeBytes < 2 * bytes + reserveBytes) throw new Error(`the disk of ${directory} has too little room`);
       const handle = await open(pathOf(file), 'w', 0o600);
       try {
         for (const chunk of chunks)
