@@ -187,6 +187,7 @@ export class EngramProcess {
       clock: host.clock,
       commitMs: () => 2 * syncMs(),
       isFull: () => machine.diskIsFull,
+      freeBytes: () => machine.disk.freeBytes,
     });
     this.#serving = await this.serve(
       { ...host, ram: machine.ram?.hostOf(this.#env), simulated: { directory, database } },

@@ -31,6 +31,10 @@ export class Machine extends SimulatedMachine<EngramProcess> {
   hasLostDisk = false;
   /** Its RAM from the next start on. Undefined for as much as a process wants. */
   ram: SimulatedRam | undefined;
+  /** The size of its disk from the next start on. Only on a disk with a size does a node keep room for forgetting. */
+  diskBytes = Infinity;
+  /** What other programs have on its disk. */
+  foreignBytes = 0;
   /** Why the last process could not start. */
   startFailure: string | undefined;
 
@@ -50,6 +54,8 @@ export class Machine extends SimulatedMachine<EngramProcess> {
   }
 
   protected boot(env: SimEnv): EngramProcess {
+    this.disk.sizeBytes = this.diskBytes;
+    this.disk.otherBytes = () => this.tables.fileBytes + this.foreignBytes;
     return new EngramProcess(env, this);
   }
 }

@@ -65,7 +65,7 @@ import type { Primaries } from './replica-contents.js';
 import { checkCopies, measured } from './replica-count.js';
 import { NodeAddresses } from './node-addresses.js';
 import { FullDiskWrites } from './full-disk-writes.js';
-import { RoomWatch } from './room-watch.js';
+import { diskIsFull, RoomWatch } from './room-watch.js';
 import { SleepWatch } from './sleep-watch.js';
 import { ReplicatedLog, type Durability, type NewWrite } from './replicated-log.js';
 import { ReplicationPerformer, type ReplicatedParts } from './replication-performer.js';
@@ -168,6 +168,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       clock: this.#clock,
       logs: () => [parts.log.status().state, state.logState?.()],
       storeProblem: () => parts.state.storage.problem?.(),
+      level: () => parts.state.storage.room?.level ?? 'ok',
+      canBeSpared: () => this.#fullDisks.canBeSpared(),
       onChanged: (lack) => {
         this.#dispatch({ kind: 'room-changed', lack });
         options.onRoomChanged?.();
@@ -176,6 +178,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#fullDisks = new FullDiskWrites({
       self: id,
       clock: this.#clock,
+      room: parts.state.storage.room,
+      isAlive: (node) => this.isAlive(node),
       core: () => (this.#isWorking ? this.core : undefined),
       mapChanged: (limitMs) => this.mapChanged(limitMs),
     });
@@ -528,6 +532,27 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#room.add(reason);
   }
 
+  /** Must be called when `StateStorage.room` has changed its level. @internal */
+  checkRoom(): void {
+    this.#room.check();
+  }
+
+  /** Whether the log of the votes and promises has no room. @internal */
+  isLogFull(): boolean {
+    return this.#state.logState?.() === 'full';
+  }
+
+  /** Whether some partition would have no quorum without this node. @internal */
+  isNeededForQuorum(): boolean {
+    return this.#fullDisks.isNeededForQuorum();
+  }
+
+  /** Sends the followers with a full disk snapshots, which lack what was deleted since they fell behind. @internal */
+  preferSnapshotsForFullDisks(): void {
+    for (const { id: peer } of this.map()?.roster ?? [])
+      if (this.core?.lackOfRoomOf(peer)?.reason === diskIsFull) this.#replicate({ kind: 'snapshots-preferred', peer });
+  }
+
   get isInMinorityMode(): boolean {
     return this.#isInMinorityMode;
   }
@@ -663,7 +688,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    */
   async write(writes: readonly NewWrite[], level: AckLevel): Promise<Durability> {
     const write = (): Promise<Durability> => this.#replicatedLog().write(writes, level);
-    return measured(await this.#fullDisks.run(writes[0]!.partition, level, write), this.map());
+    return measured(await this.#fullDisks.run(writes, level, write), this.map());
   }
 
   /** Resolves when all earlier writes of the partition have reached `level`. For a write that is repeated. */

@@ -16,7 +16,7 @@ export { messageBytesMax } from './node-settings.js';
 export { ReplicatingNode, type ReplicatingNodeParts } from './replicating-node.js';
 export { resolveClusterNodeOptions, type ResolvedClusterNodeOptions } from './cluster-node-options.js';
 export { machineHost, type Host } from './host.js';
-export type { ReplicatedState, ReviewedState, StateSnapshot, StateStorage } from './replicated-state.js';
+export type { ReplicatedState, ReviewedState, StateSnapshot, StateStorage, StorageRoom } from './replicated-state.js';
 export type { DigestAt, KeyFingerprint, Primaries, ReplicaContents } from './replica-contents.js';
 export { ReplicaComparer, type ComparerParts, type ComparisonReport } from './replica-comparer.js';
 export type { ClusterAdmin } from './cluster-admin.js';

@@ -19,6 +19,8 @@ export interface NewWrite {
   readonly hlc: Hlc;
   /** The operation as the log carries it. */
   readonly payload: Uint8Array;
+  /** Whether it is refused while disks are low on room; see `StateStorage.room`. @default false */
+  readonly addsData?: boolean;
 }
 
 /** How durable a write is. */

@@ -52,6 +52,14 @@ export interface ReviewedState {
   release(): void;
 }
 
+/** How much room a disk has for writes that add data. */
+export interface StorageRoom {
+  /** `low`: no new ones are taken. `exhausted`: those of other primaries are refused too. */
+  readonly level: 'ok' | 'low' | 'exhausted';
+  /** Whether that many new ones, of that size in all, are taken. */
+  fits(payloadBytes: number, count: number): boolean;
+}
+
 /** Storage of a replicated state. New entries wait for it when it falls behind. */
 export interface StateStorage {
   /** Whether the storage is so far behind that new entries must wait for `flush`. */
@@ -60,6 +68,8 @@ export interface StateStorage {
   flush(): Promise<void>;
   /** Why nothing can be made durable at the moment, as a clause such as `its disk is full`. @default nothing */
   problem?(): string | undefined;
+  /** The room that its disk keeps for writes that free some. @default none is kept */
+  readonly room?: StorageRoom | undefined;
   /** Bytes of a snapshot that may be merged before the storage is flushed. @default 8 MiB */
   readonly mergedBytesMax?: number;
   /** The last entry of each partition that was applied, by partition. */

@@ -2,6 +2,7 @@
 import { beatMs, msBetween, nextStep, type Clock, type Instant } from '@engram/kernel';
 import type { LogState } from '@engram/replication/core';
 import type { LackOfRoom } from '../core/index.js';
+import type { StorageRoom } from './replicated-state.js';
 
 /** The checks come with a beat, so they do not wake the process. */
 const checkEveryMs = 2 * beatMs;
@@ -10,6 +11,8 @@ const rewordAfterMs = 30_000;
 const reasonLengthMax = 120;
 
 export const diskIsFull = 'its disk is full';
+/** Such a node takes no new data, but can still write what frees room. */
+export const diskIsLow = 'its disk is nearly full';
 
 interface RoomWatchPorts {
   readonly clock: Clock;
@@ -17,6 +20,9 @@ interface RoomWatchPorts {
   logs(): readonly (LogState | undefined)[];
   /** Why the store cannot commit. */
   storeProblem(): string | undefined;
+  level(): StorageRoom['level'];
+  /** Whether the other nodes can take new data without this one. */
+  canBeSpared(): boolean;
   onChanged(lack: LackOfRoom | undefined): void;
 }
 
@@ -47,7 +53,10 @@ export class RoomWatch {
   check(): void {
     if (this.#cancel === undefined) return;
     const [before, lack, now] = [this.#lack, this.#read(), this.#ports.clock.now()];
-    const isReworded = lack?.reason !== before?.reason && msBetween(this.#changedAt, now) >= rewordAfterMs;
+    // Other nodes act on these reasons, so they are announced at once.
+    const isOfDisk = [lack?.reason, before?.reason].some((reason) => reason === diskIsFull || reason === diskIsLow);
+    const isReworded =
+      lack?.reason !== before?.reason && (isOfDisk || msBetween(this.#changedAt, now) >= rewordAfterMs);
     if (lack?.cannotWrite === before?.cannotWrite && !isReworded) return;
     this.#lack = lack;
     this.#changedAt = now;
@@ -62,8 +71,11 @@ export class RoomWatch {
   #read(): LackOfRoom | undefined {
     const logs = this.#ports.logs();
     if (logs.includes('failed')) return { reason: 'its log has failed', cannotWrite: true };
-    const disk = logs.includes('full') ? diskIsFull : this.#ports.storeProblem();
+    const level = this.#ports.level();
+    const disk = logs.includes('full') || level === 'exhausted' ? diskIsFull : this.#ports.storeProblem();
     if (disk !== undefined) return { reason: printable(disk), cannotWrite: true };
+    // It hands its partitions over if that lets stores go on. Otherwise it keeps them, and takes the writes that free room.
+    if (level === 'low') return { reason: diskIsLow, cannotWrite: this.#ports.canBeSpared() };
     const reason = this.#reasons.map((ask) => ask()).find((text) => text !== undefined);
     return reason === undefined ? undefined : { reason: printable(reason), cannotWrite: false };
   }

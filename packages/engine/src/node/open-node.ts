@@ -103,6 +103,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
       }),
     );
     stack.use(ram)?.start(engine.warnings, opening?.driver);
+    engine.disk.cluster = opening?.driver;
     if (ram) engine.purge.include(() => ram.purged());
     const close = (): Promise<void> => stack.close();
 

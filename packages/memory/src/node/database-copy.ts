@@ -19,7 +19,10 @@ const bytesPerTurn = 2 ** 20;
 /** One transaction of the copy takes at most this many turns. */
 const turnsPerCommit = 16;
 /** What the copy leaves free on the disk, so that the log can go on. */
-const reserveBytes = 8 * 2 ** 20;
+const reserveBytes = 2 ** 20;
+/** A copy that lacks no more than this is measured exactly, because its owner may be able to make the room. */
+const nearlyFitsBytes = 256 * 2 ** 20;
+const [pageHeaderBytes, recordHeaderBytes] = [24, 12];
 
 type RawTable = Table<Buffer, Key>;
 type RawTables = ReadonlyMap<string, RawTable>;
@@ -39,15 +42,46 @@ export function keepOldFile(directory: string): Promise<void> {
   return link(join(directory, dataFile), join(copyDirectory(directory), 'old.mdb')).catch(() => undefined);
 }
 
-/** @throws EngramError `disk_full` unless the disk has room for the pages that are in use */
-export async function checkRoomForCopy(tables: RawTables, directory: string): Promise<void> {
+/** The size of the pages that the tables use. */
+export function usedBytesOf(tables: Iterable<Pick<Table, 'getStats'>>): number {
   let bytes = 0;
-  for (const table of tables.values()) {
+  for (const table of tables) {
     const pages = table.getStats() as Record<string, number>;
     bytes +=
       pages['pageSize']! * (pages['treeBranchPageCount']! + pages['treeLeafPageCount']! + pages['overflowPages']!);
   }
-  await checkRoom(directory, bytes);
+  return bytes;
+}
+
+/** @throws EngramError `disk_full` unless the disk has room for a copy of the tables; the reason of the signal */
+export async function checkRoomForCopy(tables: RawTables, directory: string, signal: AbortSignal): Promise<void> {
+  const { freeBytes } = await diskSpace(directory);
+  const usedBytes = usedBytesOf(tables.values());
+  if (freeBytes >= usedBytes + reserveBytes) return;
+  const needed = ((await sizeWhenPacked(tables, freeBytes + nearlyFitsBytes, signal)) ?? usedBytes) + reserveBytes;
+  if (freeBytes < needed) throw noRoom(directory, needed, freeBytes);
+}
+
+/** Forgetting leaves gaps in the pages, which the copy closes. Undefined if it would exceed `bytesMax`. */
+async function sizeWhenPacked(tables: RawTables, bytesMax: number, signal: AbortSignal): Promise<number | undefined> {
+  let bytes = 0;
+  for (const table of tables.values()) {
+    const { pageSize } = table.getStats() as { pageSize: number };
+    for (let records = recordsAfter(table, undefined); records.length > 0; ) {
+      for (const { key, value } of records) bytes += packedBytes(String(key).length + value.byteLength, pageSize);
+      if (bytes > bytesMax) return undefined;
+      await ownTurn();
+      signal.throwIfAborted();
+      records = recordsAfter(table, records.at(-1)!.key);
+    }
+  }
+  return Math.ceil(bytes);
+}
+
+/** The share of a page that a record takes among others of its size. One above half a page gets whole pages of its own. */
+function packedBytes(recordBytes: number, pageSize: number): number {
+  const [bytes, room] = [recordBytes + recordHeaderBytes, pageSize - pageHeaderBytes];
+  return 2 * bytes > room ? pageSize * Math.ceil(bytes / room) : pageSize / Math.floor(room / bytes);
 }
 
 /**
@@ -67,9 +101,13 @@ export async function copyTables(
     const target = to.get(name)!;
     let last: Key | undefined;
     for (let isEnd = false; !isEnd; ) {
-      await checkRoom(directory, 0);
+      const { freeBytes } = await diskSpace(directory);
+      if (freeBytes < reserveBytes)
+        throw noRoom(directory, usedBytesOf(from.values()) + reserveBytes, freeBytes + usedBytesOf(to.values()));
+      // Pages may take twice as much as their records.
+      const turns = Math.min(turnsPerCommit, Math.ceil((freeBytes - reserveBytes + 1) / (2 * bytesPerTurn)));
       const commits: Promise<unknown>[] = [];
-      for (let turn = 0; turn < turnsPerCommit && !isEnd && !signal.aborted; turn++) {
+      for (let turn = 0; turn < turns && !isEnd && !signal.aborted; turn++) {
         const records = recordsAfter(source, last);
         isEnd = records.length === 0;
         last = records.at(-1)?.key;
@@ -120,13 +158,11 @@ export function rawTables(root: RootDatabase, names: Iterable<string> = [...root
   return new Map([...names].map((name) => [name, open(name)]));
 }
 
-async function checkRoom(directory: string, bytes: number): Promise<void> {
-  const [free, needed] = [(await diskSpace(directory)).freeBytes, bytes + reserveBytes];
-  if (free >= needed) return;
+function noRoom(directory: string, needed: number, free: number): EngramError {
   const mebibytes = (count: number): number => Math.ceil(count / 2 ** 20);
-  throw new EngramError(
+  return new EngramError(
     'disk_full',
-    `the disk of ${directory} has no room for a copy of the store: ${mebibytes(needed)} MiB are needed, ${mebibytes(free)} are free`,
+    `the disk of ${directory} has no room for a copy of the store: ${mebibytes(needed)} MiB are needed, ${mebibytes(free)} are free; forget more, or free space on the disk`,
     { details: { directory, needed, free } },
   );
 }

@@ -25,6 +25,7 @@ import {
   ownTurn,
   rawTables,
   removeCopy,
+  usedBytesOf,
 } from './database-copy.js';
 import { damaged } from './memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
@@ -53,6 +54,7 @@ import {
   type DeletionTables,
   type UnfinishedDeletions,
 } from './stored-deletions.js';
+import type { StoreUsage } from './store-purge.js';
 import { UnmappedTable } from './unmapped-table.js';
 
 /** Not readonly, because the key type of lmdb is not. */
@@ -100,6 +102,8 @@ export class Database {
   /** The new file while it is being written. It gets every commit too. */
   #copy: Database | undefined;
   #copyFailure: unknown;
+  /** From the end of the copying until the file that is not needed has been removed. */
+  #hasTwoFiles = false;
   #rewriting: Promise<unknown> | undefined;
   readonly #closing = new AbortController();
   /** The last of the commits and changes of the file, which run one at a time. */
@@ -334,6 +338,18 @@ export class Database {
     return this.#hasRemains;
   }
 
+  /** @internal */
+  usage(): StoreUsage {
+    const { records, state } = this.#deletionTables;
+    const usedBytes = usedBytesOf([...records, state, this.#spaces, this.#idempotency, this.#partitions]);
+    const { lastPageNumber, pageSize } = this.#state.getStats() as { lastPageNumber: number; pageSize: number };
+    return {
+      usedBytes,
+      reusableBytes: Math.max(0, lastPageNumber * pageSize - usedBytes),
+      copiedBytes: this.#copy?.usage().usedBytes ?? (this.#hasTwoFiles ? usedBytes : 0),
+    };
+  }
+
   /**
    * Replaces the file by a copy of its records. Reads and commits go on meanwhile, but no iterator may be kept across turns of the
    * event loop. One call at a time.
@@ -343,7 +359,9 @@ export class Database {
   async rewrite(given: AbortSignal): Promise<void> {
     const signal = AbortSignal.any([given, this.#closing.signal]);
     signal.throwIfAborted();
-    const rewriting = this.#rewrite(signal).finally(() => removeCopy(this.directory));
+    const rewriting = this.#rewrite(signal)
+      .finally(() => removeCopy(this.directory))
+      .finally(() => (this.#hasTwoFiles = false));
     this.#rewriting = rewriting.catch(() => undefined);
     try {
       await rewriting;
@@ -355,7 +373,7 @@ export class Database {
   async #rewrite(signal: AbortSignal): Promise<void> {
     await removeCopy(this.directory);
     const tables = await this.#inOrder(async () => rawTables(this.#root));
-    await checkRoomForCopy(tables, this.directory);
+    await checkRoomForCopy(tables, this.directory, signal);
     const copy = await Database.#openLocked(copyDirectory(this.directory));
     try {
       const copiedTables = rawTables(copy.#root, tables.keys());
@@ -366,6 +384,7 @@ export class Database {
       });
       const isMark = (table: string, key: unknown): boolean => table === 'state' && key === cleanKey;
       await copyTables(tables, copiedTables, this.directory, isMark, signal);
+      this.#hasTwoFiles = true;
       await keepOldFile(this.directory);
       await this.#inOrder(async () => {
         this.#copy = undefined;
@@ -505,9 +524,9 @@ export interface SegmentStorage {
 /** The part of `Database` that the store uses. */
 export type StoreDatabase = Pick<
   Database,
-  Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>
+  Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage'>
 > &
-  Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments'>>;
+  Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage'>>;
 
 /** Undefined for a database that is not lmdb. */
 export function fileOf(database: StoreDatabase): string | undefined {

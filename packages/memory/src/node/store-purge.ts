@@ -7,6 +7,16 @@ import type { PooledRecalls } from './pooled-recalls.js';
 import type { SegmentKeeper } from './segments/segment-keeper.js';
 import type { SpaceTable } from './space-table.js';
 
+/** How the file of a store is used, in bytes. */
+export interface StoreUsage {
+  /** The pages with records. A purge needs at most this much for its copy. */
+  readonly usedBytes: number;
+  /** The free pages, which later commits use before the file grows. */
+  readonly reusableBytes: number;
+  /** The size of the copy that a purge is making. */
+  readonly copiedBytes: number;
+}
+
 /** Takes forgotten memories off the disk of a store, while it is read and written. */
 export interface StorePurge {
   /** Whether something was forgotten or removed since the last `run` began. It is known after a restart and a crash too. */
@@ -18,6 +28,8 @@ export interface StorePurge {
    * @throws EngramError `disk_full`, `internal`, `shutting_down`; the reason of the signal
    */
   run(signal?: AbortSignal): Promise<void>;
+  /** Undefined if the database cannot tell. @internal */
+  usage?(): StoreUsage | undefined;
 }
 
 export interface StorePurgeParts {
@@ -52,6 +64,7 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
     get isOwed() {
       return database.hasRemains === true;
     },
+    usage: () => database.usage?.(),
     run(signal = new AbortController().signal) {
       const next = latest.then(() => run(signal));
       latest = next.catch(() => undefined);

@@ -11,6 +11,7 @@ import {
 } from '../node/record-codec.js';
 import { plus } from '../node/fingerprint-sums.js';
 import { memoryFingerprint, tombstoneFingerprint } from '../node/record-digests.js';
+import type { StoreUsage } from '../node/store-purge.js';
 import { simulatedSegmentFiles } from './simulated-segment-files.js';
 
 /** The data on the simulated disk. It survives the processes that open it. */
@@ -37,6 +38,15 @@ export class SimulatedTables {
   freed: Uint8Array[] = [];
   /** Commits that left remains since the last rewrite began. @internal */
   removals = 0;
+  /** The size of the file, which shrinks only in a rewrite. It is counted only on a disk that has a size. @internal */
+  fileBytes = 0;
+
+  /** The size of the records. @internal */
+  get usedBytes(): number {
+    let bytes = 0;
+    for (const records of this.records.values()) for (const record of records.values()) bytes += sizeOf(record);
+    return bytes;
+  }
 
   /** The encoded memories that somebody who reads the file would find, including deleted ones. @internal */
   *bytes(): Iterable<Uint8Array> {
@@ -55,6 +65,8 @@ export interface SimulatedDatabaseOptions {
   readonly commitMs?: () => number;
   /** While this returns true, commits fail and change nothing. @default never */
   readonly isFull?: () => boolean;
+  /** The room on its disk. @default Infinity @internal */
+  readonly freeBytes?: () => number;
 }
 
 /**
@@ -64,6 +76,8 @@ export interface SimulatedDatabaseOptions {
 export function simulatedDatabase(tables: SimulatedTables, options: SimulatedDatabaseOptions): StoreDatabase {
   return new SimulatedDatabase(tables, options);
 }
+
+const sizeOf = (record: PendingRecord): number => 64 + (record.kind === 'memory' ? record.bytes.length : 0);
 
 class SimulatedDatabase implements StoreDatabase {
   readonly directory = 'a simulated disk';
@@ -150,7 +164,8 @@ class SimulatedDatabase implements StoreDatabase {
   async commit(overlay: Overlay): Promise<void> {
     const { clock, commitMs = () => 1, isFull = () => false } = this.#options;
     await sleep(clock, commitMs());
-    if (isFull()) throw new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`);
+    if (isFull() || !this.#grow(overlay))
+      throw new EngramError('disk_full', `the store in ${this.directory} cannot grow: its disk is full`);
     if (overlay.leavesRemains) this.#tables.removals++;
     const { records, conflicts, spaces, deletions, idempotency, partitions } = this.#tables;
     for (const space of overlay.cleared) {
@@ -197,6 +212,26 @@ class SimulatedDatabase implements StoreDatabase {
     this.#tables.applied = { lsn: overlay.lsn, hlc: overlay.hlc };
   }
 
+  /** Like lmdb, a commit writes its pages before those that it replaces are free. Returns false if they do not fit. */
+  #grow(overlay: Overlay): boolean {
+    const freeBytes = this.#freeBytes;
+    if (freeBytes === Infinity) return true;
+    let bytes = this.#tables.usedBytes + 4_096;
+    for (const records of overlay.memories.values()) for (const record of records.values()) bytes += sizeOf(record);
+    if (bytes - this.#tables.fileBytes > freeBytes) return false;
+    this.#tables.fileBytes = Math.max(this.#tables.fileBytes, bytes);
+    return true;
+  }
+
+  get #freeBytes(): number {
+    return this.#options.freeBytes?.() ?? Infinity;
+  }
+
+  usage(): StoreUsage {
+    const { usedBytes, fileBytes } = this.#tables;
+    return { usedBytes, reusableBytes: Math.max(0, fileBytes - usedBytes), copiedBytes: 0 };
+  }
+
   get hasRemains(): boolean {
     return this.#tables.removals > 0;
   }
@@ -207,7 +242,12 @@ class SimulatedDatabase implements StoreDatabase {
     const [freed, removals] = [this.#tables.freed.length, this.#tables.removals];
     await sleep(clock, 10 * commitMs(), signal);
     signal.throwIfAborted();
-    if (isFull()) throw new EngramError('disk_full', `${this.directory} has no room for a copy of the store`);
+    const { usedBytes } = this.#tables;
+    if (isFull() || usedBytes > this.#freeBytes)
+      throw new EngramError('disk_full', `${this.directory} has no room for a copy of the store`, {
+        details: { needed: usedBytes, free: this.#freeBytes },
+      });
+    this.#tables.fileBytes = usedBytes;
     this.#tables.freed = this.#tables.freed.slice(freed);
     this.#tables.removals -= removals;
   }

@@ -1,7 +1,7 @@
 import { constants, write } from 'node:fs';
 import { open, readdir, readFile, mkdir, stat, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { lockFileName, lockForWriting, replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
+import { diskSpace, lockFileName, lockForWriting, replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
 
 /** An open file. Offsets and lengths are in bytes. */
 export interface LogFile {
@@ -37,6 +37,8 @@ export interface LogFileSystem {
   readWhole(path: string): Promise<Uint8Array>;
   /** Returns the length of a file. Without it, opening a log reads every segment. */
   sizeOf?(path: string): Promise<number>;
+  /** Measures the disk of a directory. Without it, or if it resolves to undefined, a full disk is noticed only when a write fails. */
+  diskSpace?(directory: string): Promise<{ readonly freeBytes: number; readonly sizeBytes: number } | undefined>;
   /** Creates a file. Fails if it exists. */
   create(path: string): Promise<LogFile>;
   /** Opens a file for reading and writing. Fails if it does not exist. */
@@ -58,6 +60,7 @@ export const nodeFileSystem: LogFileSystem = {
   list: (directory) => readdir(directory),
   readWhole: (path) => retryWhileBusy(() => readFile(path)),
   sizeOf: async (path) => (await stat(path)).size,
+  diskSpace,
   create: (path) => openFile(path, 'wx+'),
   // Only Linux promises as much for O_DSYNC as for fdatasync. On macOS it leaves the data in the cache of the drive.
   openForWriting: (path) => (process.platform === 'linux' ? openWithDurableWrites(path) : openFile(path, 'r+')),

@@ -36,6 +36,10 @@ export class SimulatedFileSystem implements LogFileSystem {
   fails = false;
   /** If true, a full disk also refuses to overwrite existing data, like btrfs and ZFS. */
   copiesOnWrite = false;
+  /** The size of the disk. Writes that would exceed it fail with ENOSPC. @internal */
+  sizeBytes = Infinity;
+  /** What the disk holds beside these files. @internal */
+  otherBytes: () => number = () => 0;
   #names = new Map<string, Inode>();
   #durableNames = new Map<string, Inode>();
   #nameChanges: NameChange[] = [];
@@ -63,7 +67,22 @@ export class SimulatedFileSystem implements LogFileSystem {
     const after = new SimulatedFileSystem(powerCutAt, onPowerCut, this.#broken);
     after.#names = names;
     after.#durableNames = new Map(names);
-    return Object.assign(after, { isFull: this.isFull, fails: this.fails, copiesOnWrite: this.copiesOnWrite });
+    const { isFull, fails, copiesOnWrite, sizeBytes, otherBytes } = this;
+    return Object.assign(after, { isFull, fails, copiesOnWrite, sizeBytes, otherBytes });
+  }
+
+  /** @internal */
+  get freeBytes(): number {
+    if (this.isFull) return 0;
+    if (this.sizeBytes === Infinity) return Infinity;
+    let usedBytes = this.otherBytes();
+    for (const { cached } of this.#names.values()) usedBytes += cached.length;
+    return Math.max(0, this.sizeBytes - usedBytes);
+  }
+
+  /** Undefined for a disk without a size. */
+  async diskSpace(): Promise<{ readonly freeBytes: number; readonly sizeBytes: number } | undefined> {
+    return this.sizeBytes === Infinity ? undefined : { freeBytes: this.freeBytes, sizeBytes: this.sizeBytes };
   }
 
   /** Every file with its bytes, also those whose removal a power cut could undo. @internal */
@@ -130,7 +149,7 @@ export class SimulatedFileSystem implements LogFileSystem {
     return {
       write: async (bytes, offset) => {
         await this.#step();
-        if (this.isFull && (this.copiesOnWrite || offset + bytes.length > inode.cached.length))
+        if ((this.isFull && this.copiesOnWrite) || offset + bytes.length - inode.cached.length > this.freeBytes)
           throw systemError('ENOSPC');
         inode.pending.push({ kind: 'write', offset, bytes: bytes.slice() });
         inode.cached.write(offset, bytes);

@@ -13,6 +13,7 @@
  *   cluster/         the identity of this disk and its votes in the cluster, in a log of its own
  *   provisional/     writes that wait for their primary, in a log of their own
  *   purge.json       since when forgotten text waits for a purge
+ *   reserve/         room for forgetting and purging when the disk is full
  *   space-terms      the policies of spaces on other nodes, for provisional writes
  *   damaged/         what a node of a cluster had before its store was damaged; can be deleted
  * ```
@@ -89,7 +90,7 @@ async function setAside(root: string): Promise<string | undefined> {
   await copyFile(join(root, 'node.json'), join(damaged, 'node.json'));
   // The store comes last: as long as it is there, an interrupted start is repeated.
   const names = (await readdir(root)).filter(
-    (name) => !['engram.lock', 'node.json', 'damaged', 'provisional', 'store'].includes(name),
+    (name) => !['engram.lock', 'node.json', 'damaged', 'provisional', 'reserve', 'store'].includes(name),
   );
   for (const name of [...names, 'store']) await replaceFile(join(root, name), join(damaged, name));
   return damaged;

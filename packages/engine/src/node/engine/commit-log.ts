@@ -14,6 +14,8 @@ export interface LogWrite {
   /** The operation as encoded in the log. */
   readonly payload: Uint8Array;
   readonly operation: Operation;
+  /** Whether it is refused while the disk is full. @default false */
+  readonly addsData?: boolean;
 }
 
 /** Makes writes durable on as many nodes as their level requires. */

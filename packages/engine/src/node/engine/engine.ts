@@ -40,6 +40,7 @@ import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/rep
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { RestoreWatch } from '../backup/restore-watch.js';
+import { DiskGuard } from '../disk/disk-guard.js';
 import { Erasure } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { RecentDeletions } from '../erasure/recent-deletions.js';
@@ -99,6 +100,8 @@ export class Engine {
   readonly consolidator: Consolidator;
   /** Takes forgotten text off the disk of this node. @internal */
   readonly purge: LocalPurge;
+  /** Keeps room on the disk for forgetting and purging. @internal */
+  readonly disk: DiskGuard;
   /** What the health of the node warns of. @internal */
   readonly warnings = new Warnings();
   /** For requests about many spaces. */
@@ -160,7 +163,16 @@ export class Engine {
     this.#directory = directory;
     this.#log = log;
     this.#store = store;
-    this.#admission = new WriteAdmission(log, store);
+    this.disk = new DiskGuard({
+      directory: directory.path,
+      files: fileSystem ?? nodeFileSystem,
+      log,
+      store,
+      purge: () => this.purge,
+      clock: options.clock ?? backgroundClock,
+      logger: options.log,
+    });
+    this.#admission = new WriteAdmission(log, store, this.disk);
     this.nodeId = directory.nodeId;
     this.version = options.version;
     this.dataDirectory = directory.path;
@@ -212,6 +224,7 @@ export class Engine {
     });
     this.#state = new MemoryState({
       verify: () => this.scrub.now(),
+      disk: this.disk,
       unconfirmed: this.unconfirmed,
       spacesOf: (partition) => this.spaceDirectory.spacesOf(partition),
       nodeId: this.nodeId,
@@ -263,7 +276,7 @@ export class Engine {
         this.#commitLog.position?.(partition) ?? this.#store.applied.partitions.get(partition) ?? { epoch: 0, seq: 0 },
       append: (operations) => this.#writes.restore(operations),
     });
-    this.erasure = new Erasure({
+    const erasure = new Erasure({
       unfinished: deletions,
       store,
       locks: this.#locks,
@@ -276,6 +289,10 @@ export class Engine {
         writes.length === 0 ? this.#writes.confirm(space, level) : this.#writes.commit(writes, level, () => {}),
       wallClockMs: options.wallClockMs,
     });
+    this.erasure = {
+      forgetMatching: (space, request) => this.disk.wayOut(() => erasure.forgetMatching(space, request)),
+      deleteSpace: (space, request) => this.disk.wayOut(() => erasure.deleteSpace(space, request)),
+    };
     this.#startedAt = this.#time.now();
     this.restoreWatch = new RestoreWatch(directory.path, fileSystem);
     this.#upkeep = new Upkeep(options, {
@@ -310,6 +327,7 @@ export class Engine {
       log,
       commitLog: () => this.#commitLog,
       backup: this.backup,
+      disk: this.disk,
       blockedReason: () => this.#admission.blockedReason,
       afterMs: options.purgeAfterMs ?? 86_400_000,
       clock: this.#time,
@@ -347,9 +365,12 @@ export class Engine {
         partitionOf: (space) => this.#partitions.of(space),
         primaries,
         defaultLevel: () => this.#commitLog.defaultLevel,
-        plan: (draft, idempotencyKey, terms = {}, retryAgeMs) =>
-          this.#writes.plan(draft, idempotencyKey, terms, retryAgeMs),
         onDeleted: (space, generation) => this.#deletions.note(space, generation),
+        plan: (draft, idempotencyKey, terms = {}, retryAgeMs) => {
+          const plan = this.#writes.plan(draft, idempotencyKey, terms, retryAgeMs);
+          if (plan.kind === 'append') this.disk.admit(plan.write.payload.length, 1);
+          return plan;
+        },
         unconfirmed: this.unconfirmed,
         isInLogTail: (space, id) =>
           isInLogTail(this.#log, this.#commitLog, { partition: this.#partitions.of(space), space, id }),
@@ -360,6 +381,7 @@ export class Engine {
       });
     await this.consolidator.open();
     await this.purge.open();
+    await this.disk.open();
   }
 
   /**
@@ -393,7 +415,7 @@ export class Engine {
    * @throws EngramError `space_not_found`, `memory_not_found`, and the errors of a write (see `store`).
    */
   forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
-    return this.#writes.forget(space, id, options);
+    return this.disk.wayOut(() => this.#writes.forget(space, id, options));
   }
 
   /** @throws EngramError `space_not_found`, `memory_not_found` (also for a forgotten memory), `shutting_down`. */
@@ -562,7 +584,7 @@ export class Engine {
       provisional: this.withoutPrimary?.waiting ?? 0,
       consolidation: this.#upkeep.consolidation,
       damaged: this.#store.damaged(),
-      log: this.#log.status(),
+      log: this.#admission.logStatus(),
       store: {
         ...this.#store.status(),
         bytes,
@@ -593,6 +615,7 @@ export class Engine {
     this.repairs.stop();
     this.consolidator.stop();
     await this.#logScrub.stop();
+    await this.disk.close();
     await this.purge.close();
     await this.withoutPrimary?.close();
     await this.#locks.settled();

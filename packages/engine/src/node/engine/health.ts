@@ -14,6 +14,7 @@ export function healthOf(
   held?: string,
   damaged?: string,
   fullRam?: string,
+  fullDisk?: string,
 ): EngineHealth {
   const failed = [
     ...(failure === undefined ? [] : [failure]),
@@ -28,6 +29,7 @@ export function healthOf(
   const degraded = [
     ...(held === undefined ? [] : [held]),
     ...(fullRam === undefined ? [] : [fullRam]),
+    ...(fullDisk === undefined || log.state === 'full' ? [] : [fullDisk]),
     ...(log.state === 'full' ? [`${log.reason ?? 'the disk is full'}; writes resume when space returns`] : []),
     ...(store.state === 'stalled'
       ? [`the store cannot commit: ${store.reason}; acknowledged writes are safe in the log`]

@@ -33,7 +33,8 @@ export class LocalCommitLog implements CommitLog {
   checkWritable(): void {}
 
   async write(writes: readonly LogWrite[], level: AckLevel): Promise<Durability> {
-    const { nodeId, log } = this.#parts;
+    const { nodeId, log, state } = this.#parts;
+    state.admit(writes);
     const entries = this.#sequences.number(
       writes.map(({ partition, hlc, payload }) => ({ partition, epoch: FIRST_EPOCH, hlc, origin: nodeId, payload })),
     );
@@ -42,9 +43,7 @@ export class LocalCommitLog implements CommitLog {
       throw error;
     });
     this.#sequences.accepted(entries);
-    this.#parts.state.applyOperations(
-      entries.map((entry, index) => appliedEntry(first + index, entry, writes[index]!.operation)),
-    );
+    state.applyOperations(entries.map((entry, index) => appliedEntry(first + index, entry, writes[index]!.operation)));
     return reached(level);
   }
 

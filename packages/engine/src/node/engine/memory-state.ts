@@ -16,6 +16,8 @@ import type {
   StateStorage,
 } from '@engram/cluster/node';
 import { ConfirmedSnapshot } from './confirmed-snapshot.js';
+import type { DiskGuard } from '../disk/disk-guard.js';
+import type { LogWrite } from './commit-log.js';
 import type { ReviewedOperations } from './review.js';
 import { decodeChunk, encodeChunk } from './snapshot-chunk.js';
 import type { UnconfirmedWrites } from './unconfirmed-writes.js';
@@ -38,6 +40,8 @@ export interface MemoryStateParts {
     | 'spaces'
   > &
     Partial<Pick<MemoryStore, 'held' | 'lookup' | 'space' | 'status'>>;
+  /** Refuses stores that the disk has no room for. @internal */
+  readonly disk?: Pick<DiskGuard, 'admit' | 'admitReplicated' | 'fits' | 'isWatching' | 'level'>;
   /** The partition of a space. */
   partitionOf(space: SpaceId): number;
   /** The spaces of a partition. @default found among all spaces of the store */
@@ -74,6 +78,7 @@ export class MemoryState implements ReplicatedState {
       isSaturated: () => store.backlog().saturated,
       flush: () => store.flush(),
       problem: () => storeProblems[store.status?.().state ?? 'ok'],
+      room: parts.disk,
       positions: () => store.applied.partitions,
     };
     this.contents = {
@@ -98,7 +103,20 @@ export class MemoryState implements ReplicatedState {
   }
 
   check(operation: Uint8Array): void {
-    if (!this.#decoded.has(operation)) this.#decoded.set(operation, decodeOperation(operation));
+    let decoded = this.#decoded.get(operation);
+    if (decoded === undefined) this.#decoded.set(operation, (decoded = decodeOperation(operation)));
+    if (decoded.kind === 'store') this.#parts.disk?.admitReplicated(operation.length, 1);
+  }
+
+  /** For a node alone. @throws EngramError `disk_full` if the disk has no room for the stores among the writes @internal */
+  admit(writes: readonly LogWrite[]): void {
+    let [bytes, count] = [0, 0];
+    for (const { addsData, payload } of writes) {
+      if (addsData !== true) continue;
+      bytes += payload.length;
+      count++;
+    }
+    if (count > 0) this.#parts.disk?.admit(bytes, count);
   }
 
   apply(entries: readonly AppliedEntry[]): void {
@@ -131,7 +149,14 @@ export class MemoryState implements ReplicatedState {
   }
 
   merge(partition: number, part: Uint8Array): void {
-    this.#parts.store.merge(this.#decode(partition, part));
+    const { store, disk } = this.#parts;
+    const operations = this.#decode(partition, part);
+    const isNew = (operation: Operation): boolean =>
+      operation.kind === 'store' &&
+      (disk?.level === 'ok' || store.lookup?.(operation.memory.space, operation.memory.id).kind === 'absent');
+    const added = disk?.isWatching === true ? operations.filter(isNew).length : 0;
+    if (added > 0) disk!.admitReplicated((part.length * added) / operations.length, added);
+    store.merge(operations);
   }
 
   async remove(partition: number): Promise<boolean> {

@@ -2,7 +2,8 @@ import { EngramError, type Hlc, type MemoryId, type SpaceId } from '@engram/kern
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
 import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/node';
 import { openMemoryStore, type MemoryStore } from '@engram/memory';
-import { openWriteAheadLog } from '@engram/replication';
+import { nodeFileSystem, openWriteAheadLog } from '@engram/replication';
+import { makeRoomToStart } from '../disk/disk-reserve.js';
 import type { CommitLogFactory } from './commit-log.js';
 import type { EngineOptions } from './engine-types.js';
 import { Engine } from './engine.js';
@@ -22,6 +23,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     options.directory ??
     (await openDataDirectory(options.dataDirectory, options.nodeId, options.random.fork('node-id')));
   try {
+    await makeRoomToStart(options.wal?.fileSystem ?? nodeFileSystem, directory.path);
     // The store opens first. Entries that it has applied were durable, which tells a lost end of the log from a torn
     // one.
     const partitions = new SpacePartitions(options.partitions);

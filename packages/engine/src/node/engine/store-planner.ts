@@ -33,6 +33,8 @@ export interface Write {
   readonly payload: Uint8Array;
   /** Keys that other writes must wait for: the id, the idempotency key, the dimension of the space. */
   readonly locks: readonly string[];
+  /** Set if another node has accepted it already. It may then use room on the disk that new stores may not. */
+  readonly isAccepted?: true;
 }
 
 /** A write to append, or why nothing is appended now. */

@@ -1,6 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import type { MemoryStore } from '@engram/memory';
-import type { WriteAheadLog } from '@engram/replication';
+import type { LogStatus, WriteAheadLog } from '@engram/replication';
+import type { DiskGuard } from '../disk/disk-guard.js';
 import type { EngineHealth } from './engine-types.js';
 import { healthOf } from './health.js';
 import { damageOf, writesHeld } from './refusals.js';
@@ -9,10 +10,12 @@ import { damageOf, writesHeld } from './refusals.js';
 export class WriteAdmission {
   readonly #log: WriteAheadLog;
   readonly #store: MemoryStore;
+  readonly #disk: Pick<DiskGuard, 'fullReason'>;
   #failure: string | undefined;
   #blocked: () => string | undefined = () => undefined;
 
-  constructor(log: WriteAheadLog, store: MemoryStore) {
+  constructor(log: WriteAheadLog, store: MemoryStore, disk: Pick<DiskGuard, 'fullReason'>) {
+    this.#disk = disk;
     this.#log = log;
     this.#store = store;
   }
@@ -54,6 +57,13 @@ export class WriteAdmission {
       this.#blocked(),
       damageOf(store),
       store.indexes?.fullReason,
+      this.#disk.fullReason,
     );
+  }
+
+  /** For operators, a log that takes no stores is full, although it has room for forgets. */
+  logStatus(): LogStatus {
+    const [status, reason] = [this.#log.status(), this.#disk.fullReason];
+    return reason === undefined || status.state !== 'accepting' ? status : { ...status, state: 'full', reason };
   }
 }

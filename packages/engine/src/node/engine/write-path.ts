@@ -319,7 +319,7 @@ export class WritePath {
     const { operations: answers, release } = await this.review(operations);
     const writes = answers
       .flatMap(({ operation, also }) => (also ? [operation, also] : [operation]))
-      .map((operation) => writeOf(spaceOfOperation(operation), operation, []));
+      .map((operation): Write => ({ ...writeOf(spaceOfOperation(operation), operation, []), isAccepted: true }));
     await this.commit(writes, this.#commitLog.defaultLevel, release);
   }
 
@@ -344,13 +344,14 @@ export class WritePath {
     return durability;
   }
 
-  #logWriteOf({ space, operation, payload }: Write): LogWrite {
+  #logWriteOf({ space, operation, payload, isAccepted }: Write): LogWrite {
     if (this.#commitLog.isReplicated) this.#parts.state.remember(payload, operation);
     return {
       partition: this.#partitions.of(space),
       hlc: this.#parts.clock.tick(this.#parts.wallClockMs()),
       payload,
       operation,
+      addsData: operation.kind === 'store' && isAccepted !== true,
     };
   }
 }

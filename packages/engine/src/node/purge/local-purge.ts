@@ -6,13 +6,15 @@
  * ```
  *
  * The log comes after the store: what is forgotten once the rewrite has begun is a new debt of the store, so nothing can fall
- * between the two. Every step may be repeated, and a crash repeats them all.
+ * between the two. Every step may be repeated, and a crash repeats them all. If the disk has no room for the rewrite, the reserve
+ * and the log that the store has applied are deleted first.
  */
 import { join } from 'node:path';
-import { every, nowMs, type Clock, type Log } from '@engram/kernel';
-import { sleep } from '@engram/kernel/node';
+import { EngramError, every, nowMs, type Clock, type Log } from '@engram/kernel';
+import { isDiskFull, sleep } from '@engram/kernel/node';
 import type { MemoryStore } from '@engram/memory';
 import type { LogFileSystem, Lsn, WriteAheadLog } from '@engram/replication';
+import type { DiskGuard } from '../disk/disk-guard.js';
 import type { CommitLog } from '../engine/commit-log.js';
 import { readPurgeNotes, writePurgeNotes, type PurgeNotes } from './purge-notes.js';
 
@@ -23,6 +25,7 @@ export interface LocalPurgeParts {
   readonly log: WriteAheadLog;
   readonly commitLog: () => CommitLog;
   readonly backup: { readonly retainFrom: number | undefined; readonly hasArchive: boolean };
+  readonly disk: Pick<DiskGuard, 'canFree' | 'lend' | 'purged'>;
   /** Why the node takes no writes. It cannot know then which entries its cluster needs. */
   readonly blockedReason: () => string | undefined;
   /** How long after the first forget a purge begins by itself. */
@@ -71,6 +74,8 @@ export class LocalPurge {
   #held: { readonly reason: string; readonly sinceMs: number } | undefined;
   #leftovers: readonly string[] = [];
   #archiveSeenAtMs = -Infinity;
+  /** The first entry after the last roll of the log. */
+  #rolledAt = 0;
   #stopTimer: (() => void) | undefined;
 
   constructor(parts: LocalPurgeParts) {
@@ -96,6 +101,37 @@ export class LocalPurge {
     this.#pause.abort();
     this.#running ??= this.#runWanted();
     return () => this.#succeeded >= wanted;
+  }
+
+  /** Begins a purge, or ends the pause of one that has failed. */
+  hasten(): void {
+    if (this.#running === undefined) this.request();
+    else this.#pause.abort();
+  }
+
+  /** Begins a new segment of the log. Resolves to whether it could. */
+  rollLog(): Promise<boolean> {
+    return this.#roll().then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /** Deletes as much of the log as is not needed now. A follower that is behind then gets a snapshot. Never rejects. */
+  async trimLog(): Promise<void> {
+    const { store, log, commitLog } = this.#parts;
+    const trim = async (): Promise<void> => {
+      const from = Math.min(...(await this.#needs(false)).map(([lsn]) => lsn));
+      await log.discard!((Math.min(from, log.status().nextLsn) - 1) as Lsn);
+      commitLog().trimmed();
+    };
+    // Whatever succeeds may make the room for the next step.
+    const attempt = (step: () => Promise<unknown>): Promise<unknown> => step().catch(() => undefined);
+    await attempt(trim);
+    // While an earlier segment must stay, further ones would free nothing.
+    if (log.status().firstLsn >= this.#rolledAt) await this.rollLog();
+    await attempt(async () => store.flush());
+    await attempt(trim);
   }
 
   /** Purges now if anything was forgotten. Resolves when that has ended or is held up. */
@@ -207,9 +243,7 @@ export class LocalPurge {
     const beganMs = wallClockMs();
     this.#notes = { ...this.#notes, owedSinceMs: this.#notes.owedSinceMs ?? beganMs };
     try {
-      await this.#save();
-      signal.throwIfAborted();
-      await store.purge?.run(signal);
+      await this.#rewriteStore(signal);
     } finally {
       // Also after a failure: it may make the room that the store needs.
       if (!signal.aborted) await this.#discardLog(signal);
@@ -219,13 +253,39 @@ export class LocalPurge {
     await this.leftovers();
     this.#notes = { ...this.#notes, owedSinceMs: store.purge?.isOwed === true ? beganMs : undefined };
     await this.#save();
+    await this.#parts.disk.purged();
+  }
+
+  async #rewriteStore(signal: AbortSignal): Promise<void> {
+    const { store, disk } = this.#parts;
+    const rewrite = async (): Promise<void> => {
+      await this.#save();
+      signal.throwIfAborted();
+      await store.purge?.run(signal);
+    };
+    try {
+      await rewrite();
+    } catch (error) {
+      const bytes = lackingBytes(error);
+      if (bytes === undefined || !disk.canFree(bytes)) throw error;
+      await disk.lend(async () => {
+        await this.trimLog();
+        await rewrite();
+      });
+    }
+  }
+
+  async #roll(): Promise<Lsn> {
+    const end = await this.#parts.log.roll!();
+    this.#rolledAt = end;
+    this.followers?.logRolled();
+    return end;
   }
 
   /** Deletes every entry that the log has now, as soon as nobody needs it. */
   async #discardLog(signal: AbortSignal): Promise<void> {
     const { store, log, commitLog, clock } = this.#parts;
-    const end = await log.roll!();
-    this.followers?.logRolled();
+    const end = await this.#roll();
     const patientUntilMs = nowMs(clock) + followerPatienceMs;
     for (;;) {
       await store.flush();
@@ -258,6 +318,13 @@ export class LocalPurge {
   #hold(reason: string): void {
     this.#held = { reason, sinceMs: this.#held?.sinceMs ?? nowMs(this.#parts.clock) };
   }
+}
+
+/** How much room was missing, at least. Undefined for an error that is not of a full disk. */
+function lackingBytes(error: unknown): number | undefined {
+  if (!(error instanceof EngramError) || error.code !== 'disk_full') return isDiskFull(error) ? 0 : undefined;
+  const { needed = 0, free = 0 } = error.details as { needed?: number; free?: number };
+  return needed - free;
 }
 
 function describeLeftovers(places: readonly string[]): string | undefined {

@@ -20,5 +20,10 @@ export function openPurges(engine: Engine, driver: ClusterDriver | undefined, { 
     },
     dropForeignPatterns: () => engine.consolidator.dropForeign(),
   });
-  return new Purges({ self: engine.nodeId, steps, driver, random: random.fork('purges'), clock });
+  const answer: PurgeSteps['answer'] = (asked) => {
+    // A follower with a full disk may have no room for the entries before the forgets that this step waits for.
+    if (asked.step === 'apply') driver?.preferSnapshotsForFullDisks();
+    return steps.answer(asked);
+  };
+  return new Purges({ self: engine.nodeId, steps: { answer }, driver, random: random.fork('purges'), clock });
 }

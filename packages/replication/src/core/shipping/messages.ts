@@ -124,6 +124,11 @@ export type CurrentEvent =
   | { readonly kind: 'log-read-failed'; readonly id: number; readonly message: string }
   /** The log has begun a new segment, so that the older ones can be removed soon. */
   | { readonly kind: 'log-rolled' }
+  /**
+   * The replicas of a peer that are behind get a snapshot when they attach next. It leaves out what was deleted since, so it
+   * may fit on a disk that has no room for the entries.
+   */
+  | { readonly kind: 'snapshots-preferred'; readonly peer: NodeId }
   /** Retention removed the entries before `first`. */
   | { readonly kind: 'log-trimmed'; readonly first: Lsn }
   /** The stream requested by `open-stream` is open. The driver numbers the streams and never reuses a number. */

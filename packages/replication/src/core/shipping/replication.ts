@@ -224,6 +224,9 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       case 'log-rolled':
         for (const copy of this.#shared.replicas.values()) copy.logIndex.markNext();
         break;
+      case 'snapshots-preferred':
+        this.#shipper.preferSnapshots(event.peer);
+        break;
       case 'log-trimmed':
         this.#logTrimmed(event.first);
         break;

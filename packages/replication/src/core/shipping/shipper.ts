@@ -1,4 +1,4 @@
-import { assert, plusMs, sometimes, type Instant } from '@engram/kernel';
+import { assert, plusMs, sometimes, type Instant, type NodeId } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
 import { lsn } from '../lsn.js';
 import { encodeMessage } from './codec.js';
@@ -39,6 +39,8 @@ export class Shipper {
   #snapshotsFreeAt: Instant = 0 as Instant;
   /** The last message with entries. Peers that keep up get the same one, which is then encoded once. */
   #shipped: { readonly groups: readonly BatchGroup[]; readonly bytes: Uint8Array } | undefined;
+  /** The replicas that get a snapshot when they attach next, even if the log has their entries. */
+  readonly #prefersSnapshot = new WeakSet<ReplicaCursor>();
 
   constructor(shared: ReplicationContext, peers: Peers) {
     this.#shared = shared;
@@ -59,7 +61,7 @@ export class Shipper {
     cursor.sent = seq;
     if (cursor.target === Infinity) cursor.target = copy.durable;
     if (peer.snapshot?.partition === copy.partition) this.#endSnapshot(peer);
-    this.#route(peer, copy, cursor);
+    this.#route(peer, copy, cursor, this.#prefersSnapshot.delete(cursor) && seq < copy.committed);
     if (
       cursor.mode === 'snapshot' &&
       resume !== undefined &&
@@ -68,6 +70,14 @@ export class Shipper {
       resume.at.seq > seq
     )
       this.#beginSnapshot(peer, copy, resume);
+  }
+
+  preferSnapshots(node: NodeId): void {
+    for (const { reign, committed } of this.#shared.replicas.values()) {
+      const cursor = reign?.cursors.get(node);
+      if (cursor !== undefined && cursor.mode !== 'snapshot' && cursor.acked < committed)
+        this.#prefersSnapshot.add(cursor);
+    }
   }
 
   /** The log has new entries for the replica. */
@@ -227,14 +237,14 @@ export class Shipper {
   }
 
   /** Chooses the source of the replica's next entry. */
-  #route(peer: Peer, copy: PartitionReplica, cursor: ReplicaCursor): void {
+  #route(peer: Peer, copy: PartitionReplica, cursor: ReplicaCursor, skipsLog = false): void {
     const next = cursor.sent + 1;
     peer.logging.delete(copy.partition);
     peer.snapshots.delete(copy.partition);
-    if (next > copy.durable || this.#shared.recent.get(copy.partition, next) !== undefined) {
+    if (next > copy.durable || (!skipsLog && this.#shared.recent.get(copy.partition, next) !== undefined)) {
       cursor.mode = 'live';
       peer.ready.add(copy.partition);
-    } else if (copy.logIndex.floor(next) !== undefined) {
+    } else if (!skipsLog && copy.logIndex.floor(next) !== undefined) {
       sometimes('a copy is served from the log');
       cursor.mode = 'log';
       peer.logging.add(copy.partition);
