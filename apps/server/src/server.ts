@@ -153,7 +153,7 @@ export function startServer(
 /** The keys of clients. Undefined where they need none. */
 async function openKeys(
   { server: { auth_mode: mode } }: Config,
-  { engine: { nodeId, dataDirectory }, replicated }: OpenedNode,
+  { engine: { nodeId, dataDirectory, disk }, replicated }: OpenedNode,
   metrics: ServerMetrics,
 ): Promise<OpenedAccess | undefined> {
   if (mode === 'none') return void (await withdrawLocalAccess(dataDirectory));
@@ -162,6 +162,7 @@ async function openKeys(
     nodeId,
     dataDirectory,
     replicated,
+    makeRoom: () => disk.makeRoom(),
     onWithoutKey: () => metrics.answeredWithoutKey(),
     onRefused: ({ reason }) => metrics.keyRefused(reason),
   });

@@ -69,8 +69,12 @@ class SmallNode {
     return (await this.ask('DELETE', `/memory/${this.stored.get(space)!.pop()}?space=${space}`)).status;
   }
 
-  async purge(waitMs = 30_000): Promise<{ state: string; nodes: { reason?: string }[] }> {
-    return (await this.ask('POST', '/cluster/purge', { wait_ms: waitMs })).body;
+  /** Resolves when a purge has ended, or lacks room. */
+  async purge(): Promise<{ state: string; nodes: { reason?: string }[] }> {
+    let report = (await this.ask('POST', '/cluster/purge', { wait_ms: 2_000 })).body;
+    for (let asked = 1; report.state === 'running' && report.nodes[0].state !== 'waiting' && asked < 30; asked++)
+      report = (await this.ask('POST', '/cluster/purge', { id: report.id, wait_ms: 2_000 })).body;
+    return report;
   }
 
   async expectRoomAfterDeletion(): Promise<void> {
@@ -133,9 +137,9 @@ describe.runIf(missingSmallDisk === undefined)('a full node', { meta: { skipReas
     node.fillWithOtherFiles();
     await expect.poll(node.storeOne, soon).toBe(507);
     expect(await node.forgetOne('bulk')).toBe(204);
-    await expect
-      .poll(async () => (await node.purge(1_000)).nodes[0]!.reason, soon)
-      .toMatch(/no room for a copy of the store: \d+ MiB are needed, \d+ are free; forget more/);
+    expect((await node.purge()).nodes[0]!.reason).toMatch(
+      /no room for a copy of the store: \d+ MiB are needed, \d+ are free; forget more/,
+    );
     await node.expectRoomAfterDeletion();
   });
 });

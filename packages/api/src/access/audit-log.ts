@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError, textStart } from '@engram/kernel';
-import { nextTurn, removePath } from '@engram/kernel/node';
+import { isDiskFull, nextTurn, removePath } from '@engram/kernel/node';
 import { createWhole, nodeFileSystem, writeFully, type LogFile } from '@engram/replication';
 
 /** One action of a client. It never contains memories, cues or secrets. */
@@ -78,6 +78,7 @@ const start: AuditHead = { seq: 0, chain: '' };
 export class AuditLog {
   readonly #directory: string;
   readonly #wallClockMs: () => number;
+  readonly #makeRoom: (() => Promise<void>) | undefined;
   #head = start;
   #file: LogFile | undefined;
   #bytes = 0;
@@ -93,15 +94,20 @@ export class AuditLog {
   #first = 1;
   #leftOut = 0;
 
-  private constructor(directory: string, wallClockMs: () => number) {
+  private constructor(directory: string, wallClockMs: () => number, makeRoom?: () => Promise<void>) {
+    this.#makeRoom = makeRoom;
     this.#directory = directory;
     this.#wallClockMs = wallClockMs;
   }
 
-  /** Continues the record in a directory, which is created if it is missing. */
-  static async open(directory: string, wallClockMs: () => number): Promise<AuditLog> {
+  /**
+   * Continues the record in a directory, which is created if it is missing.
+   *
+   * @param makeRoom Called when the disk is full, because the deletions and purges that free it are recorded first.
+   */
+  static async open(directory: string, wallClockMs: () => number, makeRoom?: () => Promise<void>): Promise<AuditLog> {
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    const log = new AuditLog(directory, wallClockMs);
+    const log = new AuditLog(directory, wallClockMs, makeRoom);
     const files = await filesIn(directory);
     const last = files.at(-1);
     if (last === undefined) return log;
@@ -135,7 +141,11 @@ export class AuditLog {
     this.#head = { seq, chain };
     this.#waiting.push({ before, line: `${JSON.stringify({ ...entry, chain })}\n` });
     try {
-      await (this.#writing ??= this.#write());
+      await (this.#writing ??= this.#write()).catch(async (error: unknown) => {
+        if (!isDiskFull(error) || this.#makeRoom === undefined) throw error;
+        await this.#makeRoom();
+        await (this.#writing ??= this.#write());
+      });
     } catch (cause) {
       throw new EngramError(
         'disk_full',

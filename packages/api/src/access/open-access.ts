@@ -18,6 +18,8 @@ export interface OpenAccessOptions {
   readonly dataDirectory: string;
   /** Undefined for a node that runs alone. */
   readonly replicated: ClusterDriver | undefined;
+  /** Frees some of the room that the node keeps on its disk. */
+  readonly makeRoom?: () => Promise<void>;
   readonly onWithoutKey: () => void;
   readonly onRefused: (refusal: AccessRefusal) => void;
 }
@@ -36,6 +38,7 @@ export async function openAccess({
   nodeId,
   dataDirectory,
   replicated,
+  makeRoom,
   onWithoutKey,
   onRefused,
 }: OpenAccessOptions): Promise<OpenedAccess> {
@@ -46,7 +49,7 @@ export async function openAccess({
     return map && (map.values ?? noValues);
   };
   const store: KeyStore = values ? new ClusterKeys({ present, values }) : await KeyFile.open(dataDirectory);
-  const audit = await AuditLog.open(join(dataDirectory, 'audit'), wallClockMs);
+  const audit = await AuditLog.open(join(dataDirectory, 'audit'), wallClockMs, makeRoom);
   const seal = values && new AuditSeal(audit, values, nodeId, backgroundClock);
   const local = newLocalKey(wallClockMs());
   const access = new Access({

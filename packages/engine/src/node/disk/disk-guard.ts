@@ -114,7 +114,7 @@ export class DiskGuard implements StorageRoom {
     if (!isShort && !(this.#isLent && this.#isFull)) return this.#spend(cost);
     if (this.cluster?.isNeededForQuorum() === true) {
       // Without this replica no forget would be acknowledged, so it takes whatever the disk does.
-      if (isShort) void this.#makeRoom();
+      if (isShort) void this.makeRoom();
       return this.#spend(cost);
     }
     this.#refusedReplicaAtMs = nowMs(this.#parts.clock);
@@ -134,9 +134,16 @@ export class DiskGuard implements StorageRoom {
           error instanceof EngramError && error.code === 'disk_full' && error.details['indeterminate'] !== true;
         if (!isRefused || this.#reserve === undefined || waitedMs >= wayOutMs || signal.aborted) throw error;
       }
-      await this.#makeRoom();
+      await this.makeRoom();
       await sleep(clock, wayOutRetryMs, signal);
     }
+  }
+
+  /** Releases a step of the reserve if the disk is used up. For a write that a forget, a deletion or a purge depends on. */
+  async makeRoom(): Promise<void> {
+    await this.#tending;
+    this.#isRoomWanted = true;
+    await this.#tend();
   }
 
   /** False if the disk cannot be measured. */
@@ -178,11 +185,6 @@ export class DiskGuard implements StorageRoom {
     if (4 * this.#unread < (this.#isFull ? this.#budget.forReplicas : this.#budget.forStores)) return;
     void this.#measure();
     if (this.#budget.trimsLog) void this.#tend();
-  }
-
-  #makeRoom(): Promise<void> {
-    this.#isRoomWanted = true;
-    return this.#tend();
   }
 
   #becomeFull(): void {
