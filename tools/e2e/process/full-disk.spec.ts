@@ -8,6 +8,16 @@ import { missingSmallDisk, SmallDisk } from '../harness/small-disk.js';
 
 const soon = { timeout: 60_000, interval: 200 };
 
+/** The fields of all responses that these tests read. */
+interface Body {
+  readonly id: string;
+  readonly state: string;
+  readonly nodes: readonly { readonly state: string; readonly reason?: string }[];
+  readonly memories: number;
+  readonly matched: number;
+  readonly next?: string;
+}
+
 class SmallNode {
   readonly disk: SmallDisk;
   /** The ids that were acknowledged, by space. */
@@ -31,7 +41,7 @@ class SmallNode {
     await this.#server?.kill(signal);
   }
 
-  async ask(method: string, path: string, body?: unknown): Promise<{ status: number; body: any }> {
+  async ask(method: string, path: string, body?: unknown): Promise<{ status: number; body: Body }> {
     const sent =
       body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
     const response = await fetch(`${this.#server!.url}/api/v1${path}`, { method, ...sent });
@@ -48,7 +58,7 @@ class SmallNode {
         tags: at % 2 === 1 ? ['odd'] : [],
       }));
       const { body } = await this.ask('POST', `/memory/batch?space=${space}`, drafts);
-      const results = body as { error?: { code: string } }[];
+      const results = body as unknown as { error?: { code: string } }[];
       const ids = drafts.filter((_, at) => results[at]!.error === undefined).map(({ id }) => id);
       this.stored.set(space, [...(this.stored.get(space) ?? []), ...ids]);
       if (ids.length < drafts.length) return results.find(({ error }) => error)!.error!.code;
@@ -70,9 +80,9 @@ class SmallNode {
   }
 
   /** Resolves when a purge has ended, or lacks room. */
-  async purge(): Promise<{ state: string; nodes: { reason?: string }[] }> {
+  async purge(): Promise<Body> {
     let report = (await this.ask('POST', '/cluster/purge', { wait_ms: 2_000 })).body;
-    for (let asked = 1; report.state === 'running' && report.nodes[0].state !== 'waiting' && asked < 30; asked++)
+    for (let asked = 1; report.state === 'running' && report.nodes[0]!.state !== 'waiting' && asked < 30; asked++)
       report = (await this.ask('POST', '/cluster/purge', { id: report.id, wait_ms: 2_000 })).body;
     return report;
   }

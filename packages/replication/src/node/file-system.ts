@@ -1,7 +1,14 @@
 import { constants, write } from 'node:fs';
 import { open, readdir, readFile, mkdir, stat, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { diskSpace, lockFileName, lockForWriting, replaceFile, retryWhileBusy, syncDirectory } from '@engram/kernel/node';
+import {
+  diskSpace,
+  lockFileName,
+  lockForWriting,
+  replaceFile,
+  retryWhileBusy,
+  syncDirectory,
+} from '@engram/kernel/node';
 
 /** An open file. Offsets and lengths are in bytes. */
 export interface LogFile {

@@ -71,7 +71,7 @@ export class LocalPurge {
   #succeeded = 0;
   #wanted = 0;
   #running: Promise<void> | undefined;
-  #held: { readonly reason: string; readonly sinceMs: number } | undefined;
+  #held: { readonly reason: string; readonly sinceMs: number; readonly failedAttempt: number } | undefined;
   #leftovers: readonly string[] = [];
   #archiveSeenAtMs = -Infinity;
   /** The first entry after the last roll of the log. */
@@ -153,9 +153,9 @@ export class LocalPurge {
     return Math.max(0, this.#parts.wallClockMs() - owedSinceMs) / 1_000;
   }
 
-  /** What the purge in progress waits for. */
+  /** What the purge in progress waits for. An attempt that failed before it was asked for says nothing about it. */
   get heldBy(): string | undefined {
-    return this.#held?.reason;
+    return this.#held !== undefined && this.#held.failedAttempt >= this.#wanted ? this.#held.reason : undefined;
   }
 
   get warning(): string | undefined {
@@ -230,7 +230,7 @@ export class LocalPurge {
       } catch (error) {
         if (signal.aborted) break;
         if (retryMs === retryFirstMs) logger?.warn({ err: error }, 'the purge is blocked; retrying');
-        this.#hold((error as Error).message);
+        this.#hold((error as Error).message, attempt);
         await sleep(clock, retryMs, this.#pause.signal);
         retryMs = Math.min(2 * retryMs, retryLongestMs);
       }
@@ -315,8 +315,8 @@ export class LocalPurge {
     return needs;
   }
 
-  #hold(reason: string): void {
-    this.#held = { reason, sinceMs: this.#held?.sinceMs ?? nowMs(this.#parts.clock) };
+  #hold(reason: string, failedAttempt = Infinity): void {
+    this.#held = { reason, failedAttempt, sinceMs: this.#held?.sinceMs ?? nowMs(this.#parts.clock) };
   }
 }
 
