@@ -15,6 +15,12 @@ class Story extends MemoryCluster {
   static async formed(): Promise<Story> {
     const story = new Story({ seed: 1, nodes: 3, partitions: 1, expireEveryMs: 200 });
     await story.becomes(() => story.isReady);
+    // A round begins with questions to other nodes. The cuts of these tests come just after their answers.
+    for (const { node } of story.running) {
+      const { wallClock, restoreWatch } = node!.engine;
+      wallClock.expiryMs = async () => wallClock.nowMs();
+      await story.settle(restoreWatch.isRestoring());
+    }
     return story;
   }
 
@@ -96,8 +102,9 @@ test('a primary that is cut off expires nothing that would be missed once the tt
   const story = await Story.formed();
   await story.set(story.primary, { ack: 'local', ...ttl });
   await story.store(story.primary, 'a');
-  await story.run(700);
   const away = story.primary;
+  const { wallClock } = away.node!.engine;
+  wallClock.expiryMs = async () => wallClock.nowMs() + ttl.ttlMs;
   story.cutOff(away);
   await story.run(8_000);
   expect(away.node!.engine.space(space)).toMatchObject({ memories: 1, forgotten: 0 });
@@ -107,7 +114,9 @@ test('the expiry of a memory that no quorum has spares another memory under its 
   const story = await Story.formed();
   const metadata = { 'engram.expires_at': '2000-01-01T00:00:00Z' };
   const draft = { space, id: 'a' as MemoryId, content: 'brief', tags: [], metadata };
-  const [, next] = await story.fails((primary) => story.ask(primary, (memory) => memory.store(draft)));
+  const [, next] = await story.fails((primary) =>
+    story.ask(primary, (memory) => memory.store(draft, { ack: 'local' })),
+  );
   await story.store(next, 'a', 'lasting');
   expect(await story.healed()).toEqual(onEach({ policy: {}, contents: ['lasting'] }));
 });
