@@ -1,4 +1,5 @@
 /** Leads all nodes through the steps of a purge. The nodes keep the progress, so any node can go on with one. */
+import { setMaxListeners } from 'node:events';
 import { RequestStreams, type ClusterDriver } from '@engram/cluster/node';
 import {
   describeValue,
@@ -57,6 +58,8 @@ export class Purges {
 
   constructor(parts: PurgesParts) {
     this.#parts = parts;
+    // Each filter that waits at the barrier listens, once for each node.
+    setMaxListeners(0, this.#closing.signal);
     parts.driver?.answerCall(method, async (_, bytes) => {
       const answer = await parts.steps.answer(readRequest(bytes));
       return { outcome: 'answered', response: Buffer.from(JSON.stringify(answer)), metadata: undefined };
