@@ -147,8 +147,7 @@ class SpaceJudge {
       // A retry brings the text along, whether or not it is stored.
       if (version.stores.some(({ endMs }) => endMs >= purge.startMs)) continue;
       const erasure = this.#model.erasureOf(version, { fromMs: purge.startMs, untilMs: purge.endMs }, true);
-      // A filter does not see a version that has lost its id to another one.
-      if (erasure === undefined || ('filter' in erasure && this.#model.rivalsOf(version).length > 0)) continue;
+      if (erasure === undefined) continue;
       this.#once('purged-is-gone', version, purge, `is in ${file} after a purge; ${described(erasure)}`);
     }
   }
