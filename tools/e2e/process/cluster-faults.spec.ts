@@ -86,10 +86,10 @@ describe.runIf(missingSmallDisk === undefined)(
         copies.get<{ status: string; reasons: string[] }>(node, '/api/v1/system/status');
 
       disk!.fill();
-      // The log has some space reserved, so the store reports the full disk before the log does.
+      // The node uses a part of its reserve first. With their copies in its log, 120 of these memories exceed all of it.
       const isFull = async (): Promise<boolean> =>
         (await status(full)).reasons.some((reason) => reason.includes('writes resume when space returns'));
-      for (let at = 0; !(await isFull()); at += 1) {
+      for (let at = 0; at < 120 || !(await isFull()); at += 1) {
         expect(at).toBeLessThan(1_000);
         const { answer } = await copies.store([leading], `while filling ${at} ${'x'.repeat(20_000)}`);
         expect(answer.body.durability!.copies).toBeGreaterThanOrEqual(2);
