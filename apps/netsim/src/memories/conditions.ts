@@ -25,8 +25,11 @@ export class ConditionWatch {
     cluster.world.onTrace(({ details }) => {
       if (details[0] === 'memories have expired') this.#saw('expiry');
     });
+    const primaries = (): string | undefined => cluster.map?.table.map(({ primary }) => primary).join();
+    let before = primaries();
     const look = (): void => {
-      if (cluster.isFailingOver) this.#saw('failover');
+      if (cluster.isFailingOver || primaries() !== before) this.#saw('failover');
+      before = primaries();
       if (cluster.isHandingOver) this.#saw('hand-over');
       if (cluster.map?.table.some(({ moving }) => moving) === true) this.#saw('move');
       cluster.world.at(cluster.nowMs + everyMs, look);
@@ -53,8 +56,7 @@ export class ConditionWatch {
     const { nowMs } = this.#cluster;
     const latest = this.#latest.get(name);
     if (latest && latest.untilMs >= nowMs - everyMs) latest.untilMs = nowMs;
-    else
-      this.#latest.set(name, this.#jobs[this.#jobs.push({ name, fromMs: nowMs - everyMs / 2, untilMs: nowMs }) - 1]!);
+    else this.#latest.set(name, this.#jobs[this.#jobs.push({ name, fromMs: nowMs - everyMs, untilMs: nowMs }) - 1]!);
   }
 }
 

@@ -263,6 +263,7 @@ export class MemoryRun {
       // Clocks drift by up to 500 ppm. A jump by a year must be doubted, and a small one cannot be.
       clockErrorMs: jumps.reduce((sum, ms) => sum + (ms < yearMs ? ms : 0), 100),
       hasLostDisk: this.#nemesis.hasLostDisk,
+      failovers: this.#watch.conditions().filter(({ name }) => name === 'failover'),
     };
   }
 

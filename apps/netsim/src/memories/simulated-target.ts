@@ -140,13 +140,13 @@ export class SimulatedTarget implements Target {
             hasMore: next !== undefined,
           };
         }),
-      recall: (spaces, asked) =>
+      recall: (space, asked) =>
         find(async (operations) => {
           const cue = 'text' in asked ? asked : { embedding: Float32Array.from(asked.embedding) };
           const { memories, partial } = await operations.recall({
             cue,
-            spaces: spaces.length > 1 ? '*' : (spaces as SpaceId[]),
-            limit: spaces.length > 1 ? limit : 20,
+            spaces: space === '*' ? space : [space as SpaceId],
+            limit: space === '*' ? limit : 20,
           });
           return { memories: memories.map(({ memory }) => shown(memory)), partial };
         }),

@@ -84,7 +84,8 @@ export interface NodeApi {
   /** The reads succeed with nothing if the space or the memory does not exist. */
   get(space: string, id: string): Promise<Outcome<Found>>;
   list(space: string): Promise<Outcome<Found>>;
-  recall(spaces: readonly string[], cue: { text: string } | { embedding: readonly number[] }): Promise<Outcome<Found>>;
+  /** From one space, or everything that matches from all spaces with `*`. */
+  recall(space: string, cue: { text: string } | { embedding: readonly number[] }): Promise<Outcome<Found>>;
   policy(space: string): Promise<Outcome<{ readonly policy: Policy; readonly partial: boolean }>>;
   /** The memories that lost their id to another one. */
   conflicts(): Promise<Outcome<Found>>;

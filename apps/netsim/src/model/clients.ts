@@ -258,7 +258,7 @@ export class Clients {
     const { content, embedding } = version.draft;
     const cue = embedding ? { embedding } : { text: markOf(content) };
     const scope = { kind: 'recall', word: markOf(content) } as const;
-    await this.#record([space], node, scope, consistency, this.#target.api(node, consistency).recall([space], cue));
+    await this.#record([space], node, scope, consistency, this.#target.api(node, consistency).recall(space, cue));
   }
 
   async readPolicy(space: string, node: string): Promise<void> {
@@ -278,7 +278,7 @@ export class Clients {
   }
 
   #search(node: string): Promise<void> {
-    const asked = this.#target.api(node).recall(this.#spaces, { text: landmark });
+    const asked = this.#target.api(node).recall('*', { text: landmark });
     return this.#record(this.#spaces, node, { kind: 'recall', word: landmark }, 'primary', asked);
   }
 
@@ -296,7 +296,7 @@ export class Clients {
     for (const space of spaces)
       this.#journal.of(space).reads.push({
         node,
-        startMs: call.startMs - (spaces.length > 1 ? searchStaleMs : 0),
+        startMs: call.startMs - (scope.kind === 'recall' && scope.word === landmark ? searchStaleMs : 0),
         endMs: call.endMs,
         scope: hasMore === true ? { kind: 'list', lastId: memories.at(-1)?.id ?? '' } : scope,
         level: partial ? 'any' : consistency,

@@ -25,7 +25,7 @@ function story() {
   });
   const retry = (version, terms) => void version.stores.push(call('store', { id: version.id, ...terms }));
   const broken = (judged) => judged.flatMap(({ name, violations }) => (violations.length > 0 ? [name] : []));
-  const circumstances = { epochMs: 0, clockErrorMs: 0, hasLostDisk: false };
+  const circumstances = { epochMs: 0, clockErrorMs: 0, hasLostDisk: false, failovers: [] };
   return {
     store(terms = {}, { hasKey = false, ...more } = {}) {
       const content = markNumbered(space.versions.length);

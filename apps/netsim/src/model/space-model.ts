@@ -16,6 +16,8 @@ export interface Circumstances {
   /** How far the clocks of the nodes may be off without being doubted. */
   readonly clockErrorMs: number;
   readonly hasLostDisk: boolean;
+  /** The times in which a primary may have changed. */
+  readonly failovers: readonly Span[];
 }
 
 /** The time in which something may act. */
@@ -110,7 +112,10 @@ export class SpaceModel {
     const filters = this.#journal.filters.filter((call) => mayAct(call) && matches(version, call.filter));
     const byTtl = this.#policies.flatMap(({ fromMs, untilMs, policy }) => {
       const dueMs = Math.max(fromMs, this.dueMs(version, policy.ttlMs));
-      return dueMs <= untilMs && dueMs < Infinity ? [{ fromMs: dueMs, untilMs }] : [];
+      if (dueMs > untilMs || dueMs === Infinity) return [];
+      // The step of an expiry that was in flight at a failover arrives late.
+      const mayBeLate = this.#circumstances.failovers.some((span) => overlap(span, { fromMs: dueMs, untilMs }));
+      return [{ fromMs: dueMs, untilMs: mayBeLate ? Infinity : untilMs }];
     });
     return [...filters.map(spanOf), ...this.#deletions, ...byTtl];
   }

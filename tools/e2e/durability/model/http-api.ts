@@ -116,10 +116,14 @@ export function httpApi(url: string, consistency?: Consistency): NodeApi {
           hasMore: headers.has('link'),
         })),
       ),
-    recall: (spaces, cue) =>
+    recall: (space, cue) =>
       find(
         call(
-          ['POST', '/recall', spaces.length > 1 ? { cue, spaces: '*', limit: 1_000 } : { cue, spaces, limit: 20 }],
+          [
+            'POST',
+            '/recall',
+            space === '*' ? { cue, spaces: space, limit: 1_000 } : { cue, spaces: [space], limit: 20 },
+          ],
           ({ memories, partial }: { memories: readonly WireMemory[]; partial: boolean }) => ({
             memories: memories.map(shown),
             partial,

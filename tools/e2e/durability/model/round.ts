@@ -41,7 +41,9 @@ export async function playRound({ seed, hosts, directory, forMs, count }: RoundO
   const operator = new Operator({ target: servers, journal, habits, random: random.fork('operator') });
   const problems: string[] = [];
   const notes = [habits.join()];
-  const circumstances = () => ({ epochMs, clockErrorMs: 500, hasLostDisk: servers.hasLostDisk });
+  // Primaries change with each fault, and for balance at any time.
+  const failovers = [{ fromMs: 0, untilMs: Infinity }];
+  const circumstances = () => ({ epochMs, clockErrorMs: 500, hasLostDisk: servers.hasLostDisk, failovers });
   const eventually = async (what: string, holds: () => Promise<boolean>): Promise<void> => {
     for (const untilMs = performance.now() + patienceMs; !(await holds()); await pause(500))
       if (performance.now() > untilMs) throw new Error(`not within ${patienceMs / 1_000} s: ${what}`);
