@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fakeLog } from '../../test/fake-log.js';
 import { checkAhead, checkedAhead, stateOf } from './check-ahead.js';
+import { KeySums } from './keys/key-sums.js';
 import { openMemoryStore } from './memory-store.js';
 import { checkedDigests } from './segments/stored-digests.js';
 
@@ -31,9 +32,11 @@ test('the thread finds the digests that the store would find, and they are hande
 
   checkAhead(directory, entry, 0);
 
-  expect(checkedDigests(directory).size).toBeGreaterThan(0);
+  const keys = new KeySums();
+  const digests = checkedDigests(directory, keys);
+  expect(digests.size).toBeGreaterThan(0);
   expect([await checkedAhead(directory), await checkedAhead(directory)]).toEqual([
-    checkedDigests(directory),
+    { state: stateOf(directory), digests, keys: keys.words },
     undefined,
   ]);
 });

@@ -12,6 +12,8 @@ export interface PassedCheck {
   /** `stateOf` the file before the check. */
   readonly state: string;
   readonly digests: ReadonlyMap<string, number>;
+  /** The words of the `KeySums` of the file. */
+  readonly keys: Int32Array;
 }
 
 interface Begun {
@@ -52,15 +54,15 @@ export function checkAhead(directory: string, entry: URL, bytesMin = 64 * 2 ** 2
   }
 }
 
-/** The digests of the spaces, if `checkAhead` has passed this file as it is now. The directory must be locked. */
-export async function checkedAhead(directory: string): Promise<PassedCheck['digests'] | undefined> {
+/** The sums of the file, if `checkAhead` has passed this file as it is now. The directory must be locked. */
+export async function checkedAhead(directory: string): Promise<PassedCheck | undefined> {
   const begun = shared[key];
   delete shared[key];
   try {
     if (begun === undefined || begun.file !== identityOf(directory)) return undefined;
     begun.worker.ref();
     const passed = await begun.passed;
-    return passed?.state === stateOf(directory) ? passed.digests : undefined;
+    return passed?.state === stateOf(directory) ? passed : undefined;
   } catch {
     return undefined;
   }

@@ -27,6 +27,8 @@ export interface StoreIntegrity {
    * @returns Undefined at the end of the round.
    */
   verify(after: VerifiedUntil | undefined): VerifiedUntil | undefined;
+  /** Checks all keys, and rewrites the file if one is damaged. Rejects if that fails. */
+  verifyKeys?(): Promise<void>;
   /** Sets who hears of each memory that is found. It is called during a read, so it must not call the store. */
   watch(onFound: () => void): void;
 }
@@ -46,6 +48,7 @@ export interface DamagedMemoriesParts {
   memoryOf(space: SpaceId, id: MemoryId): Memory | undefined;
   /** The first space, or the one behind `after`. */
   nextSpace(after: SpaceId | undefined): SpaceId | undefined;
+  verifyKeys(): Promise<void>;
   readonly onDamagedMemory: ((space: SpaceId, id: MemoryId, reason: string) => void) | undefined;
 }
 
@@ -88,6 +91,10 @@ export class DamagedMemories implements StoreIntegrity {
     return kept !== undefined && Buffer.compare(memoryRecord.encode(kept), memoryRecord.encode(memory)) === 0;
   }
 
+  verifyKeys(): Promise<void> {
+    return this.#parts.verifyKeys();
+  }
+
   watch(onFound: () => void): void {
     this.#onFound = onFound;
   }
@@ -115,7 +122,7 @@ export class DamagedMemories implements StoreIntegrity {
     }
   }
 
-  /** Notes a memory that the index has, and whose record is gone: the checksum does not cover the key. */
+  /** Notes a memory that the index has, and whose record is not found. */
   lost(space: SpaceId, id: MemoryId): void {
     this.add(space, id, 'its record is missing');
   }

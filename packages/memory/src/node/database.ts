@@ -13,7 +13,7 @@ import {
   syncDirectory,
   type Unlock,
 } from '@engram/kernel/node';
-import { open as openLmdb, type Database as Table, type RootDatabase } from 'lmdb';
+import { open as openLmdb, type Database as Table, type Key as AnyKey, type RootDatabase } from 'lmdb';
 import { checkedAhead } from './check-ahead.js';
 import {
   checkCopy,
@@ -27,6 +27,11 @@ import {
   removeCopy,
   usedBytesOf,
 } from './database-copy.js';
+import type { DatabaseKeys, KeyWatcher } from './keys/key-guard.js';
+import { KeyLedger, type TableWriter } from './keys/key-ledger.js';
+import { copyWithKeys, type KeyRepair } from './keys/key-repair.js';
+import { KeySums, sumsKey } from './keys/key-sums.js';
+import { areInOrder, readKeys } from './keys/key-walks.js';
 import { damaged } from './memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
 import { inspectDataFile } from './page-check.js';
@@ -49,6 +54,7 @@ import { checkedDigests } from './segments/stored-digests.js';
 import {
   allDeletions,
   nextDeletionStep,
+  removedAtOnce,
   writeDeletionStep,
   type DeletionStep,
   type DeletionTables,
@@ -110,6 +116,10 @@ export class Database {
   #writing: Promise<unknown> = Promise.resolve();
   /** A crash could still bring the old file back. */
   #isRenameUnsynced = false;
+  /** The keys as of the last commit. Undefined in a copy, which stores those of its original. */
+  #keys: KeyLedger | undefined;
+  #repairAtStart: KeyRepair | undefined;
+  #watcher: KeyWatcher | undefined;
   /** Undefined for a copy, which the lock of its original covers. */
   #unlock: Unlock | undefined;
 
@@ -122,7 +132,9 @@ export class Database {
 
   #attach(root: RootDatabase): void {
     this.#root = root;
-    this.#unmapped = new UnmappedTable(join(this.directory, dataFile), 'memories');
+    this.#unmapped = new UnmappedTable(join(this.directory, dataFile), 'memories', (key) =>
+      this.#watcher?.onDisorder(key.slice(0, key.indexOf('\0')) as SpaceId),
+    );
     this.#memories = root.openDB<Uint8Array, Key>('memories', { encoding: 'binary' });
     this.#tombstones = root.openDB<Uint8Array, Key>('tombstones', { encoding: 'binary' });
     this.#conflicts = root.openDB<Uint8Array, Key>('conflicts', { encoding: 'binary' });
@@ -162,19 +174,119 @@ export class Database {
       await chmod(directory, 0o700);
       const hasSegments = segmentFilesOf(directory).list().length > 0;
       if (hasSegments) beforeCheck?.();
-      let digests = await checkedAhead(directory);
-      if (hasSegments) digests ??= checkedDigests(directory);
-      if (digests === undefined) inspectDataFile(directory);
+      const passed = await checkedAhead(directory);
+      const found = new KeySums(passed?.keys);
+      const digests = passed?.digests ?? (hasSegments ? checkedDigests(directory, found) : undefined);
+      if (digests === undefined) inspectDataFile(directory, (table) => found.visitorOf(table));
       // Only a rewrite that was interrupted leaves it.
       await removeCopy(directory);
       root = openRoot(directory);
       const database = new Database(directory, root, digests);
       database.#checkFormat();
-      return database;
+      if (database.#openKeys(found)) return database;
+      const repair = await database.#repairKeys().finally(() => database.close());
+      const repaired = await Database.#openLocked(directory);
+      repaired.#repairAtStart = repair;
+      return repaired;
     } catch (error) {
       await root?.close();
       throw openFailure(error, directory);
     }
+  }
+
+  /** Undefined for a database that is not lmdb. */
+  static keysOf(database: StoreDatabase): DatabaseKeys | undefined {
+    if (!(database instanceof Database)) return undefined;
+    const alone = <Result>(work: () => Promise<Result>): Promise<Result> => {
+      const done = Promise.resolve(database.#rewriting).then(work);
+      database.#rewriting = done.catch(() => undefined);
+      return done;
+    };
+    return {
+      areIntact: () => alone(() => database.#areKeysIntact()),
+      repair: async () => void (await alone(() => database.#repairKeys())),
+      watch(watcher) {
+        database.#watcher = watcher;
+        if (database.#repairAtStart) watcher.onRepaired(database.#repairAtStart);
+      },
+    };
+  }
+
+  /** Returns whether the file has the keys that were written. After a commit of an earlier release, they count as they are. */
+  #openKeys(found: KeySums): boolean {
+    const [applied, bytes] = [this.#state.get('applied'), this.#state.get(sumsKey)];
+    const isCurrent = bytes !== undefined && (applied === undefined || appliedRecord.hasKeySums(applied));
+    const written = isCurrent ? KeyLedger.decode(bytes) : undefined;
+    const differences = written?.sums.differences(found);
+    // An earlier release may remove records of a deleted space before it commits a position.
+    const isExplained = (): boolean =>
+      differences?.extra.length !== 1 && [...this.allDeletions()].some(([, { isFinished }]) => !isFinished);
+    const isIntact = written === undefined || areSame(written.sums, found) || isExplained();
+    this.#keys = isIntact ? new KeyLedger(found) : written;
+    return isIntact;
+  }
+
+  /** A store that an earlier release wrote last gets the sums of its keys, even if it has no commit. */
+  async #storeKeySums(): Promise<void> {
+    const before = this.#state.get('applied');
+    if (this.#keys === undefined || before === undefined || this.#isRenameUnsynced) return;
+    const applied = appliedRecord.encode(appliedRecord.decode(before), true);
+    if (isSame(before, applied) && this.#state.doesExist(sumsKey)) return;
+    await this.#unmapped.during(() =>
+      this.#root.batch(() => {
+        void this.#state.put(sumsKey, this.#keys!.encode());
+        void this.#state.put('applied', applied);
+        if (!this.#hasRemains) void this.#state.put(cleanKey, applied);
+      }),
+    );
+    this.#root.resetReadTxn();
+  }
+
+  async #areKeysIntact(signal = this.#closing.signal): Promise<boolean> {
+    signal.throwIfAborted();
+    const { pin, written, walk } = await this.#inOrder(async () => {
+      // The next commit stores them too.
+      await this.#storeKeySums().catch(underlying);
+      // While it is open, commits reuse no page that the walk reads.
+      return { pin: this.#root.useReadTransaction(), written: this.#keys!, walk: readKeys(this.directory, signal) };
+    });
+    const { found, isInOrder } = await walk.finally(() => pin.done());
+    if (!isInOrder || !areSame(written.sums, found)) return false;
+    this.#keys!.verified(written);
+    return true;
+  }
+
+  /** A deletion would leave the records behind a damaged key in the file, and they would return with the next start. */
+  async #repairBeforeDeleting({ cleared, memories }: Overlay): Promise<void> {
+    const spaces = new Set([...this.#unfinished.keys(), ...cleared]);
+    const usedAgain = [...spaces].filter((space) => memories.has(space));
+    const isInOrder = async (): Promise<boolean> =>
+      (await areInOrder(this.directory, usedAgain, Infinity)) && areInOrder(this.directory, spaces, removedAtOnce);
+    if (!(await isInOrder().catch(() => true))) await this.#watcher?.repair();
+  }
+
+  /** @throws EngramError `store_damaged`, `disk_full`, `internal`, `shutting_down` */
+  #repairKeys(signal = this.#closing.signal): Promise<KeyRepair> {
+    const place = copyDirectory(this.directory);
+    const repair = async (): Promise<KeyRepair> => {
+      signal.throwIfAborted();
+      const differences = this.#keys!.sums.differences((await readKeys(this.directory, signal)).found);
+      if (differences === undefined) throw damaged('the store', 'has more damaged keys than can be repaired');
+      await removeCopy(this.directory);
+      await mkdir(place, { mode: 0o700 });
+      const copy = openRoot(place);
+      const { ledger, ...done } = await copyWithKeys(this.directory, copy, this.#keys!, differences, signal)
+        .catch(async (error: unknown) => {
+          throw error instanceof EngramError || error === signal.reason ? error : await this.#commitFailure(error, 0);
+        })
+        .finally(() => copy.close());
+      await retryWhileBusy(() => this.#replaceFile(join(place, dataFile)));
+      this.#keys = ledger;
+      this.#watcher?.onRepaired(done);
+      await this.#syncRename();
+      return done;
+    };
+    return this.#inOrder(repair).finally(() => removeCopy(this.directory));
   }
 
   applied(): AppliedRecord {
@@ -294,34 +406,38 @@ export class Database {
    * except that records of deleted spaces may be gone.
    */
   async commit(overlay: Overlay): Promise<void> {
+    if (this.#unfinished.size + overlay.cleared.size > 0) await this.#repairBeforeDeleting(overlay);
     await this.#inOrder(async () => {
       for (let isWritten = false; !isWritten; ) {
         const step = await this.#transact(overlay);
         const copy = this.#copy;
         if (copy !== undefined)
           await copy
-            .#inOrder(() => copy.#transact(overlay, step))
+            .#inOrder(() => copy.#transact(overlay, step, this.#keys))
             .catch((error: unknown) => (this.#copyFailure ??= error));
         isWritten = step.admitsOverlay;
       }
     });
   }
 
-  /** @param given For a copy: what the original has done. */
-  async #transact(overlay: Overlay, given?: DeletionStep): Promise<DeletionStep> {
+  /** @param given For a copy: what the original has done, and `itsKeys` the keys that it has since. */
+  async #transact(overlay: Overlay, given?: DeletionStep, itsKeys?: KeyLedger): Promise<DeletionStep> {
     try {
       if (this.#isRenameUnsynced) await this.#syncRename();
       const step = given ?? nextDeletionStep(this.#deletionTables, this.#unfinished, overlay);
       this.#hasRemains ||= step.stale.length > 0;
+      const keys = this.#keys?.clone();
       await this.#unmapped.during(() =>
         this.#root.batch(() => {
-          writeDeletionStep(this.#deletionTables, step);
-          if (step.admitsOverlay) this.#write(overlay);
+          writeDeletionStep(this.#deletionTables, step, keys);
+          if (step.admitsOverlay) this.#write(overlay, keys);
+          void this.#state.put(sumsKey, (keys ?? itsKeys)!.encode());
         }),
       );
       // Later reads must see the commit, not the snapshot that an earlier read left open.
       this.#root.resetReadTxn();
       this.#unfinished = step.unfinished;
+      this.#keys = keys;
       return step;
     } catch (error) {
       throw await this.#commitFailure(error, overlay.bytes);
@@ -371,10 +487,15 @@ export class Database {
   }
 
   async #rewrite(signal: AbortSignal): Promise<void> {
+    // That is still the check or repair before this call.
+    await this.#rewriting;
+    // The copy would keep forgotten text under a damaged key.
+    if (!(await this.#areKeysIntact(signal))) await this.#repairKeys(signal);
     await removeCopy(this.directory);
     const tables = await this.#inOrder(async () => rawTables(this.#root));
     await checkRoomForCopy(tables, this.directory, signal);
     const copy = await Database.#openLocked(copyDirectory(this.directory));
+    copy.#keys = undefined;
     try {
       const copiedTables = rawTables(copy.#root, tables.keys());
       await this.#inOrder(async () => {
@@ -438,39 +559,48 @@ export class Database {
     if (this.#closing.signal.aborted) return;
     this.#closing.abort(new EngramError('shutting_down', `the store in ${this.directory} is closed`));
     await this.#rewriting;
-    await this.#writing;
+    await this.#inOrder(() => this.#storeKeySums()).catch(underlying);
     await this.#root.close();
     this.#unmapped.close();
     await this.#unlock?.();
   }
 
-  #write(overlay: Overlay): void {
+  #write(overlay: Overlay, keys: KeyLedger | undefined): void {
+    const to = <Of extends AnyKey>(table: Table<Uint8Array, Of>): TableWriter<Of> => keys?.writerOf(table) ?? table;
+    const [memories, tombstones, conflicts] = [to(this.#memories), to(this.#tombstones), to(this.#conflicts)];
+    const [spaces, state] = [to(this.#spaces), to(this.#state)];
+    const [idempotency, partitions] = [to(this.#idempotency), to(this.#partitions)];
+    for (const [space, record] of overlay.spaces)
+      if (record === undefined || overlay.cleared.has(space)) keys?.doubt('deleted', space);
     for (const [space, records] of overlay.memories) {
       for (const [id, record] of records) {
         const key: Key = [space, id];
-        void (record.kind === 'memory' ? this.#memories.put(key, record.bytes) : this.#memories.remove(key));
-        if (record.kind === 'forgotten') void this.#tombstones.put(key, tombstoneRecord.encode(record.atMs));
-        if (record.kind === 'removed') void this.#tombstones.remove(key);
+        void (record.kind === 'memory' ? memories.put(key, record.bytes) : memories.remove(key));
+        if (record.kind === 'forgotten') void tombstones.put(key, tombstoneRecord.encode(record.atMs));
+        if (record.kind !== 'removed') continue;
+        void tombstones.remove(key);
+        if (!this.#memories.doesExist(key) && !this.#tombstones.doesExist(key))
+          keys?.doubt('withdrawn', `${space}\0${id}`);
       }
     }
     for (const [space, records] of overlay.conflicts) {
       for (const [id, bytes] of records)
-        void (bytes === undefined ? this.#conflicts.remove([space, id]) : this.#conflicts.put([space, id], bytes));
+        void (bytes === undefined ? conflicts.remove([space, id]) : conflicts.put([space, id], bytes));
     }
     for (const [space, record] of overlay.spaces)
-      void (record === undefined ? this.#spaces.remove(space) : this.#spaces.put(space, spaceRecord.encode(record)));
+      void (record === undefined ? spaces.remove(space) : spaces.put(space, spaceRecord.encode(record)));
     for (const [order, bytes] of overlay.idempotency) {
-      if (bytes === undefined) void this.#idempotency.remove(order);
-      else void this.#idempotency.put(order, bytes);
+      if (bytes === undefined) void idempotency.remove(order);
+      else void idempotency.put(order, bytes);
     }
     for (const [partition, position] of overlay.partitions)
-      void this.#partitions.put(partition, partitionRecord.encode(position));
+      void partitions.put(partition, partitionRecord.encode(position));
     for (const [key, bytes] of overlay.segmentRecords)
-      void (bytes === undefined ? this.#state.remove(key) : this.#state.put(key, bytes));
-    const applied = appliedRecord.encode(overlay);
-    void this.#state.put('applied', applied);
+      void (bytes === undefined ? state.remove(key) : state.put(key, bytes));
+    const applied = appliedRecord.encode(overlay, true);
+    void state.put('applied', applied);
     this.#hasRemains ||= overlay.leavesRemains;
-    void (this.#hasRemains ? this.#state.remove(cleanKey) : this.#state.put(cleanKey, applied));
+    void (this.#hasRemains ? state.remove(cleanKey) : state.put(cleanKey, applied));
   }
 
   #checkFormat(): void {
@@ -551,6 +681,8 @@ function openRoot(directory: string): RootDatabase {
 function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === undefined || b === undefined ? a === b : Buffer.compare(a, b) === 0;
 }
+
+const areSame = (a: KeySums, b: KeySums): boolean => a.words.every((word, at) => word === b.words[at]);
 
 const inputOutputError = 5;
 const mapFull = -30792;

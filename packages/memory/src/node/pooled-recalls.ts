@@ -39,7 +39,8 @@ export class PooledRecalls {
   readonly #ending = new Set<Promise<void>>();
   readonly #file: string | undefined;
   readonly #freeScratchAreas = Array.from({ length: scratchAreas - 1 }, (_, at) => at + 1);
-  #mayOpenFile = true;
+  /** How many callers keep the threads from opening the file. */
+  #fileClosers = 0;
   #stopTicks: (() => void) | undefined;
   #isWaking = false;
   #hasRecalledInTurn = false;
@@ -106,12 +107,12 @@ export class PooledRecalls {
 
   /** No thread has the file open during the work: Windows would not replace it, and other systems would keep the old one. */
   async withFileClosed(work: () => Promise<void>): Promise<void> {
-    this.#mayOpenFile = false;
+    this.#fileClosers++;
     try {
       await this.endThreads();
       await work();
     } finally {
-      this.#mayOpenFile = true;
+      this.#fileClosers--;
     }
   }
 
@@ -123,7 +124,7 @@ export class PooledRecalls {
   }
 
   #sharesVectors(table: GuardedTable): boolean {
-    return this.#file !== undefined && this.#mayOpenFile && table.asApplied.vectors.suitThreads;
+    return this.#file !== undefined && this.#fileClosers === 0 && table.asApplied.vectors.suitThreads;
   }
 
   #isLone(): boolean {

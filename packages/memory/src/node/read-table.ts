@@ -1,7 +1,8 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { latestMeta, Pages, type Tree } from './lmdb-pages.js';
+import { latestMeta, nodeHeaderBytes, Pages, type Tree } from './lmdb-pages.js';
 import { damaged } from './memory-fields.js';
+import type { EntryVisitor } from './page-check.js';
 
 /** A record of a table. The value is valid as long as the caller keeps it. */
 export interface FileRecord {
@@ -35,6 +36,43 @@ export function* readTable(directory: string, name: string, isSkipped?: KeyRange
   }
 }
 
+/**
+ * Visits the keys of some tables as of the commit that is the latest at the first step. Its pages must not be reused meanwhile.
+ *
+ * @param range Only the leaves in which keys between these two belong.
+ * @yields after each leaf, whether its keys are in the order in which lmdb looks for them
+ */
+export function* walkKeys(
+  directory: string,
+  names: readonly string[],
+  visitorOf: (table: string) => EntryVisitor | undefined,
+  range?: readonly [from: string, to: string],
+): Generator<boolean, void> {
+  const fd = openSync(join(directory, 'data.mdb'), 'r');
+  try {
+    const { main, pageBytes } = latestMeta(fd);
+    const read = readingAhead(fd, pageBytes);
+    for (const name of names) {
+      const visitor = visitorOf(name);
+      for (const [pages, page, low = '', high] of leavesOf(tableIn(main, name, read), read, undefined, range)) {
+        let [last, isInOrder]: [string | undefined, boolean] = [undefined, true];
+        for (const node of nodesOf(pages, page)) {
+          visitor?.visit(pages.view, node + nodeHeaderBytes, pages.dataOf(node), 0);
+          const key = pages.keyOf(node);
+          isInOrder &&= (last === undefined ? low <= key : last < key) && (high === undefined || key < high);
+          last = key;
+        }
+        yield isInOrder;
+      }
+    }
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** With the keys of the branches around it, where there are any. */
+type Leaf = readonly [pages: Pages, page: number, low: string | undefined, high: string | undefined];
+
 type ReadPage = (number: number) => readonly [pages: Pages, page: number];
 
 function tableIn(main: Tree, name: string, read: ReadPage): Tree {
@@ -45,21 +83,29 @@ function tableIn(main: Tree, name: string, read: ReadPage): Tree {
 }
 
 /** @yields the pages of a tree with its entries, in the order of their keys */
-function* leavesOf(tree: Tree, read: ReadPage, isSkipped?: KeyRangeTest): Iterable<ReturnType<ReadPage>> {
-  const pending = tree.root === undefined ? [] : [{ number: tree.root, depth: 1 }];
+function* leavesOf(
+  tree: Tree,
+  read: ReadPage,
+  isSkipped?: KeyRangeTest,
+  range?: readonly [from: string, to: string],
+): Iterable<Leaf> {
+  const pending: { number: number; depth: number; low?: string | undefined; high?: string | undefined }[] =
+    tree.root === undefined ? [] : [{ number: tree.root, depth: 1 }];
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     const [pages, page] = read(next.number);
     if (next.depth === tree.depth) {
-      yield [pages, page];
+      yield [pages, page, next.low, next.high];
       continue;
     }
     // A child has the keys from its own up to that of the next.
     const nodes = nodesOf(pages, page);
     const keys = nodes.map((node) => pages.keyOf(node));
-    const wanted = nodes.filter(
-      (_, at) => at === 0 || at === keys.length - 1 || isSkipped?.(keys[at]!, keys[at + 1]!) !== true,
-    );
-    for (const node of wanted.reverse()) pending.push({ number: pages.childOf(node), depth: next.depth + 1 });
+    for (let at = nodes.length - 1; at >= 0; at--) {
+      if (at > 0 && at < keys.length - 1 && isSkipped?.(keys[at]!, keys[at + 1]!) === true) continue;
+      const [low, high] = [at === 0 ? next.low : keys[at], keys[at + 1] ?? next.high];
+      if (range && ((high !== undefined && high <= range[0]) || (low !== undefined && low >= range[1]))) continue;
+      pending.push({ number: pages.childOf(nodes[at]!), depth: next.depth + 1, low, high });
+    }
   }
 }
 

@@ -151,7 +151,13 @@ export const idempotencyRecord = {
 };
 
 export const appliedRecord = {
-  encode: ({ lsn, hlc }: AppliedRecord): Uint8Array => seal([recordVersion, lsn, hlc.toString()]),
+  /**
+   * @param hasKeySums Whether the commit keeps the sums of the keys up to date. A leading zero says so. Earlier releases read it, and
+   * drop it with their first commit.
+   */
+  encode: ({ lsn, hlc }: AppliedRecord, hasKeySums = false): Uint8Array =>
+    seal([recordVersion, lsn, `${hasKeySums && hlc < 10n ** 19n ? '0' : ''}${hlc}`]),
+  hasKeySums: (bytes: Uint8Array): boolean => /^0\d/.test(String(open(bytes, 3, 'the applied position')[2])),
   decode(bytes: Uint8Array): AppliedRecord {
     const what = 'the applied position';
     const [, lsn, hlc] = open(bytes, 3, what);

@@ -125,7 +125,7 @@ test('a rewrite keeps every record of every table, also where keys are prefixes 
       [...table.getKeys({})].map((key) => `${name} ${JSON.stringify(key)} ${table.get(key)?.toString('base64')}`),
     );
     await root.close();
-    return all.filter((record) => !record.startsWith('state "clean"'));
+    return all.filter((record) => !/^state "(clean|key-sums)"/.test(record));
   };
   const before = await records();
   const again = await opened(directory);

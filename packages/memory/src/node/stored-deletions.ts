@@ -1,5 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Database as Table } from 'lmdb';
+import type { KeyLedger } from './keys/key-ledger.js';
 import type { Overlay } from './overlay.js';
 import { deletionRecord, type DeletionRecord } from './record-codec.js';
 import type { SpaceDeletion } from './space-deletions.js';
@@ -70,7 +71,9 @@ export function nextDeletionStep(tables: DeletionTables, before: UnfinishedDelet
 }
 
 /** Must come first in the transaction of the overlay, which may use the same keys again. */
-export function writeDeletionStep({ state, records }: DeletionTables, { stale, marks }: DeletionStep): void {
+export function writeDeletionStep(tables: DeletionTables, { stale, marks }: DeletionStep, keys?: KeyLedger): void {
+  const records = tables.records.map((table) => keys?.writerOf(table, true) ?? table);
+  const state = keys?.writerOf(tables.state) ?? tables.state;
   for (const [table, key] of stale) void records[table]!.remove(key);
   for (const [space, mark] of marks)
     void (mark === undefined ? state.remove(prefix + space) : state.put(prefix + space, deletionRecord.encode(mark)));

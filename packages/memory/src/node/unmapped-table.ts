@@ -17,6 +17,7 @@ const noPages = new Pages(Buffer.alloc(0));
 export class UnmappedTable {
   readonly #path: string;
   readonly #name: string;
+  readonly #onDisorder: ((key: string) => void) | undefined;
   #fd: number | undefined;
   #tree: Tree | undefined;
   #transaction = 0n;
@@ -28,8 +29,12 @@ export class UnmappedTable {
   readonly #numbers = new Float64Array(keptPages + 1);
   /** Where the leaf of the last search ends: the key of the next one, or undefined for the last. */
   #nextLeafKey: string | undefined;
+  /** Whether the key that was found last is followed by one that is not higher, so that its record may be another's. */
+  #isKeyRepeated = false;
 
-  constructor(path: string, name: string) {
+  /** @param onDisorder Hears of a read that has met keys out of order, with the key that it looked for. */
+  constructor(path: string, name: string, onDisorder?: (key: string) => void) {
+    this.#onDisorder = onDisorder;
     this.#path = path;
     this.#name = name;
   }
@@ -51,12 +56,15 @@ export class UnmappedTable {
     if (this.#fd !== undefined && latestMeta(this.#fd).transaction !== this.#transaction) this.#tree = undefined;
   }
 
-  /** Undefined if the key is missing, or if it cannot tell. */
+  /** Undefined if the key is missing, or if it cannot tell. Empty if damage may have given the key to another record. */
   get(key: string): Buffer | undefined {
     const tree = this.#currentTree();
     try {
       const node = tree && this.#find(tree, key);
-      return node === undefined ? undefined : this.#valueOf(node);
+      if (node === undefined) return undefined;
+      if (!this.#isKeyRepeated) return this.#valueOf(node);
+      this.#onDisorder?.(key);
+      return Buffer.alloc(0);
     } catch {
       return undefined;
     }
@@ -92,6 +100,7 @@ export class UnmappedTable {
     if (tree === undefined) throw new RangeError('the table is not known');
     if (tree.root === undefined) return [[], undefined];
     const leaf = this.#leafOf(tree, from, true);
+    if (this.#onDisorder && !this.#isInOrder(leaf)) this.#onDisorder(from);
     const records = [];
     for (let index = this.#firstFrom(leaf, 0, from); index < this.#pages.countOf(leaf); index++) {
       const node = this.#pages.nodeAt(leaf, index);
@@ -102,6 +111,16 @@ export class UnmappedTable {
       if (this.#pages.flagsOf(node) === nodeFlags.bigData) return [records, `${key}\0`];
     }
     return [records, this.#nextLeafKey];
+  }
+
+  #isInOrder(leaf: number): boolean {
+    let next = this.#nextLeafKey;
+    for (let index = this.#pages.countOf(leaf) - 1; index >= 0; index--) {
+      const key = this.#pages.keyOf(this.#pages.nodeAt(leaf, index));
+      if (next !== undefined && key >= next) return false;
+      next = key;
+    }
+    return true;
   }
 
   #currentTree(): Tree | undefined {
@@ -128,7 +147,10 @@ export class UnmappedTable {
     const leaf = this.#leafOf(tree, key, false);
     const index = this.#firstFrom(leaf, 0, key);
     const node = index < this.#pages.countOf(leaf) ? this.#pages.nodeAt(leaf, index) : undefined;
-    return node !== undefined && this.#compare(node, key) === 0 ? node : undefined;
+    if (node === undefined || this.#compare(node, key) !== 0) return undefined;
+    const isLast = index + 1 === this.#pages.countOf(leaf);
+    this.#isKeyRepeated = !isLast && this.#compare(this.#pages.nodeAt(leaf, index + 1), key) <= 0;
+    return node;
   }
 
   #leafOf({ root, depth }: Tree, key: string, notesNext: boolean): number {

@@ -39,6 +39,11 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
             { space, reason },
             'the index segment of a space is unavailable; no data is lost: a start indexes its records instead, and a new segment is written',
           ),
+        onKeysRepaired: (repair) =>
+          options.log?.warn(
+            { ...repair },
+            'keys of the store were damaged, and its file was rewritten; check the disk',
+          ),
         onDamagedMemory: (space: SpaceId, id: MemoryId, reason: string) =>
           options.log?.warn(
             { space, id, reason },

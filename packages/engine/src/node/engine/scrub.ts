@@ -7,9 +7,9 @@ const everyMs = 3_600_000;
 /** With 128 records or 128 KiB in each step, a round in the background reads about 1 MiB a second at most. */
 const pauseMs = 125;
 
-/** Verifies the checksums of all memories, so that damage is found while another replica is still intact. */
+/** Verifies the checksums of all memories, and then all keys, so that damage is found while another replica is still intact. */
 export class Scrub {
-  readonly #integrity: Pick<StoreIntegrity, 'verify'> | undefined;
+  readonly #integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'> | undefined;
   readonly #clock: Clock;
   readonly #log: Log | undefined;
   readonly #stopped = new AbortController();
@@ -17,7 +17,11 @@ export class Scrub {
   #slow: Promise<void> | undefined;
   #fast: Promise<void> | undefined;
 
-  constructor(integrity: Pick<StoreIntegrity, 'verify'> | undefined, clock: Clock, log: Log | undefined) {
+  constructor(
+    integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'> | undefined,
+    clock: Clock,
+    log: Log | undefined,
+  ) {
     this.#integrity = integrity;
     this.#clock = clock;
     this.#log = log;
@@ -46,7 +50,9 @@ export class Scrub {
         if (this.#stopped.signal.aborted) return;
         until = this.#integrity?.verify(until);
       } while (until !== undefined);
+      await this.#integrity?.verifyKeys?.();
     } catch (error) {
+      if (this.#stopped.signal.aborted) return;
       this.#log?.error({ err: error }, 'the store cannot be read to its end; check the disk');
     }
   }

@@ -112,6 +112,8 @@ test.each<[string, (table: (name: string) => Database) => unknown]>([
   const intact = await opened(directory);
   await intact.store.close();
   await changeFile(directory, change);
+  // They would report the loss first.
+  await changeFile(directory, (table) => table('state').removeSync('key-sums'));
 
   const { store, problems } = await opened(directory);
 

@@ -1,15 +1,21 @@
 import { fingerprintOfEntry, keySeedOf, plus } from '../fingerprint-sums.js';
+import type { KeySums } from '../keys/key-sums.js';
 import { inspectDataFile, type EntryVisitor } from '../page-check.js';
 
 /**
  * Checks the pages of the file, and meanwhile sums up the memories and tombstones of each space. A segment is used only if its
  * digest is this sum, so it cannot hide that a record was lost or exchanged, and replicas still find the difference.
+ *
+ * @param keys Receives all keys.
  */
-export function checkedDigests(directory: string): ReadonlyMap<string, number> {
+export function checkedDigests(directory: string, keys?: KeySums): ReadonlyMap<string, number> {
   const sums = new Map<string, SpaceSum>();
-  inspectDataFile(directory, (table) =>
-    table === 'memories' || table === 'tombstones' ? new TableSums(sums, table === 'tombstones') : undefined,
-  );
+  inspectDataFile(directory, (table) => {
+    const ofKeys = keys?.visitorOf(table);
+    return table === 'memories' || table === 'tombstones'
+      ? new TableSums(sums, table === 'tombstones', ofKeys)
+      : ofKeys;
+  });
   return new Map(Array.from(sums, ([space, { digest }]) => [space, digest]));
 }
 
@@ -23,14 +29,17 @@ interface SpaceSum {
 class TableSums implements EntryVisitor {
   readonly #sums: Map<string, SpaceSum>;
   readonly #isOfTombstones: boolean;
+  readonly #keys: EntryVisitor | undefined;
   #last: SpaceSum | undefined;
 
-  constructor(sums: Map<string, SpaceSum>, isOfTombstones: boolean) {
+  constructor(sums: Map<string, SpaceSum>, isOfTombstones: boolean, keys: EntryVisitor | undefined) {
+    this.#keys = keys;
     this.#sums = sums;
     this.#isOfTombstones = isOfTombstones;
   }
 
   visit(view: DataView, from: number, to: number, checksum: number): void {
+    this.#keys?.visit(view, from, to, checksum);
     const last = this.#last;
     const sum = last !== undefined && hasSpace(view, from, to, last.space) ? last : this.#sumAt(view, from, to);
     const idFrom = from + sum.space.length + 1;
