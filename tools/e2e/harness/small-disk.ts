@@ -1,6 +1,6 @@
 /** A small disk that a test can fill without harm to the real one. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -8,6 +8,7 @@ import { join } from 'node:path';
 export class SmallDisk {
   readonly directory: string;
   readonly #filler: string;
+  #refilling: NodeJS.Timeout | undefined;
 
   /** @throws Error if this process may not mount; check {@link missingSmallDisk} first */
   constructor(mebibytes: number) {
@@ -26,13 +27,28 @@ export class SmallDisk {
     spawnSync('dd', ['if=/dev/zero', `of=${this.#filler}`, 'bs=64k'], { stdio: 'ignore' });
   }
 
+  /** The same, and until {@link empty} also what a node releases of its reserve. */
+  keepFull(): void {
+    this.fill();
+    this.#refilling ??= setInterval(() => {
+      try {
+        for (;;) appendFileSync(this.#filler, Buffer.alloc(65_536));
+      } catch {
+        // It is full again.
+      }
+    }, 10).unref();
+  }
+
   /** Releases the space that {@link fill} used. */
   empty(): void {
+    clearInterval(this.#refilling);
+    this.#refilling = undefined;
     rmSync(this.#filler, { force: true });
   }
 
   /** No process may use the disk any more. */
   remove(): void {
+    clearInterval(this.#refilling);
     execFileSync('umount', [this.directory]);
     rmSync(this.directory, { recursive: true, force: true });
   }

@@ -85,11 +85,11 @@ describe.runIf(missingSmallDisk === undefined)(
       const status = (node: ReplicaNode) =>
         copies.get<{ status: string; reasons: string[] }>(node, '/api/v1/system/status');
 
-      disk!.fill();
-      // The node uses a part of its reserve first. With their copies in its log, 120 of these memories exceed all of it.
+      disk!.keepFull();
+      // The log has preallocated room for 50 of these memories. All of them must fit on one page of a list.
       const isFull = async (): Promise<boolean> =>
         (await status(full)).reasons.some((reason) => reason.includes('writes resume when space returns'));
-      for (let at = 0; at < 120 || !(await isFull()); at += 1) {
+      for (let at = 0; at < 65 || !(await isFull()); at += 1) {
         expect(at).toBeLessThan(1_000);
         const { answer } = await copies.store([leading], `while filling ${at} ${'x'.repeat(20_000)}`);
         expect(answer.body.durability!.copies).toBeGreaterThanOrEqual(2);
