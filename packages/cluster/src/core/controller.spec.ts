@@ -64,6 +64,16 @@ describe('voters', () => {
     expect(nextVoters(map, everybody)).toEqual([voter('a'), voter('c'), voter('d')]);
   });
 
+  test('are not removed while the others have no live majority', () => {
+    const roster = ['a', 'b', 'c', 'd'].map((id) => rosterNode(id, id === 'c' ? { state: 'decommissioning' } : {}));
+    const map = mapOf(['a', 'b', 'c', 'd'], [abc], { roster });
+    const ids = (voters) => voters?.map(({ id }) => id).join('');
+    // With `a` and `b` alone, the cluster would end if `b` has lost its disk.
+    expect(ids(nextVoters(map, without('b', 'c')))).toBe('abcd');
+    expect(ids(nextVoters(map, without('b', 'd')))).toBeUndefined();
+    expect(ids(nextVoters({ ...map, voters: [...'abcd'].map((id) => voter(id)) }, without('b')))).toBe('abd');
+  });
+
   test('that are decommissioned are replaced before they are removed', () => {
     const inState = (map: ClusterMap, name: string): ClusterMap => ({
       ...map,

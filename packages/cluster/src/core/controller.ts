@@ -52,6 +52,9 @@ export function nextVoters(
   const stale = voters.find(({ id, storageId }) => nodes.get(id)?.storageId !== storageId);
   if (stale && voters.length > 1) return without(stale);
   const stays = ({ id }: { readonly id: NodeId }): boolean => nodes.get(id)?.state !== 'decommissioning';
+  // A change waits for a majority of the new voters, and nothing can replace it meanwhile. One that is away may never return.
+  const canGo = (voter: Voter): boolean =>
+    2 * without(voter).filter(({ id }) => isAlive(id)).length > voters.length - 1;
   const votes = new Set(voters.map(({ id }) => id));
   const newcomers = roster
     .filter(({ id, state }) => state === 'active' && !votes.has(id) && isAlive(id))
@@ -59,8 +62,8 @@ export function nextVoters(
   // A lost voter is removed before its replacement is added. If both counted, all other voters would have to agree,
   // the new one included. Without a replacement it keeps its vote: with fewer voters, the next failure could cost
   // the majority.
-  const gone = voters.find((voter) => !isAlive(voter.id) && (!stays(voter) || isLost(voter.id)));
-  if (gone && newcomers.length > 0 && voters.length > 1) return without(gone);
+  const gone = voters.find((voter) => !isAlive(voter.id) && (!stays(voter) || isLost(voter.id)) && canGo(voter));
+  if (gone && newcomers.length > 0) return without(gone);
   // If two of five voters are lost, three voters are better than five. If two of three are lost, only one would
   // remain, so three are kept.
   const members = roster.filter(stays);
@@ -75,11 +78,11 @@ export function nextVoters(
     if (newcomers.length >= missing)
       return [...voters, ...newcomers.slice(0, missing).map(({ id, storageId }) => ({ id, storageId }))];
   }
-  const leaver = voters.find((voter) => !stays(voter));
-  if (leaver && voters.length > 1) return without(leaver);
+  const leaver = voters.find((voter) => !stays(voter) && canGo(voter));
+  if (leaver) return without(leaver);
   // A surplus voter only makes the majority larger. Any voter can be removed.
   const surplus = voters.length > wanted ? (voters.find(({ id }) => !isAlive(id)) ?? voters.at(-1)) : undefined;
-  return surplus && without(surplus);
+  return surplus && canGo(surplus) ? without(surplus) : undefined;
 }
 
 /** Whether the step from one voter to three is due or half done. Until it is done, the cluster stops without that voter. */
