@@ -21,7 +21,6 @@ import { freePorts } from '../harness/free-ports.js';
 import type { Program } from '../harness/server-process.js';
 import { buildRelease } from '../releases/build-release.js';
 import { root } from '../releases/releases.js';
-import { call } from '../releases/stored-data.js';
 
 /** Those whose nodes work together with this build. */
 const releases = ['915489ee', '38f1757c'];
@@ -114,11 +113,23 @@ async function write(writer: number): Promise<void> {
   }
 }
 
+/** A node that has just started on a busy machine may be too slow for one poll. That means it has not joined yet. */
+async function whenJoined(nodes: readonly ClusterNodeProcess[]): Promise<void> {
+  for (const end = performance.now() + limitMs; ; ) {
+    try {
+      return void (await whenAll(nodes, joinedWith(names.length), end - performance.now()));
+    } catch (error) {
+      if ((error as Error).name !== 'TimeoutError' || performance.now() > end) throw error;
+    }
+  }
+}
+
 async function change(nodes: ClusterNodeProcess[], at: number, to: Program, what: string): Promise<void> {
   longestGapMs = 0;
+  const logged = new Map(nodes.map((node) => [node, node.output().length]));
   await nodes[at]!.kill('SIGTERM');
   nodes[at] = await start(at, to);
-  await whenAll(nodes, joinedWith(3), limitMs);
+  await whenJoined(nodes);
   for (const since = performance.now(); ; await pause(100)) {
     const { statusCode, body } = await request(`${nodes[at]!.url}/readyz`);
     await body.dump();
@@ -132,6 +143,9 @@ async function change(nodes: ClusterNodeProcess[], at: number, to: Program, what
   console.log(
     `${what} ${names[at]}: at most ${(longestGapMs / 1_000).toFixed(2)} s without an acknowledged write${isLate ? ', TOO LONG' : ''}; ${acknowledged.length} so far`,
   );
+  if (!isLate) return;
+  for (const node of new Set([...logged.keys(), nodes[at]!]))
+    console.log(`── ${node.name}\n${node.output().slice(logged.get(node))}`);
 }
 
 /** The contents by id in the node's own replica of a space. Undefined if the node cannot list it now. */
@@ -210,10 +224,17 @@ async function expectAnswer(
   }
 }
 
-/** Sends a request once, and throws unless it succeeds. */
+/** Repeats a request while its node is unavailable or its outcome is unknown, as a client does, and throws for any other error. */
 async function succeed(node: ClusterNodeProcess, line: string, body?: object): Promise<unknown> {
   const [method, path] = line.split(' ') as [string, string];
-  return call(node.url, method, `/${path}`, body);
+  const json = body && { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } };
+  for (const since = performance.now(); ; await pause(200)) {
+    const response = await fetch(`${node.url}/api/v1/${path}`, { method, ...json });
+    const text = await response.text();
+    if (response.ok) return text === '' ? undefined : JSON.parse(text);
+    if (![503, 504].includes(response.status) || performance.now() - since > lagMsMax)
+      throw new Error(`${line} on ${node.name}: ${response.status} ${text}`);
+  }
 }
 
 /** Changes policies and erases in nine spaces through every node, so that requests and entries go both ways between the releases. */
@@ -323,7 +344,7 @@ async function checkNoWayBack(nodes: readonly ClusterNodeProcess[]): Promise<voi
 
 try {
   const nodes = await Promise.all(names.map((_, at) => start(at, before)));
-  await whenAll(nodes, joinedWith(3), limitMs);
+  await whenJoined(nodes);
   lastMs = performance.now();
   const writers = [0, 1, 2, 3, 4, 5].map(write);
   await pause(5_000);
