@@ -31,7 +31,7 @@ const ways = {
   async global({ clone, prefix, type, typeOffline }) {
     const recalls = async (when) => {
       const { stdout } = await typeOffline(recall);
-      expect(`it recalls the imported notes ${when}`, stdout.includes('Do not raise its time limit'), stdout);
+      expect(`it recalls the imported notes ${when}`, stdout.includes('A test that fails now and then'), stdout);
     };
     copyFileSync(join(clone, 'CONTRIBUTING.md'), join(clone, 'notes.md'));
     await type(installLine);
