@@ -260,3 +260,17 @@ test('a node that repeats a store after a lost response does not refill a space 
   expect(await story.settle(outcome)).toMatchObject(refused);
   expect(await story.healed()).toEqual(onEach());
 });
+
+test('a store that waits for an earlier one of its id does not refill a space that was deleted meanwhile', async () => {
+  const story = await Story.formed(16, 3, 'majority');
+  const { primary, followers } = story;
+  story.cutOff(followers[0]);
+  const draft = { space, id, content: 'secret', tags: [] };
+  const stores = [1, 2].map(() =>
+    primary.request(500, (operations) => operations.store(draft, { ack: 'all' })).catch((error: unknown) => error),
+  );
+  await story.run(600);
+  await story.delete(primary);
+  await story.settle(Promise.all(stores));
+  expect(await story.healed()).toEqual(onEach());
+});

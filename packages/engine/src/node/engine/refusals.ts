@@ -85,6 +85,13 @@ export function deletedSince(space: SpaceId, id: MemoryId): EngramError {
   });
 }
 
+export function deletedMeanwhile(space: SpaceId): EngramError {
+  return new EngramError('unavailable', `Space ${space} was deleted while this write waited for an earlier one.`, {
+    hint: 'Nothing was stored. Send the write again if it belongs into the new space of that name.',
+    details: { space },
+  });
+}
+
 export function idempotencyConflict(): EngramError {
   return new EngramError(
     'idempotency_conflict',

@@ -22,7 +22,7 @@ import { checkLifetime, type ExpiryReason } from './expiry.js';
 import { itemKey } from './idempotency-key.js';
 import { idLock, type KeyLocks, lockOf, policyLock } from './key-locks.js';
 import type { MemoryState } from './memory-state.js';
-import { memoryNotFound, refusal, spaceNotFound } from './refusals.js';
+import { deletedMeanwhile, memoryNotFound, refusal, spaceNotFound } from './refusals.js';
 import { lastingLevel, levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
@@ -80,9 +80,13 @@ export class WritePath {
     return this.#parts.commitLog();
   }
 
-  async store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
+  /** @param generation That of the space when the write began to wait for another one. */
+  async store(draft: MemoryDraft, options: WriteOptions = {}, generation?: number): Promise<StoreResult> {
     const level = this.levelOf(draft.space, options.ack);
     for (;;) {
+      // Its caller may have given up long ago, and deleted the space since.
+      if (generation !== undefined && generation !== this.#generationOf(draft.space))
+        throw deletedMeanwhile(draft.space);
       const prepared = this.plan(draft, options.idempotencyKey, undefined, options.retryAgeMs);
       switch (prepared.kind) {
         case 'settled':
@@ -92,6 +96,7 @@ export class WritePath {
             durability: await this.confirm(draft.space, level),
           };
         case 'wait':
+          generation = this.#generationOf(draft.space);
           await prepared.until;
           break;
         case 'append': {
@@ -107,7 +112,7 @@ export class WritePath {
     if (options.ack !== undefined) this.#commitLog.checkLevel(options.ack);
     const results = new Array<BatchResult>(drafts.length);
     const accepted: AcceptedItem[] = [];
-    const later: number[] = [];
+    const later: (readonly [index: number, generation: number])[] = [];
     for (const [index, draft] of drafts.entries()) {
       try {
         const level = this.levelOf(draft.space, options.ack);
@@ -118,7 +123,8 @@ export class WritePath {
           options.retryAgeMs,
         );
         // Items that are stored already, and items that must wait, are handled one by one below.
-        if (prepared.kind === 'settled' || prepared.kind === 'wait') later.push(index);
+        if (prepared.kind === 'settled' || prepared.kind === 'wait')
+          later.push([index, this.#generationOf(draft.space)]);
         else
           accepted.push({
             index,
@@ -143,11 +149,12 @@ export class WritePath {
       }),
     );
     // An item whose id or key is being written, by this batch or another request, is decided after that write.
-    for (const index of later) {
+    for (const [index, generation] of later) {
       const idempotencyKey = itemKey(options.idempotencyKey, firstItem + index);
       results[index] = await this.store(
         drafts[index]!,
         idempotencyKey === undefined ? options : { ...options, idempotencyKey },
+        generation,
       ).catch(refusal);
     }
     return results;
@@ -194,7 +201,7 @@ export class WritePath {
       return (
         // The store shows diverged entries, which the log lacks.
         log.progress?.(partition)?.hasDiverged !== true &&
-        (store.generationOf?.(space) ?? 0) === reason.generation &&
+        this.#generationOf(space) === reason.generation &&
         (reason.ttlMs === undefined || store.lifetimes.get(space) === reason.ttlMs)
       );
     };
@@ -342,6 +349,10 @@ export class WritePath {
     const durability = await this.#commitLog.confirm(this.#partitions.of(space), level);
     while (this.#parts.acknowledgements.opened) await this.#parts.acknowledgements.opened;
     return durability;
+  }
+
+  #generationOf(space: SpaceId): number {
+    return this.#store.generationOf?.(space) ?? 0;
   }
 
   #logWriteOf({ space, operation, payload, isAccepted }: Write): LogWrite {

@@ -171,6 +171,22 @@ test.each([
   expect(calls).toBe(2);
 });
 
+test('a write that is sent again says that it is a retry', async () => {
+  const isRetry: boolean[] = [];
+  let arrived: () => void = () => undefined;
+  const store = async (_request, context) => {
+    isRetry.push(context.header('x-engram-retry-age') !== undefined);
+    arrived();
+    return isRetry.length === 1 ? new Promise<never>(() => undefined) : stored;
+  };
+  const wire = await breakingWire(await owner({ store }), 1);
+  arrived = () => wire.arrived();
+
+  await forwarder(wire.address).forward(n2, 'store', keyed, call());
+
+  expect(isRetry).toEqual([false, true]);
+});
+
 test('a write without a key is not sent again, and the error reports that it may have happened', async () => {
   let calls = 0;
   let arrived: () => void = () => undefined;

@@ -176,7 +176,7 @@ export class PeerRequests {
     const endsAtMs = sinceMs + deadlineMs;
     const breaker = this.#breaker(to);
     requireAdmitted(breaker, to, sinceMs);
-    const metadata = passed(header, requestId);
+    let metadata = passed(header, requestId);
     let written = false;
     for (let tries = 1; ; tries += 1, sinceMs = nowMs(this.#clock)) {
       const sender = streams.to(to);
@@ -203,6 +203,10 @@ export class PeerRequests {
       if (!sender.connected) breaker.failed(nowMs(this.#clock), sinceMs);
       if (tries > 1 || (written && !idempotent) || breaker.state(nowMs(this.#clock)) === 'open')
         throw peerUnreachable(failed);
+      if (written && !safe) {
+        const ageMs = Number(metadata.get(retryAgeHeader) ?? 0) + nowMs(this.#clock) - sinceMs;
+        metadata = new Map([...metadata, [retryAgeHeader, String(Math.ceil(ageMs))]]);
+      }
     }
   }
 
