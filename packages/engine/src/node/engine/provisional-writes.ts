@@ -27,10 +27,15 @@ export class ProvisionalWrites {
   static async open(options: WalOptions, origin: NodeId): Promise<ProvisionalWrites> {
     const log = await openWriteAheadLog({ ...options, segmentBytesMax, layOutBytes: 0 });
     const writes = new ProvisionalWrites(log, origin);
-    for await (const { entry } of log.read(log.recovery.firstLsn)) {
-      writes.#written = entry.seq;
-      if (entry.partition === kinds.accepted) writes.#add(entry.payload);
-      else writes.#remove(entry.payload);
+    try {
+      for await (const { entry } of log.read(log.recovery.firstLsn)) {
+        writes.#written = entry.seq;
+        if (entry.partition === kinds.accepted) writes.#add(entry.payload);
+        else writes.#remove(entry.payload);
+      }
+    } catch (error) {
+      await log.close();
+      throw error;
     }
     await writes.#discardIfEmpty().catch(() => undefined);
     return writes;
