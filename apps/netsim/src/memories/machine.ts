@@ -47,6 +47,15 @@ export class Machine extends SimulatedMachine<EngramProcess> {
     return this.isAlive ? this.latest : undefined;
   }
 
+  override get diskIsFull(): boolean {
+    return super.diskIsFull;
+  }
+  /** Other programs fill a disk that has a size. The node can then free what it has reserved. */
+  override set diskIsFull(isFull: boolean) {
+    if (this.diskBytes === Infinity) super.diskIsFull = isFull;
+    else this.foreignBytes = isFull ? this.foreignBytes + this.disk.freeBytes : 0;
+  }
+
   override restart(disk: 'kept' | 'empty' = 'kept'): void {
     this.kill();
     if (disk === 'empty') [this.tables, this.hasLostDisk] = [new SimulatedTables(), true];

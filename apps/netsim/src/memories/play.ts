@@ -37,6 +37,7 @@ const expireEveryMs = 500;
 const acknowledgedLeast = 300;
 /** Enough for several nodes to lead one, and few enough for operations to meet. */
 const spacesMax = 4;
+const smallDiskBytes = 48 * 2 ** 20;
 
 /** The checks that look into the nodes. The model adds those of the responses to clients. */
 export const nodeChecks = {
@@ -99,7 +100,9 @@ export class MemoryRun {
     this.#backups = new SimulatedBackups(target, cluster.world.random('archive'));
     this.#watch = new ConditionWatch(cluster, this.#nemesis);
     const random = cluster.world.random('disks');
+    const areSmall = habits.includes('full-disks') && cluster.world.random('sizes').chance(0.5);
     for (const machine of cluster.machines) {
+      if (areSmall) machine.diskBytes = smallDiskBytes;
       machine.diskSyncMs = random.pick([0.3, 1, 5, 30]);
       machine.diskCopiesOnWrite = random.chance(0.5);
     }

@@ -125,7 +125,9 @@ export class Servers implements Target {
     const isSettled = async (node: string): Promise<boolean> => {
       const status = await this.#get<{ status: string }>(node, '/system/status');
       const left = await this.#get<Record<string, number>>(node, `/cluster/nodes/${node}/drain/status`);
-      return status?.status === 'healthy' && left?.['entries_set_aside'] === 0 && left['provisional_writes'] === 0;
+      return (
+        status?.status === 'healthy' && left?.['entries_set_aside'] === 0 && (left['provisional_writes'] ?? 0) === 0
+      );
     };
     return (await Promise.all(this.nodes().map(isSettled))).every(Boolean);
   }
