@@ -67,7 +67,7 @@ class Story {
     let report = await this.purge(waitMs, id);
     for (let tries = 0; report.state === 'incomplete' && tries < 100; tries++)
       report = await this.cluster.run(100).then(() => this.purge(waitMs, report.id));
-    expect([report, filesWith(this.cluster, text)]).toMatchObject([{ state: 'done' }, []]);
+    expect([report, this.cluster.filesWith(text)]).toMatchObject([{ state: 'done' }, []]);
   }
 }
 
