@@ -45,6 +45,7 @@ export class Clients {
   readonly #repeatable: Request[] = [];
   /** Spaces that a client has deleted, and no client has stored to since. */
   readonly #emptied = new Set<string>();
+  #keys = 0;
 
   constructor({ target, journal, random, habits }: ClientsOptions) {
     this.#target = target;
@@ -97,7 +98,7 @@ export class Clients {
     const versions = Array.from({ length: count }, () =>
       this.#newVersion(space, this.#drafts.next(space, this.#recent(space)?.id), hasKey),
     );
-    const terms = { ...this.#level(), ...(hasKey && { idempotencyKey: markOf(versions[0]!.draft.content) }) };
+    const terms = { ...this.#level(), ...(hasKey && { idempotencyKey: `key-${++this.#keys}` }) };
     const request = { space, versions, terms, isBatch: count > 1 };
     // Without an id or a key, a retry is another memory.
     const isRepeatable = this.#has('repeats') && (hasKey || versions.every(({ draft }) => draft.id !== undefined));
