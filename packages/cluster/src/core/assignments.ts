@@ -13,13 +13,14 @@ export function assignmentOf(
 ): PartitionAssignment {
   const placement = map.table[partition] as PartitionPlacement;
   const holder = (node: NodeId): ReplicaHolder => ({ node, storageId: storageOf.get(node) ?? '' });
-  const { moving } = placement;
+  const { moving, provisional } = placement;
   return {
     partition,
     epoch: placement.epoch,
     primary: placement.primary,
     replicas: replicasOf(placement).map(holder),
     ...(moving && { learners: [holder(moving.to)] }),
+    ...(provisional && { provisional }),
   };
 }
 

@@ -209,6 +209,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         !this.#signs.declines(node) &&
         !this.#room.cannotWrite(node) &&
         !this.#replication.unheardFor(unheardMs, this.#now).has(node),
+      isStoreAhead: (node, partition) => this.isStoreAhead(partition, node),
+      hasRecovered: (partition) => this.#replication?.hasRecovered(partition) === true,
       hasOtherDisk: (node) => this.#neighbours.hasOtherDisk(node, this.#now),
       storageOf: (node) => this.#neighbours.storages.get(node),
       isActive: (node) => this.#neighbours.isActive(node) && !this.#signs.declines(node),
@@ -367,6 +369,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** How far the entries of a partition are known to have got. @internal */
   progress(partition: number): ReplicaProgress | undefined {
     return this.#replication?.progress(partition);
+  }
+  /** Whether a follower has committed entries that only a comparison can bring to this provisional primary. @internal */
+  isStoreAhead(partition: number, node: NodeId): boolean {
+    return this.#replication?.isStoreAhead(partition, node) === true;
   }
   /** State of replication on this node. Visits all partitions. */
   replicationStatus(now: Instant): ReplicationStatus | undefined {

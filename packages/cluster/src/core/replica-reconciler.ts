@@ -21,6 +21,10 @@ export interface ReconcilerPorts {
   progressOf(node: NodeId, partition: number): number;
   /** Whether the replica itself was heard from recently, and has all entries of the partition but those in flight. */
   follows(node: NodeId, partition: number): boolean;
+  /** Whether enough replicas have handed their diverged entries to this provisional primary. */
+  hasRecovered(partition: number): boolean;
+  /** Whether a follower has diverged entries that only a comparison of the stores can hand over. */
+  isStoreAhead(node: NodeId, partition: number): boolean;
   /** Whether a node has returned with another disk than the roster names, and not only for a moment. */
   hasOtherDisk(node: NodeId): boolean;
   storageOf(node: NodeId): string | undefined;
@@ -58,6 +62,8 @@ const askAgainMs = 150;
  * How long a replica that will be removed may still offer its diverged entries. They are offered at every heartbeat.
  */
 const partingMs = 2_000;
+/** How long a provisional primary waits for the diverged entries of replicas that do not report the end of them. */
+const unreportedMs = 30_000;
 const confirmRetryMs = 1_500;
 /** Pause before the next automatic handover of the same partition. A partition accepts no writes during a handover. */
 const handoverPauseMs = handoverMs + 1_500;
@@ -250,6 +256,8 @@ export class ReplicaReconciler {
     placement: PartitionPlacement,
     now: Instant,
   ): PartitionPlacement | undefined {
+    const { provisional, ...recovered } = placement;
+    if (provisional && this.#ports.hasRecovered(partition)) return recovered;
     const { moving, ...still } = placement;
     const { followers: replicas } = placement;
     const lost = replicas.find((id) => this.#ports.hasOtherDisk(id));
@@ -289,7 +297,7 @@ export class ReplicaReconciler {
         placement,
         now,
       );
-    if (!moving) return placement.provisional ? this.#clearProvisional(partition, placement, now) : undefined;
+    if (!moving) return provisional && this.#haveAllOffered(partition, placement, now) ? recovered : undefined;
     const { from, to } = moving;
     if (this.#ports.lackOfRoom(to)) return still;
     this.#moves.observe(
@@ -346,15 +354,15 @@ export class ReplicaReconciler {
     };
   }
 
-  /** Clears `provisional`, once all replicas are alive and have had the time to offer diverged entries. */
-  #clearProvisional(partition: number, placement: PartitionPlacement, now: Instant): PartitionPlacement | undefined {
-    if (
-      !placement.followers.every((id) => this.#ports.isAlive(id)) ||
-      !this.#isConfirmed(partition, placement, 'all', partingMs, now)
-    )
-      return undefined;
-    const { provisional: _, ...rest } = placement;
-    return rest;
+  /**
+   * Whether all replicas are alive and have had the time to offer diverged entries. Those of an earlier release do not report the
+   * end of them, and neither do replicas that were added after the promotion.
+   */
+  #haveAllOffered(partition: number, placement: PartitionPlacement, now: Instant): boolean {
+    if (placement.followers.every((id) => this.#ports.isAlive(id) && !this.#ports.isStoreAhead(id, partition)))
+      return this.#isConfirmed(partition, placement, 'all', unreportedMs, now);
+    this.#confirmed.delete(partition);
+    return false;
   }
 
   /** The last replica in the list, or a failed one if the live replicas without the last one would be no majority. */

@@ -238,6 +238,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         logEnd: () => parts.log.status().nextLsn,
         hasApplied: (token) => this.hasApplied(token),
         awaitPosition: (token, waitMs) => this.awaitPosition(token, waitMs),
+        isStoreAhead: (partition, node) => this.core?.isStoreAhead(partition, node) === true,
+        onEqual: (partition, epoch) => {
+          if (this.progress(partition)?.hasDiverged === true)
+            this.#replicate({ kind: 'stores-equal', partition, epoch });
+        },
         senderTo: (node) => this.#comparisons.to(node),
         clock: this.#clock,
         log,

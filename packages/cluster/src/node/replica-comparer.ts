@@ -26,6 +26,10 @@ export interface ComparerParts {
   hasApplied(token: SessionToken): boolean;
   /** Waits until it has. False if that takes longer than `waitMs`. */
   awaitPosition(token: SessionToken, waitMs: number): Promise<boolean>;
+  /** Whether a follower has committed records that this node lacks, because it was promoted without a majority. @default none has */
+  readonly isStoreAhead?: (partition: number, node: NodeId) => boolean;
+  /** Hears that the local replica equals another one in this epoch. */
+  readonly onEqual?: (partition: number, epoch: number) => void;
   /** The stream for requests to a node. Undefined if it cannot be reached. */
   senderTo(node: NodeId): CallSender | undefined;
   /** Why this node may accept no records provisionally. @default it may */
@@ -285,6 +289,7 @@ export class ReplicaComparer implements Primaries {
         if (answers[index] === true) {
           this.#leaveAlone(peer, partition, digests[0]!.seq);
           this.#stats.equal += 1;
+          this.#parts.onEqual?.(partition, digests[0]!.epoch);
         }
         if (answers[index] === false) different.add(partition);
       }
@@ -343,15 +348,21 @@ export class ReplicaComparer implements Primaries {
   async #send(peer: NodeId, partition: number, all: readonly string[]): Promise<void> {
     const { contents } = this.#parts;
     const isMutable = (key: string): boolean => contents.isMutable?.(key) === true;
-    for (const keys of inParts(all.filter(isMutable)))
-      await this.#append(partition, contents.read(partition, keys), this.#parts.self);
+    // A follower that is ahead has removed such a record.
+    if (this.#parts.isStoreAhead?.(partition, peer) === true) await this.#take(peer, partition, all.filter(isMutable));
+    else
+      for (const keys of inParts(all.filter(isMutable)))
+        await this.#append(partition, contents.read(partition, keys), this.#parts.self);
     for (const keys of inParts(all.filter((key) => !isMutable(key))))
       await this.#call(peer, methods.merge, withPartition(partition, contents.read(partition, keys)));
   }
 
   async #take(peer: NodeId, partition: number, all: readonly string[]): Promise<void> {
-    for (const keys of inParts(all))
-      await this.#parts.contents.append(partition, await this.#call(peer, methods.read, jsonOf({ partition, keys })));
+    const { contents, isStoreAhead } = this.#parts;
+    for (const keys of inParts(all)) {
+      const part = await this.#call(peer, methods.read, jsonOf({ partition, keys }));
+      await contents.append(partition, part, isStoreAhead?.(partition, peer));
+    }
   }
 
   async #ask<Answer>(peer: NodeId, method: string, request: Buffer): Promise<Answer> {
@@ -419,6 +430,7 @@ export class ReplicaComparer implements Primaries {
     const own = [...digestsOf(partition, this.#parts), ...this.#parts.contents.marks(partition)];
     for (const { epoch, seq, digest } of digests) {
       const same = own.find((each) => each.epoch === epoch && each.seq === seq);
+      if (same?.digest === digest) this.#parts.onEqual?.(partition, epoch);
       if (same !== undefined) return same.digest === digest;
     }
     return null;

@@ -13,8 +13,12 @@ export interface ReplicaContents {
   fingerprints(partition: number, after: string, limit: number): readonly KeyFingerprint[];
   /** These records, as a part of a snapshot. Those that do not exist are left out. */
   read(partition: number, keys: readonly string[]): Uint8Array;
-  /** Appends the records of such a part to the log. Called on a primary that lacks them. */
-  append(partition: number, part: Uint8Array): Promise<void>;
+  /**
+   * Appends the records of such a part to the log. Called on a primary that lacks them.
+   *
+   * @param areLater Whether they replace mutable records of the primary, which was promoted without a majority.
+   */
+  append(partition: number, part: Uint8Array, areLater?: boolean): Promise<void>;
   /**
    * Whether a later write replaces the record. Such a record is repaired through the log, because a copy that is sent beside it could
    * arrive after that write. @default none is

@@ -27,8 +27,10 @@ export interface ReplicatedState {
   /**
    * Resolves operations of a failed primary against the present state, before they are appended again. Writes to the
    * same keys wait until `release` is called. @default they are appended as they are
+   *
+   * @param mayBeCommitted By operation, whether a quorum may have acknowledged it. That takes a primary that was promoted without a majority.
    */
-  review?(operations: readonly Uint8Array[]): Promise<ReviewedState>;
+  review?(operations: readonly Uint8Array[], mayBeCommitted?: readonly boolean[]): Promise<ReviewedState>;
   /** Where the state is kept when it survives a restart by itself. */
   readonly storage: StateStorage;
   /** Lets replicas be compared and repaired. @default they are not compared */

@@ -272,9 +272,9 @@ export class ReplicationPerformer {
     }
   }
 
-  async #review({ id, partition, operations }: EffectOf<'review-entries'>): Promise<void> {
+  async #review({ id, partition, operations, mayBeCommitted }: EffectOf<'review-entries'>): Promise<void> {
     const { state } = this.#parts;
-    const { entries, release } = (await state.review?.(operations)) ?? unchanged(operations);
+    const { entries, release } = (await state.review?.(operations, mayBeCommitted)) ?? unchanged(operations);
     try {
       this.#dispatch({ kind: 'entries-reviewed', id, entries });
       // Acknowledged when all of them are applied on this node, or when it is no longer the primary.

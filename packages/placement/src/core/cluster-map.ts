@@ -83,8 +83,8 @@ export interface PartitionPlacement {
    */
   readonly previousPrimaries?: { readonly nodes: readonly NodeId[]; readonly since: number };
   /**
-   * Set if the primary was chosen without a quorum of replicas, under the policy `available`. Writes that it lacks
-   * are merged when the other replicas return.
+   * Set if the primary was chosen without a quorum of replicas, under the policy `available`. It may lack
+   * acknowledged writes until enough of the other replicas have returned and handed them over.
    */
   readonly provisional?: true;
   /**

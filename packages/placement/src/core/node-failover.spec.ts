@@ -66,7 +66,7 @@ describe('the choice', () => {
     });
     expect(
       choosePrimary(placed({ provisional: true }), progress([b, 4, 7], [c, 4, 7]), 'available', 11),
-    ).not.toHaveProperty('placement.provisional');
+    ).toHaveProperty('placement.provisional', true);
   });
 
   test('keeps earlier previous primaries in the placement while they may hold a lease', () => {

@@ -98,7 +98,7 @@ export type PromotionChoice =
  * positions are equal, the first one in the order of `placement` wins. A write with a quorum acknowledgement is
  * durable on a majority of replicas. If a majority has answered, the replica with the highest position therefore has
  * this write. With fewer answers, the policy decides: `majority` waits, and `available` promotes the best replica and
- * marks the placement as provisional.
+ * marks the placement as provisional. A later failover keeps that mark, because its positions say nothing of diverged entries.
  *
  * @param progress positions of the fenced replicas, by node
  * @param mapEpoch version of the map that the choice will be part of
@@ -126,7 +126,7 @@ export function choosePrimary(
   const isClean = answered.length >= need;
   if (furthest === undefined || (!isClean && policy === 'majority'))
     return { kind: 'wait', have: answered.length, need };
-  const { previousPrimaries: earlier, provisional: _, ...rest } = currentPlacement(placement);
+  const { previousPrimaries: earlier, ...rest } = currentPlacement(placement);
   const nodes = [
     ...new Set([...(earlier === undefined || isSettled(earlier) ? [] : earlier.nodes), placement.primary]),
   ];

@@ -8,8 +8,10 @@ import type { ReplicaRecord } from '@engram/replication/core';
  *
  * ```text
  * [1, partition, promised, seq, lsn, [[epoch, firstSeq] …],
- *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …]]
+ *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]]?]
  * ```
+ *
+ * Earlier releases ignore the last field.
  */
 const version = 1;
 
@@ -21,6 +23,7 @@ export function encodeReplicaRecord({
   lineage,
   setAside,
   takenUp,
+  provisional,
 }: ReplicaRecord): Uint8Array {
   return Buffer.from(
     JSON.stringify([
@@ -39,6 +42,7 @@ export function encodeReplicaRecord({
         first,
       ]),
       takenUp.map(({ epoch, from, to, at: place }) => [epoch, from, to, place]),
+      ...(provisional ? [[[provisional.since, provisional.replicas]]] : []),
     ]),
   );
 }
@@ -48,7 +52,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
   const fields = parsed(bytes, name);
   if (fields[0] !== version)
     throw damaged(name, `is in version ${String(fields[0])}; this release reads version ${version}`);
-  const [, partition, promised, seq, at, lineage, setAside, takenUp] = fields;
+  const [, partition, promised, seq, at, lineage, setAside, takenUp, provisional = []] = fields;
   const number = (value: unknown): number => {
     if (!Number.isSafeInteger(value) || (value as number) < 0)
       throw damaged(name, 'has a field that should be a whole number');
@@ -61,6 +65,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
       return row.map(number);
     });
   };
+  const [mark] = rows(provisional, 2);
   return {
     partition: number(partition),
     promised: number(promised),
@@ -75,6 +80,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
       lsn: lsn(first!),
     })),
     takenUp: rows(takenUp, 4).map(([epoch, from, to, place]) => ({ epoch: epoch!, from: from!, to: to!, at: place! })),
+    ...(mark && { provisional: { since: mark[0]!, replicas: mark[1]! } }),
   };
 }
 

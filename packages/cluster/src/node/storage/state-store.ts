@@ -262,7 +262,8 @@ class LoggedStateStore implements StateStore {
   }
 }
 
-const isPlain = ({ setAside, takenUp }: ReplicaRecord): boolean => setAside.length === 0 && takenUp.length === 0;
+const isPlain = ({ setAside, takenUp, provisional }: ReplicaRecord): boolean =>
+  setAside.length === 0 && takenUp.length === 0 && provisional === undefined;
 
 function isAtSamePosition(a: ReplicaRecord, b: ReplicaRecord): boolean {
   return (

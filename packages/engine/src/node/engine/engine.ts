@@ -69,6 +69,7 @@ import { KeyLocks } from './key-locks.js';
 import { LogScrub } from './log-scrub.js';
 import { MemoryState } from './memory-state.js';
 import { memoryNotFound, shuttingDown, spaceNotFound } from './refusals.js';
+import { provisionalWarning } from './provisional-primary.js';
 import { ProvisionalWrites } from './provisional-writes.js';
 import { recalledPatterns } from './recalled-patterns.js';
 import { Repairs } from './repairs.js';
@@ -215,6 +216,7 @@ export class Engine {
     this.scrub = new Scrub(store.integrity, this.#time, options.log);
     this.#logScrub = new LogScrub(log, this.#time, options.log);
     this.warnings.add('log', () => this.#logScrub.warning);
+    this.warnings.add('failover', () => provisionalWarning(this.#commitLog, partitions.all()));
     this.repairs = new Repairs({
       store,
       replicas: () => (this.#commitLog as CommitLog | undefined)?.primaries,
@@ -231,8 +233,8 @@ export class Engine {
       store: this.#store,
       partitionOf: (space) => this.#partitions.of(space),
       apply: (entries) => this.#apply(entries),
-      review: (operations) => this.#writes.review(operations),
-      append: (operations) => this.#writes.append(operations),
+      review: (...asked) => this.#writes.review(...asked),
+      append: (...asked) => this.#writes.append(...asked),
       observe: (hlc) => void this.#clock.observe(hlc, this.#wallClockMs()),
     });
     this.#acknowledgements = new AcknowledgementGate(this.#time);

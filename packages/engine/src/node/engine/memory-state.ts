@@ -49,9 +49,9 @@ export interface MemoryStateParts {
   /** Hands durable entries to the store, in log order and without gaps. Throws when the store refuses them. */
   apply(entries: readonly LoggedOperation[]): void;
   /** Compares operations of a diverged log with the store. Writes of the same ids wait until `release` is called. */
-  review(operations: readonly Operation[]): Promise<ReviewedOperations>;
+  review(operations: readonly Operation[], mayBeCommitted?: readonly boolean[]): Promise<ReviewedOperations>;
   /** Appends operations to the log as a write does. What they contradict becomes a conflict. */
-  append(operations: readonly Operation[]): Promise<void>;
+  append(operations: readonly Operation[], mayBeCommitted?: boolean): Promise<void>;
   /** Reads all memories from the disk, to find those that are damaged. */
   readonly verify?: () => Promise<void>;
   /** Writes that may still vanish. A replica that got one outside the log would show it. @internal */
@@ -91,7 +91,7 @@ export class MemoryState implements ReplicatedState {
           isTombstone: isForgotten,
         })),
       read: (partition, keys) => encodeChunk(this.#recordsOf(partition, keys)),
-      append: (partition, part) => parts.append(this.#decode(partition, part)),
+      append: (partition, part, areLater) => parts.append(this.#decode(partition, part), areLater),
       isMutable: (key) => key.endsWith(' !policy'),
       ...(parts.verify && { verify: parts.verify }),
     };
@@ -129,8 +129,8 @@ export class MemoryState implements ReplicatedState {
     this.#parts.apply(entries);
   }
 
-  async review(operations: readonly Uint8Array[]): Promise<ReviewedState> {
-    const { operations: reviewed, release } = await this.#parts.review(operations.map(decodeOperation));
+  async review(operations: readonly Uint8Array[], mayBeCommitted?: readonly boolean[]): Promise<ReviewedState> {
+    const { operations: reviewed, release } = await this.#parts.review(operations.map(decodeOperation), mayBeCommitted);
     const entries = reviewed.map(({ operation, also }) => ({
       operation: encodeOperation(operation),
       ...(also && { also: encodeOperation(also) }),

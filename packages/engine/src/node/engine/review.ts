@@ -35,6 +35,7 @@ export interface ReviewedOperations {
  * Reviews operations once no write of their ids is in flight, and holds back further ones until `release`.
  *
  * @param hasDiverged Whether the store itself has applied entries of the space that its log lacks.
+ * @param mayBeCommitted By operation, whether it may have been acknowledged. No policy or decision has been since.
  */
 export async function lockAndReview(
   operations: readonly Operation[],
@@ -42,12 +43,14 @@ export async function lockAndReview(
   locks: KeyLocks,
   log: Log | undefined,
   hasDiverged: (space: SpaceId) => boolean,
+  mayBeCommitted: readonly boolean[] = [],
 ): Promise<ReviewedOperations> {
   const claims = [...new Set(operations.flatMap(claimsOf))];
   for (let pending = locks.firstHeld(claims); pending; pending = locks.firstHeld(claims)) await pending;
   const release = locks.acquire(claims);
   const answers = operations.map(
-    (operation) => erasedWrite(operation, store) ?? reviewed(operation, store, hasDiverged),
+    (operation, index) =>
+      erasedWrite(operation, store) ?? reviewed(operation, store, hasDiverged, mayBeCommitted[index]),
   );
   const conflicts = answers.flatMap(({ also }) =>
     also?.kind === 'conflict' ? [`${also.memory.space}/${also.memory.id}`] : [],
@@ -68,19 +71,23 @@ function claimsOf(operation: Operation): readonly string[] {
 
 /**
  * An id keeps the memory that the store has under it. A different memory from the diverged log becomes an open
- * conflict. A space keeps its policy, and a conflict its decision. A memory that was forgotten in either log stays forgotten.
+ * conflict. A space keeps its policy, and a conflict its decision, unless the diverged one may have been acknowledged.
+ * A memory that was forgotten in either log stays forgotten.
  * What was written to a space before its deletion is replaced by that deletion, so that its text enters no log again.
  */
 export function reviewed(
   operation: Operation,
   store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'withDimension' | 'deletedSpaces'>,
   hasDiverged: (space: SpaceId) => boolean,
+  mayBeCommitted = false,
 ): ReviewedOperation {
   const space = spaceOfOperation(operation);
   const deletion = store.deletedSpaces?.get(space);
   const { generation = 0 } = operation;
   if (deletion !== undefined && generation < deletion.generation)
     return { operation: deletionOperation(space, deletion) };
+  // A replica that has applied the policy skips it when it returns, and may have applied an older one since.
+  if (operation.kind === 'set-space-policy' && mayBeCommitted) return { operation, also: operation };
   if (generation > (deletion?.generation ?? 0)) return { operation };
   if (isIntent(operation)) {
     // Its deletion was never appended, and would now remove later writes. An intent of this log under the same id stays.
@@ -88,21 +95,22 @@ export function reviewed(
     if (found.kind === 'forgotten' && found.atMs < 0 && !hasDiverged(space)) return { operation };
     return { operation: withoutEffect(operation), also: cancellationOf(operation) };
   }
-  const { operation: kept, also } = inPresentGeneration(operation, store);
+  const { operation: kept, also } = inPresentGeneration(operation, store, mayBeCommitted);
   return { operation: inGeneration(kept, generation), ...(also && { also: inGeneration(also, generation) }) };
 }
 
 function inPresentGeneration(
   operation: Operation,
   store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'withDimension'>,
+  mayBeCommitted: boolean,
 ): ReviewedOperation {
   switch (operation.kind) {
     case 'store':
     case 'conflict': {
       const { space, id } = operation.memory;
       const others = operation.kind === 'conflict' ? operation.others : [];
-      const decision =
-        operation.kind === 'conflict' ? lasting(store.conflict(space, id)?.decision, operation.decision) : undefined;
+      const diverged = operation.kind === 'conflict' ? operation.decision : undefined;
+      const decision = diverged && (mayBeCommitted ? diverged : lasting(store.conflict(space, id)?.decision, diverged));
       return withDimension(besides(operation, [operation.memory, ...others], store.lookup(space, id), decision), store);
     }
     case 'set-space-policy': {
@@ -126,11 +134,8 @@ function withDimension(answer: ReviewedOperation, store: Pick<MemoryStore, 'with
 }
 
 /** The present decision stays. It gets a higher number than a diverged one, so that it also wins where that was applied. */
-function lasting(
-  present: ConflictDecision | undefined,
-  diverged: ConflictDecision | undefined,
-): ConflictDecision | undefined {
-  if (present === undefined || diverged === undefined) return diverged;
+function lasting(present: ConflictDecision | undefined, diverged: ConflictDecision): ConflictDecision {
+  if (present === undefined) return diverged;
   const stands = present.number > diverged.number || isDeepStrictEqual(present, diverged);
   return stands ? present : { ...present, number: diverged.number + 1 };
 }

@@ -24,6 +24,7 @@ import { idLock, type KeyLocks, lockOf, policyLock } from './key-locks.js';
 import type { MemoryState } from './memory-state.js';
 import { deletedMeanwhile, memoryNotFound, refusal, spaceNotFound } from './refusals.js';
 import { lastingLevel, levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
+import { checkNotProvisional, isProvisional } from './provisional-primary.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
 import type { SpacePartitions } from './space-partitions.js';
 import type { UnconfirmedWrites } from './unconfirmed-writes.js';
@@ -202,6 +203,7 @@ export class WritePath {
         // The store shows diverged entries, which the log lacks.
         log.progress?.(partition)?.hasDiverged !== true &&
         this.#generationOf(space) === reason.generation &&
+        !isProvisional(log, partition) &&
         (reason.ttlMs === undefined || store.lifetimes.get(space) === reason.ttlMs)
       );
     };
@@ -232,6 +234,7 @@ export class WritePath {
     for (;;) {
       this.#parts.checkOpen();
       this.#commitLog.checkWritable(this.#partitions.of(space));
+      checkNotProvisional(this.#commitLog, this.#partitions.of(space), space);
       const operations = operationsOf(this.#store, space, id, resolution, this.#parts.wallClockMs());
       const locks = [...new Set([idLock(id), ...operations.map(lockOf)])];
       const pending = this.#locks.firstHeld(locks);
@@ -255,6 +258,7 @@ export class WritePath {
     for (let pending = this.#locks.whenReleased(lock); pending; pending = this.#locks.whenReleased(lock)) await pending;
     // Only now is the generation known: the lock may have been that of a deletion.
     this.#commitLog.checkWritable(this.#partitions.of(space));
+    checkNotProvisional(this.#commitLog, this.#partitions.of(space), space);
     const level = levelOfPolicyChange(
       this.#commitLog,
       this.#partitions.of(space),
@@ -312,6 +316,8 @@ export class WritePath {
       throw notFinalized('This backup');
     const locks = [...new Set(operations.map(lockOf))];
     for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
+    const space = spaceOfOperation(operations[0]!);
+    checkNotProvisional(this.#commitLog, this.#partitions.of(space), space);
     for (const operation of operations) checkRestorable(this.#store, operation);
     // A deletion that had only begun at the moment of the backup is not carried out.
     const writes = operations.map((operation) =>
@@ -321,19 +327,29 @@ export class WritePath {
   }
 
   /** Appends operations that other replicas have and this store lacks. */
-  async append(operations: readonly Operation[]): Promise<void> {
+  async append(operations: readonly Operation[], mayBeCommitted = false): Promise<void> {
     if (operations.length === 0) return;
-    const { operations: answers, release } = await this.review(operations);
+    const { operations: answers, release } = await this.review(
+      operations,
+      operations.map(() => mayBeCommitted),
+    );
     const writes = answers
       .flatMap(({ operation, also }) => (also ? [operation, also] : [operation]))
       .map((operation): Write => ({ ...writeOf(spaceOfOperation(operation), operation, []), isAccepted: true }));
     await this.commit(writes, this.#commitLog.defaultLevel, release);
   }
 
-  async review(operations: readonly Operation[]): Promise<ReviewedOperations> {
+  async review(operations: readonly Operation[], mayBeCommitted?: readonly boolean[]): Promise<ReviewedOperations> {
     const hasDiverged = (space: SpaceId): boolean =>
       this.#commitLog.progress?.(this.#partitions.of(space))?.hasDiverged === true;
-    const reviewed = await lockAndReview(operations, this.#store, this.#locks, this.#parts.logger, hasDiverged);
+    const reviewed = await lockAndReview(
+      operations,
+      this.#store,
+      this.#locks,
+      this.#parts.logger,
+      hasDiverged,
+      mayBeCommitted,
+    );
     return { ...reviewed, release: this.#backdating(operations, reviewed.release) };
   }
 

@@ -3,6 +3,7 @@ import { deletionOperation, inGeneration, type MemoryStore, type Operation } fro
 import type { CommitLog } from '../engine/commit-log.js';
 import type { AckLevel, Durability } from '../engine/engine-types.js';
 import { idLock, policyLock, type KeyLocks } from '../engine/key-locks.js';
+import { checkNotProvisional } from '../engine/provisional-primary.js';
 import { indeterminate, spaceNotFound } from '../engine/refusals.js';
 import { newWrite, writeOf, type Write } from '../engine/store-planner.js';
 import { newIntent } from './deletion-intent.js';
@@ -76,6 +77,7 @@ export class Erasure implements ErasureOperations {
     return this.#locked([policyLock(space)], async () => {
       this.#checkWritable(space);
       if (commitLog().mayWrite?.(deletionFormat) !== true) throw notFinalized('Deleting a space');
+      checkNotProvisional(commitLog(), this.#parts.partitionOf(space), space);
       const [summary, earlier] = [store.space(space), store.deletedSpaces?.get(space)];
       if (summary === undefined && earlier === undefined) throw spaceNotFound(space);
       const present = earlier?.generation ?? 0;

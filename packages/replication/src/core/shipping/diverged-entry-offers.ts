@@ -8,6 +8,7 @@ import { readPayload } from './payload.js';
 import type { Peers } from './peers.js';
 import { persist, toWire, type ReplicationContext } from './context.js';
 import { isHolder } from './partition-assignment.js';
+import { hasHandedOver, hasTrimmedEntries, trimmedOfferId } from './provisional-primary.js';
 
 /** A pass through the diverged entries of one partition. */
 interface OfferCursor {
@@ -45,13 +46,22 @@ export class DivergedEntryOffers {
       this.#offerUncommitted(copy, now);
       if (copy.diverged.ranges.length === 0) {
         this.#walks.delete(copy.partition);
+        if (hasHandedOver(copy)) this.#offerNothing(copy, this.#shared.nextId());
         continue;
       }
       copy.hadDiverged = true;
+      if (hasTrimmedEntries(copy)) this.#offerNothing(copy, trimmedOfferId);
       const walk = this.#walks.get(copy.partition);
       if (walk !== undefined && walk.until > now) continue;
       if (this.#offerTarget(copy) !== undefined) this.#read(copy, copy.diverged.lsn!, now);
     }
+  }
+
+  /** An empty offer tells a provisional primary whether its log has everything of this replica. */
+  #offerNothing({ partition, entry, following }: PartitionReplica, id: number): void {
+    if (entry === undefined || following?.epoch !== entry.epoch) return;
+    const offer = { kind: 'offer', partition, epoch: entry.epoch, id, entries: [] } as const;
+    this.#peers.send(this.#peers.get(entry.primary), offer);
   }
 
   /** Yields the replica whose pass waits for this read. */

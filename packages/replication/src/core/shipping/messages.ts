@@ -63,6 +63,8 @@ export type CurrentEvent =
   | { readonly kind: 'lease'; readonly validUntil: Instant }
   /** Maximum number of entries in one message from now on; 1 to `windowEntries`. */
   | { readonly kind: 'batch-size-changed'; readonly entries: number }
+  /** The store has the same records as that of the primary, or of a follower of this node, at an entry of `epoch`. */
+  | { readonly kind: 'stores-equal'; readonly partition: number; readonly epoch: number }
   | AppendEvent
   /** Several appends, in order. They share a write to the disk if it is idle. */
   | { readonly kind: 'appends'; readonly appends: readonly AppendEvent[] }
@@ -341,6 +343,8 @@ export type ReplicationEffect =
       readonly id: number;
       readonly partition: number;
       readonly operations: readonly Uint8Array[];
+      /** By operation, whether a quorum may have had it. Absent unless the primary is provisional. */
+      readonly mayBeCommitted?: readonly boolean[];
     };
 
 /** How durable a write is. */
@@ -383,4 +387,9 @@ export interface ReplicaRecord {
   readonly lsn: Lsn;
   readonly setAside: readonly DivergedRange[];
   readonly takenUp: readonly ReappendedRange[];
+  /**
+   * Present while the assignment is provisional: the first such epoch that this node has seen, and the number of replicas then.
+   * That number is 0 if this node was not one of them.
+   */
+  readonly provisional?: { readonly since: number; readonly replicas: number };
 }

@@ -35,6 +35,8 @@ export interface PartitionAssignment {
   readonly next?: readonly ReplicaHolder[];
   /** Replicas that receive every entry and do not count toward the quorum. */
   readonly learners?: readonly ReplicaHolder[];
+  /** Set while the primary may lack committed entries, because it was promoted without a majority. */
+  readonly provisional?: true;
 }
 
 /** @deprecated Pass a `PartitionAssignment`. */

@@ -68,6 +68,7 @@ export class PartitionReplica {
   readonly logIndex = new SparseLogIndex();
   readonly diverged = new DivergedEntries();
   readonly reappended = new ReappendedEntries();
+  provisional: ReplicaRecord['provisional'];
   reign: PrimaryState | undefined;
   following: Following | undefined;
   install: SnapshotInstall | undefined;
@@ -97,6 +98,7 @@ export class PartitionReplica {
     this.lastLsn = record.lsn;
     this.diverged.add(record.setAside);
     this.reappended.replace(record.takenUp);
+    this.provisional = record.provisional;
   }
 
   /** True if no entry is in flight to the log. */
@@ -140,6 +142,7 @@ export class PartitionReplica {
       lsn: this.lastLsn,
       setAside: this.diverged.ranges,
       takenUp: reappended.runs,
+      ...(this.provisional && { provisional: this.provisional }),
     };
   }
 

@@ -5,6 +5,7 @@ import { EpochHistory } from './epoch-history.js';
 import type { ReachedDurability, ReplicationEvent, ReviewedEntry, WriteRefusal } from './messages.js';
 import type { PartitionReplica } from './partition-replica.js';
 import { epochOpenPayload, isControl, reappendedPayload } from './payload.js';
+import { firstEpochInDoubt, trimmedOfferId } from './provisional-primary.js';
 import type { Peer, Peers } from './peers.js';
 import { newReplicaCursor, type PrimaryState, type ReplicaCursor } from './primary-state.js';
 import { fromWire, type ReplicationContext } from './context.js';
@@ -215,6 +216,11 @@ export class PrimaryRole {
     const copy = this.#shared.replicas.get(partition);
     const reign = copy?.reign;
     if (copy === undefined || reign === undefined || !reign.open || reign.epoch !== epoch || this.#busy()) return;
+    if (entries.length === 0) {
+      const cursor = reign.cursors.get(peer.node);
+      if (cursor !== undefined) cursor.diverged = id === trimmedOfferId ? 'trimmed' : 'none';
+      return;
+    }
     const whole: LogEntry[] = [];
     for (const wire of entries) {
       const entry = fromWire(this.#shared, partition, wire.seq, wire);
@@ -249,11 +255,13 @@ export class PrimaryRole {
       from,
       offer,
     });
+    const inDoubt = firstEpochInDoubt(copy);
     this.#shared.effects.push({
       kind: 'review-entries',
       id,
       partition: copy.partition,
       operations: missing.map(({ payload }) => payload),
+      ...(copy.provisional && { mayBeCommitted: missing.map(({ epoch }) => epoch >= inDoubt) }),
     });
   }
 

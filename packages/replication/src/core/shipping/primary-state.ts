@@ -26,6 +26,8 @@ export interface ReplicaCursor {
   /** The end of the primary's log when the replica attached. A learner is ready once it has everything up to here. */
   target: number;
   readyReported: boolean;
+  /** What the replica has told a provisional primary about its diverged entries. */
+  diverged?: 'none' | 'trimmed';
   /** Since when the replica lacks entries that the primary has. */
   behindSince: Instant | undefined;
   /** The positions that were last sent to the replica. */

@@ -34,6 +34,7 @@ import type {
 } from './messages.js';
 import { messagesFirst } from './messages-first.js';
 import { DivergedEntryOffers } from './diverged-entry-offers.js';
+import { hasRecovered, noteEqualStores, noteProvisional } from './provisional-primary.js';
 import { resolveReplicationOptions, type ReplicationOptions } from './options.js';
 import { PartitionReplica } from './partition-replica.js';
 import { Peers, type Peer } from './peers.js';
@@ -187,6 +188,9 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         break;
       case 'batch-size-changed':
         this.#shared.options = resolveReplicationOptions({ ...this.#shared.options, batchEntries: event.entries });
+        break;
+      case 'stores-equal':
+        noteEqualStores(this.#shared, this.#shared.replicas.get(event.partition), event.epoch);
         break;
       case 'append':
         this.#leader.append(event, now);
@@ -367,6 +371,17 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return this.#shared.replicas.get(partition)?.reign?.cursors.get(node)?.mode === 'live';
   }
 
+  /** Whether this node is a provisional primary that has received every committed entry. @internal */
+  hasRecovered(partition: number): boolean {
+    const copy = this.#shared.replicas.get(partition);
+    return copy !== undefined && hasRecovered(copy);
+  }
+
+  /** Whether the store of a follower has committed entries that neither its log nor this provisional primary has. @internal */
+  isStoreAhead(partition: number, node: NodeId): boolean {
+    return this.#shared.replicas.get(partition)?.reign?.cursors.get(node)?.diverged === 'trimmed';
+  }
+
   /** A number that grows while a follower or learner of this primary stores entries or chunks of a snapshot. */
   progressOf(partition: number, node: NodeId): number {
     const snapshot = this.#peers.get(node)?.snapshot;
@@ -450,6 +465,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       const copy = replicaOf(this.#shared, entry.partition);
       if (copy.entry !== undefined && entry.epoch <= copy.entry.epoch) continue;
       copy.entry = entry;
+      noteProvisional(this.#shared, copy);
       changed = true;
       for (const { node } of holdersOf(entry)) this.#peers.connectTo(node, now);
       this.#follower.runContinuations(copy);
@@ -689,7 +705,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     for (const peer of this.#peers.all) if (peer.lagHigh) return false;
     for (const copy of this.#shared.replicas.values()) {
       const { entry, reign } = copy;
-      if (copy.diverged.ranges.length > 0 || copy.waiting.length > 0) return false;
+      if (copy.diverged.ranges.length > 0 || copy.waiting.length > 0 || copy.provisional) return false;
       if (reign !== undefined && !this.#leader.hasToldAll(copy, reign)) return false;
       if (reign !== undefined || entry === undefined) continue;
       // A primary that could not start tries again, and a replica that is not needed any more is removed after a while.

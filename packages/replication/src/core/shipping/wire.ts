@@ -18,6 +18,7 @@ export const protocolVersion = 1;
  * snapshot     p -> snapshot-begin, snapshot-chunk ... snapshot-end -> r     (answers: snapshot-ack, then positions)
  * failover     any node -> fence -> replica -> fenced -> that node
  * reappending  replica with diverged entries -> offer -> p -> offered        (once a quorum has them again)
+ *              replica without any -> empty offer -> p                     (while p is provisional)
  * reading      p -> check-epoch -> r -> epoch-checked -> p     (for linearizable reads, from cluster format 2 on)
  * ```
  */
