@@ -103,3 +103,16 @@ test('a list of spaces is partial while the deletion of one is not confirmed', a
   const { missing } = await answer(cluster, primary, (node) => node.listSpaces());
   expect(missing).toMatchObject([{ partitions: [0], reason: expect.stringContaining('quorum') }]);
 });
+
+test('a node with an empty disk does not answer for its partitions in the recall of another node', async () => {
+  const { cluster, primary } = await formed();
+  await answer(cluster, primary, storing('first'));
+  cluster.world.network.partition([
+    [primary.id],
+    cluster.machines.filter((each) => each !== primary).map(({ id }) => id),
+  ]);
+  primary.restart('empty');
+  await cluster.run(20_000, () => primary.process?.node !== undefined);
+  const part = { spaces: '*', partitions: [0], cue: { text: 'tea' }, limit: 9 } as const;
+  await expect(answer(cluster, primary, (node) => node.recall(part))).rejects.toMatchObject({ code: 'unavailable' });
+});

@@ -223,6 +223,9 @@ async function recallWithoutMap(
   const route = router.chooseRoute(0, 'read', 'primary');
   const staleReason = 'staleReason' in route ? route.staleReason : undefined;
   if (staleReason === undefined) return recallFromEngine(context, request, 1);
+  // With an empty disk it could not even name what it lacks. The node that asks has a map, and other replicas.
+  if (request.partitions !== undefined)
+    throw new EngramError('unavailable', `${engine.nodeId} cannot answer for its partitions: ${staleReason}.`);
   const catalog = catalogIn(context.parts);
   const summaries = await catalog.inRange({
     within: asked === '*' ? request.within : (space) => asked.includes(space),
