@@ -1,4 +1,5 @@
 /** An acknowledged forget holds, however often its memory exists and wherever it waits. */
+import { RequestStreams } from '@engram/cluster/node';
 import { erasureOf, type MemoryOperations, type WriteOptions } from '@engram/engine/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
@@ -273,4 +274,18 @@ test('a store that waits for an earlier one of its id does not refill a space th
   await story.delete(primary);
   await story.settle(Promise.all(stores));
   expect(await story.healed()).toEqual(onEach());
+});
+
+test('a node takes every kind of request stream from a peer at once', async () => {
+  const story = await Story.formed(17);
+  const { primary, followers } = story;
+  const [node] = followers;
+  const { dialer } = node.node!.replicated!.links;
+  const streams = Array.from(
+    { length: 8 },
+    () => new RequestStreams({ dialer, connectTimeoutMs: 500, clock: node.backups!.clock }),
+  );
+  const senders = await story.ask(node, () => streams.map((each) => each.to(primary.node!.engine.nodeId)!));
+  await story.run(100);
+  expect(senders.filter(({ connected }) => connected)).toHaveLength(8);
 });

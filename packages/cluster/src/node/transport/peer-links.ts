@@ -147,10 +147,11 @@ export interface PeerLinksStats {
 }
 
 /**
- * Maximum number of open calls of one kind from one peer. A peer needs at most three, for its requests, and may open others
- * before the loss of its previous connection is detected.
+ * Maximum number of open calls of one kind from one peer. A peer may open a call again before the loss of its previous connection is
+ * detected. A server has eight for requests: small and large ones of clients, comparisons, patterns, provisional writes, the time, purges
+ * and backups.
  */
-const callsOfPeerMax = 6;
+const callsOfPeerMax = (channel: FrameChannel): number => (channel === 'forwarding' ? 24 : 6);
 const acceptedCallsMax = 1_024;
 /** Number of failures to open a stream from which on they are warnings. */
 const warnAfterFailures = 4;
@@ -439,7 +440,7 @@ export class PeerLinks {
       });
     }
     const ofPeer = this.#accepted[channel].get(peer) ?? new Set();
-    if (ofPeer.size >= callsOfPeerMax || this.#acceptedCalls >= acceptedCallsMax) {
+    if (ofPeer.size >= callsOfPeerMax(channel) || this.#acceptedCalls >= acceptedCallsMax) {
       throw new EngramError(
         'overloaded',
         `${peer} has ${ofPeer.size} calls open and all nodes together ${this.#acceptedCalls}; no more are taken.`,
