@@ -162,9 +162,12 @@ export class SpaceModel {
   /** A deletion frees ids, so a retry stores its memory again. One with an idempotency key that a quorum had does not. */
   #mayBeStoredAgain({ stores, hasKey }: Version, erasure: Call, byMs: number): boolean {
     return this.#deletions.some(({ call, untilMs }) => {
-      if (untilMs < erasure.startMs || call.startMs > byMs) return false;
+      // A filter leaves no tombstone for what an earlier deletion has removed.
+      const sinceMs = 'filter' in erasure ? stores[0]!.startMs : erasure.startMs;
+      if (untilMs < sinceMs || call.startMs > byMs) return false;
       if (hasKey && stores.some((store) => isFirm(store) && store.endMs < call.startMs)) return false;
-      return stores.some((store) => mayAct(store) && store.endMs >= call.askedMs && store.startMs <= byMs);
+      const fromMs = 'filter' in erasure ? Math.max(call.askedMs, erasure.startMs) : call.askedMs;
+      return stores.some((store) => mayAct(store) && store.endMs >= fromMs && store.startMs <= byMs);
     });
   }
 
