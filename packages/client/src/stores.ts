@@ -1,4 +1,4 @@
-import type { EngramError } from './engram-error.js';
+import { EngramError } from './engram-error.js';
 import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
 import { isTransient, jsonOf, mayHaveArrived, tooLate, waitOf, type Requests } from './requests.js';
 import { errorIn, storedOf, type WireError, type WireStored } from './wire.js';
@@ -205,8 +205,11 @@ export class Stores {
           finish((store) => {
             if (isSingle) store.end(undefined, error);
             else if (cancel.signal.aborted) this.#sendApart(store);
-            // The server or a proxy may refuse the batch and accept its parts.
-            else this.#sendAlone(store);
+            else {
+              // The server or a proxy may refuse the batch and accept its parts.
+              if (error instanceof EngramError && !mayHaveArrived(error)) store.unsure--;
+              this.#sendAlone(store);
+            }
           }),
         );
     });

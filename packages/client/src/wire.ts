@@ -156,6 +156,8 @@ export function errorOf(status: number, text: string, url: string): EngramError 
     {
       hint: 'Check that the URL is that of a node and that no proxy responds in its place.',
       retryable: isOverloaded,
+      // A proxy has passed the request on.
+      ...((status === 502 || status === 504) && { details: { indeterminate: true } }),
     },
   );
 }

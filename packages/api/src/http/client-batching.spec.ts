@@ -73,8 +73,9 @@ describe('concurrent calls', () => {
       ...refused,
       details: { index: 260, stored: 256 },
     });
-    await expect(memory.recall({ text: 'x', metadata: circular })).rejects.toMatchObject(refused);
-    await expect(memory.forgetMatching({ metadata: circular })).rejects.toMatchObject(refused);
+    const noFilter = { code: 'invalid_argument', retryable: false, details: { field: 'self' } };
+    await expect(memory.recall({ text: 'x', metadata: circular })).rejects.toMatchObject(noFilter);
+    await expect(memory.forgetMatching({ metadata: circular })).rejects.toMatchObject(noFilter);
     expect(await contents(memory, 'circular')).toEqual(['0', '3']);
   });
 
@@ -137,6 +138,21 @@ describe('concurrent calls', () => {
     expect(sent.map(({ drafts }) => drafts.length)).toContain(13);
     for (const [at, call] of cases.entries()) expect(together[at]).toEqual(await outcomeOf(call));
     expect(together.map((outcome) => 'code' in (outcome as object))).toEqual(times(16, (at) => at > 5));
+  });
+
+  test.each([
+    [413, false],
+    [502, true],
+    [503, false],
+    [504, true],
+  ])('are marked as retries after the status %i of a proxy: %s', async (status, isMarked) => {
+    const { memory, sent } = start({
+      space: `proxied-${status}`,
+      fetch: (url, init) => (sent.length === 1 ? Promise.resolve(new Response('', { status })) : fetch(url, init)),
+    });
+    await Promise.all(times(2, (at) => memory.remember(`${at}`)));
+    expect(sent[0]!.drafts).toHaveLength(2);
+    expect(new Set(sent.slice(1).map(({ headers }) => 'x-engram-retry-age' in headers))).toEqual(new Set([isMarked]));
   });
 
   test('are stored once when a response is lost, and a call that has ended is not sent again', async () => {
