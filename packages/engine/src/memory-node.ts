@@ -151,7 +151,8 @@ export interface MemoryNode extends RunningNode {
   list(options?: ListFrom): Promise<ClusterPage>;
   /**
    * Returns the topics that keep coming up in a space, the largest first. The first call reads the whole space, and may run
-   * into its timeout; the work goes on, and the next call uses it.
+   * into its timeout; the work goes on, and the next call uses it. While the primary cannot be reached, they may lack the latest
+   * memories.
    */
   patterns(options?: PatternsFrom): Promise<readonly AgedPattern[]>;
   /** Lists the spaces of the cluster, and the partitions that could not be read. */

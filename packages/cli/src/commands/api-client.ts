@@ -125,11 +125,18 @@ export class ApiClient {
     });
   }
 
-  /** Stores one draft per line. The answer has one result per line; `line` counts from 1. */
-  async storeLines(lines: readonly string[]): Promise<BatchLine[]> {
+  /**
+   * Stores one draft per line. The answer has one result per line; `line` counts from 1.
+   *
+   * @param retryAgeMs For a retry: the time since the first attempt that may have succeeded. It then refills no deleted space.
+   */
+  async storeLines(lines: readonly string[], retryAgeMs?: number): Promise<BatchLine[]> {
     const { text } = await this.#request('POST', '/api/v1/memory/batch', {
       body: `${lines.join('\n')}\n`,
-      headers: { 'content-type': 'application/x-ndjson' },
+      headers: {
+        'content-type': 'application/x-ndjson',
+        ...(retryAgeMs !== undefined && { 'x-engram-retry-age': String(Math.ceil(retryAgeMs)) }),
+      },
     });
     const results = text
       .split('\n')
@@ -139,7 +146,7 @@ export class ApiClient {
       throw new EngramError(
         'unavailable',
         `${this.url} answered ${results.length} of ${lines.length} lines, then stopped`,
-        { hint: 'Import again: lines that are stored already are recognised.' },
+        { hint: 'Import again: lines that are stored already are recognised.', details: { indeterminate: true } },
       );
     }
     this.#session.recordWrite(results.at(-1)?.session);
@@ -201,8 +208,14 @@ export class ApiClient {
     return this.#json('GET', `/api/v1/spaces${query({ limit: limit?.toString(), after })}`);
   }
 
-  patterns({ space, limit }: { readonly space?: string; readonly limit?: number }): Promise<Wire<'PatternsAnswer'>> {
-    return this.#json('GET', `/api/v1/consolidations${query({ space, limit: limit?.toString() })}`);
+  /** `partial` says why the latest memories may be missing from them. */
+  async patterns(options: {
+    readonly space?: string;
+    readonly limit?: number;
+  }): Promise<Wire<'PatternsAnswer'> & { readonly partial?: string }> {
+    const path = `/api/v1/consolidations${query({ space: options.space, limit: options.limit?.toString() })}`;
+    const { text, partial } = await this.#request('GET', path);
+    return { ...(parseJson(text, this.url) as Wire<'PatternsAnswer'>), ...(partial !== undefined && { partial }) };
   }
 
   space(space: string): Promise<Wire<'SpaceAnswer'>> {

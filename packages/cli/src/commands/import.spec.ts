@@ -91,6 +91,32 @@ test('only lines that were refused with a retryable error are sent again', async
   expect(batches).toEqual([['a', 'b', 'c'], ['b']]);
 });
 
+const lostResponse: Answer = (_lines, response) => void response.destroy();
+const unsureLine: Answer = (_lines, response) =>
+  response.end(
+    '{"line":1,"outcome":"refused","error":{"code":"unavailable","message":"m","retryable":true,"indeterminate":true}}\n',
+  );
+
+test.each<[string, Answer]>([
+  ['a lost response', lostResponse],
+  ['a response that stops early', (_lines, response) => response.end()],
+  ['a timeout of a proxy', (_lines, response) => response.writeHead(504).end()],
+  ['a line with an unknown outcome', unsureLine],
+])('retries name their age from %s on, so that they refill no deleted space', async (_name, unsure) => {
+  const ages: unknown[] = [];
+  let advance: (ms: number) => void;
+  const answers = [refuse(503, 'not_ready'), unsure, refuse(503, 'not_ready'), storeAll].map(
+    (answer): Answer =>
+      (lines, response) => {
+        ages.push(response.req.headers['x-engram-retry-age']);
+        advance(100);
+        answer(lines, response);
+      },
+  );
+  const { code } = await importInto(answers, drafts('a'), { onStart: (cli) => (advance = cli.advance) });
+  expect([code, ages]).toEqual([0, [undefined, undefined, '100', '200']]);
+});
+
 test('a permanent error stops the import and reports the progress', async () => {
   const { code, out, err, batches } = await importInto(
     [refuse(507, 'capacity_exhausted', { retryable: false })],

@@ -45,7 +45,7 @@ test('a recall over all spaces reports in a few lines what is missing when a nod
   nodes.markUp('n3');
 });
 
-test('while a node is unreachable, the lists of spaces and memories report what they may lack, and exit 3', async () => {
+test('while a node is unreachable, the lists of spaces, memories and patterns report what they may lack, and exit 3', async () => {
   expect(await through('n1', 'list', '--space', 'copied')).toMatchObject({ code: 1 });
   nodes.markDown('n3');
   try {
@@ -55,6 +55,7 @@ test('while a node is unreachable, the lists of spaces and memories report what 
       out: expect.stringContaining('An old copy') as string,
       err: 'partial: the latest memories may be missing: the primary n3 cannot be reached\n',
     });
+    expect(await through('n1', 'patterns', '--space', 'copied')).toMatchObject({ code: 3, err: list.err });
     const spaces = await through('n1', 'spaces');
     expect(spaces).toMatchObject({
       code: 3,

@@ -35,5 +35,7 @@ export async function patterns(cli: Cli, client: ApiClient, options: PatternsOpt
   }
   if (options.json !== true && found.age_ms > 0)
     print(cli.stderr, `computed ${readableDuration(found.age_ms)} ago; later memories may be missing`);
-  return exitCodes.ok;
+  if (found.partial === undefined) return exitCodes.ok;
+  if (options.json !== true) print(cli.stderr, `partial: the latest memories may be missing: ${found.partial}`);
+  return exitCodes.partial;
 }

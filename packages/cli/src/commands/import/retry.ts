@@ -20,6 +20,16 @@ export function withRetries<T>(cli: Cli, attempt: () => Promise<T>): Promise<T> 
   });
 }
 
+/** Whether a request that failed may have stored something: the node says so, or it was sent and got no response of a node. */
+export function mayHaveStored(error: unknown): boolean {
+  if (!(error instanceof EngramError)) return false;
+  const { details, cause } = error;
+  if (details['indeterminate'] === true) return true;
+  // A proxy has passed the request on. The errors of a node have the id of their request.
+  if (details['statusCode'] === 502 || details['statusCode'] === 504) return details['requestId'] === undefined;
+  return cause !== undefined && !/^(ECONNREFUSED|ENOTFOUND)$/.test((cause as NodeJS.ErrnoException).code ?? '');
+}
+
 /** The error of one line, as an error that `withRetries` repeats. */
 export function retryableError({ code, message, hint, retry_after_ms }: WireError): EngramError {
   const known =

@@ -11,7 +11,7 @@ import { failure, remark } from './entries.js';
 import type { Input } from './input.js';
 import { Lifetimes } from './lifetimes.js';
 import { Report } from './report.js';
-import { retryableError, withRetries } from './retry.js';
+import { mayHaveStored, retryableError, withRetries } from './retry.js';
 
 type Destination = Pick<ApiClient, 'storeLines'>;
 
@@ -94,12 +94,22 @@ export async function storeInput(
  * full, because it would refuse the following chunks too.
  */
 function send(cli: Cli, destination: Destination, chunk: Chunk, results: Map<Line, BatchLine>): Promise<void> {
+  /** When the first attempt began that may have stored a line which is still open. */
+  let unsureSinceMs: number | undefined;
   return withRetries(cli, async () => {
     const open = chunk.filter((entry): entry is Line => entry.kind === 'draft' && !results.has(entry));
     if (open.length === 0) return;
     let refusal: WireError | undefined;
     let full: WireError | undefined;
-    for (const result of await destination.storeLines(open.map(({ json }) => json)))
+    const [lines, beganMs] = [open.map(({ json }) => json), cli.now()];
+    const answers = await destination
+      .storeLines(lines, unsureSinceMs === undefined ? undefined : beganMs - unsureSinceMs)
+      .catch((error: unknown) => {
+        if (mayHaveStored(error)) unsureSinceMs ??= beganMs;
+        throw error;
+      });
+    if (answers.some(({ error }) => error?.indeterminate === true)) unsureSinceMs ??= beganMs;
+    for (const result of answers)
       if (result.error?.code === 'capacity_exhausted') full ??= result.error;
       else if (result.error?.retryable === true) refusal = result.error;
       else results.set(open[result.line - 1]!, result);
