@@ -19,6 +19,8 @@ export interface MemoryClusterOptions {
   readonly expireEveryMs?: number | undefined;
   /** Replicas move and are deleted within seconds, so that both happen while there are faults. @default false */
   readonly movesSoon?: boolean;
+  /** That of the cluster. @default 'majority' */
+  readonly partitionPolicy?: 'majority' | 'available';
 }
 
 /** Machines that run whole nodes. */
@@ -35,10 +37,11 @@ export class MemoryCluster extends Simulation {
     compareEvery = '5s',
     expireEveryMs,
     movesSoon = false,
+    partitionPolicy = 'majority',
   }: MemoryClusterOptions) {
     super(seed, transcript);
     const seeds = Array.from({ length: nodes }, (_, index) => swimAddressOf(index + 1));
-    const settings = { partitions, seeds, expireEveryMs, compareEvery, movesSoon };
+    const settings = { partitions, seeds, expireEveryMs, compareEvery, movesSoon, partitionPolicy };
     this.allMachines = Array.from({ length: nodes + Number(joiner) }, (_, index) => {
       const machine = new Machine(this.world, index + 1, settings, (event) => this.events.push(event));
       machine.isAlone = index === nodes;
@@ -78,6 +81,11 @@ export class MemoryCluster extends Simulation {
     return map?.table.every(({ primary }, partition) => isLed(primary, partition)) !== true;
   }
 
+  /** Whether a primary may lack acknowledged writes, because it has taken over alone. */
+  get isProvisional(): boolean {
+    return this.map?.table.some(({ provisional }) => provisional) === true;
+  }
+
   /** Whether a running node has provisional or diverged writes that their primary lacks. */
   get isHandingOver(): boolean {
     return this.running.some(({ node }) => {
@@ -94,7 +102,7 @@ export class MemoryCluster extends Simulation {
   get isSettled(): boolean {
     const version = this.map?.version;
     const knowsMap = ({ node }: EngramProcess): boolean => node?.replicated?.map()?.version === version;
-    return this.isReady && this.running.every(knowsMap) && !this.isHandingOver;
+    return this.isReady && this.running.every(knowsMap) && !this.isHandingOver && !this.isProvisional;
   }
 
   /** The files of all machines, whether their nodes run or not. A store counts as several files of one name. */

@@ -1,12 +1,15 @@
 import type { Nemesis } from '@engram/cluster/internal/simulation';
 import { endOf, type ClusterFault } from '../clusters/fault.js';
 import type { Condition, Job } from '../model/overlaps.js';
+import type { Span } from '../model/space-model.js';
 import type { MemoryCluster } from './cluster.js';
 
 const everyMs = 100;
 
 /** Notes when faults and background jobs of a simulated cluster were under way. */
 export class ConditionWatch {
+  /** From the first time to the last at which a primary was provisional. */
+  takeovers: Span | undefined;
   readonly #cluster: MemoryCluster;
   readonly #nemesis: Nemesis;
   readonly #laterMs: number;
@@ -30,6 +33,11 @@ export class ConditionWatch {
     const look = (): void => {
       if (cluster.isFailingOver || primaries() !== before) this.#saw('failover');
       before = primaries();
+      if (cluster.isProvisional)
+        this.takeovers = {
+          fromMs: this.takeovers?.fromMs ?? cluster.nowMs - everyMs,
+          untilMs: cluster.nowMs + everyMs,
+        };
       if (cluster.isHandingOver) this.#saw('hand-over');
       if (cluster.map?.table.some(({ moving }) => moving) === true) this.#saw('move');
       cluster.world.at(cluster.nowMs + everyMs, look);

@@ -207,6 +207,7 @@ function settingsOf(host: NodeHost, machine: Machine, log: Log): NodeSettings {
   const addresses = { listen: swimAddress, listenPeers: grpcAddress, join: seeds, expect: seeds.length };
   const options = { id, dataDirectory, ...addresses, keys: [clusterKey], policies: { partitions }, log };
   const tuning = {
+    ...(settings.partitionPolicy && { partitionPolicy: settings.partitionPolicy }),
     ...(isOutdated && { formats: { 1: '0.1.0' } }),
     ...(settings.movesSoon === true && { core: { stabilizationMs: 2_000 }, replication: { removeCopyMs: 3_000 } }),
   };

@@ -13,6 +13,7 @@ export interface ClusterSettings {
   readonly compareEvery: string;
   readonly expireEveryMs?: number | undefined;
   readonly movesSoon?: boolean;
+  readonly partitionPolicy?: 'majority' | 'available';
 }
 
 /** A machine for a whole node. Its disk also has the tables of a store. */

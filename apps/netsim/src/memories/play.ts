@@ -85,6 +85,7 @@ export class MemoryRun {
       transcript,
       joiner,
       movesSoon: true,
+      partitionPolicy: habits.includes('takeovers') ? 'available' : 'majority',
     });
     this.#cluster = cluster;
     this.#nemesis = new Nemesis(
@@ -216,8 +217,9 @@ export class MemoryRun {
       this.#violation('recovers', `the cluster is not whole again: ${cluster.described()}`);
     for (const { id, node } of cluster.running) {
       const { repaired = 0 } = node?.replicated?.comparisons() ?? {};
-      // No simulated disk loses single records, so a difference is a defect of replication.
-      if (repaired > 0)
+      // No simulated disk loses single records, so a difference is a defect of replication. Only after a takeover
+      // can entries diverge that no log has any more.
+      if (repaired > 0 && this.#watch.takeovers === undefined)
         this.#violation(
           'needs-no-repair',
           `${id} found and repaired ${repaired} records that replication had left different`,
@@ -266,6 +268,8 @@ export class MemoryRun {
       // Clocks drift by up to 500 ppm. A jump by a year must be doubted, and a small one cannot be.
       clockErrorMs: jumps.reduce((sum, ms) => sum + (ms < yearMs ? ms : 0), 100),
       hasLostDisk: this.#nemesis.hasLostDisk,
+      isAvailable: this.#settings.habits.includes('takeovers'),
+      takeovers: this.#watch.takeovers,
       failovers: this.#watch.conditions().filter(({ name }) => name === 'failover'),
     };
   }
@@ -301,6 +305,7 @@ export class MemoryRun {
     const faults = this.#nemesis.caused;
     const broken = faults.filter((fault) => !isRepair(fault) && fault.kind !== 'join');
     for (const { of, kind } of broken) this.#count(of ?? kind);
+    if (this.#watch.takeovers) this.#count('takeover');
     if (this.#nemesis.hasLostDisk) this.#count('lost-disk');
     for (const call of journal.calls) for (const fact of factsOf(call)) this.#count(fact);
     const found = [

@@ -13,10 +13,8 @@ const ttl = { ttlMs: 15_000 };
 /** Five nodes and one partition. */
 class Story extends MemoryCluster {
   static async formed(): Promise<Story> {
-    const story = new Story({ seed: 1, nodes: 5, partitions: 1, expireEveryMs: 500 });
+    const story = new Story({ seed: 1, nodes: 5, partitions: 1, expireEveryMs: 500, partitionPolicy: 'available' });
     await story.becomes(() => story.isReady && story.map!.voters.length === 5);
-    const policies = { partitionPolicy: 'available' } as const;
-    await story.settle(story.primary.node!.replicated!.execute({ kind: 'set-policies', policies }));
     await story.store('a');
     return story;
   }
@@ -24,10 +22,6 @@ class Story extends MemoryCluster {
   /** The primary of the newest map. */
   get primary(): EngramProcess {
     return this.process(this.map!.table[0]!.primary);
-  }
-
-  get isProvisional(): boolean {
-    return this.map!.table[0]!.provisional === true;
   }
 
   process(id: string): EngramProcess {
@@ -86,7 +80,7 @@ class Story extends MemoryCluster {
   /** What each replica has, once the nodes have exchanged and compared everything. */
   async healed() {
     this.world.network.heal();
-    await this.becomes(() => this.isSettled && !this.isProvisional);
+    await this.becomes(() => this.isSettled);
     await this.run(16_000);
     return this.holders(space).map(({ node }) => ({
       policy: node!.engine.space(space).policy,

@@ -16,7 +16,8 @@ export const faultsFromMs = membershipCalmMs / pace;
 
 export const yearMs = 365 * 86_400_000;
 
-const someHabits = (random: Random): readonly Habit[] => allHabits.filter(() => random.chance(0.5));
+const someHabits = (random: Random): readonly Habit[] =>
+  allHabits.filter((habit) => habit !== 'takeovers' && random.chance(0.5));
 /** These need faults of their own, or would change the nodes that a fixed schedule names. */
 const ofSchedules: readonly Habit[] = ['upgrade', 'joiner', 'removals', 'full-disks', 'lost-disk', 'clocks'];
 
@@ -84,18 +85,30 @@ function upgrade(random: Random, node: string): readonly ClusterFault[] {
   ];
 }
 
+/** One node misses writes, and returns just when two others are cut off. */
+function takeover(random: Random, names: readonly string[]): readonly ClusterFault[] {
+  const order = random.shuffle(names);
+  const cutOff = (atMs: number, away: readonly string[]): readonly ClusterFault[] => [
+    { atMs, kind: 'heal' },
+    { atMs, kind: 'partition', groups: [away, names.filter((name) => !away.includes(name))], of: 'partition' },
+  ];
+  const fromMs = faultsFromMs + random.below(stormMs / 5);
+  const swapMs = fromMs + 500 + random.below(2_000);
+  const healMs = swapMs + 4_000 + random.below(1_500);
+  return [...cutOff(fromMs, order.slice(0, 1)), ...cutOff(swapMs, order.slice(1, 3)), { atMs: healMs, kind: 'heal' }];
+}
+
 /** Each run has a few habits and kinds of faults, because all of them together would hide each other. */
 export const memoriesStorm: ClusterScenario = {
   name: 'memories-storm',
   summary: 'The seed chooses the size of the cluster, what its clients do, and a few kinds of faults for ten seconds.',
   afterwardsMs: 0,
-  memories: (random) => ({
-    nodes: random.pick([3, 3, 4, 5]),
-    partitions: 1 + random.below(8),
-    clients: 16,
-    pauseMsMax: 500,
-    habits: someHabits(random),
-  }),
+  memories(random) {
+    const [nodes, partitions, habits] = [random.pick([3, 3, 4, 5]), 1 + random.below(8), someHabits(random)];
+    // With fewer nodes, the voters lose their majority together with the replicas.
+    const takesOver = nodes === 5 && random.fork('takeovers').chance(0.5);
+    return { nodes, partitions, clients: 16, pauseMsMax: 500, habits: takesOver ? [...habits, 'takeovers'] : habits };
+  },
   schedule(names, random, { habits = [], faults } = {}) {
     const kinds: FaultKind[] = random.shuffle(stormKinds).slice(0, 2 + random.below(3));
     if (habits.includes('full-disks')) kinds.push('full-disk');
@@ -119,6 +132,7 @@ export const memoriesStorm: ClusterScenario = {
       ...(habits.includes('joiner') ? [join] : []),
       ...(habits.includes('upgrade') ? upgrade(random, names[0]!) : []),
       ...(habits.includes('clocks') ? wrongClock(random, names, untilMs) : []),
+      ...(habits.includes('takeovers') ? takeover(random.fork('takeovers'), names) : []),
     ];
   },
 };

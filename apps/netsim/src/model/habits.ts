@@ -25,6 +25,8 @@ export const habits = {
   'lost-disk': 'one machine comes back with an empty disk',
   liar: 'one node claims what is not so, beside its ordinary work',
   clocks: 'the clock of one node is wrong by a year for a while',
+  takeovers:
+    'the cluster has the partition policy available, and among five nodes a replica that is behind takes over alone',
 } as const;
 
 export type Habit = keyof typeof habits;

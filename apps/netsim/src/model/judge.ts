@@ -92,7 +92,9 @@ class SpaceJudge {
   /** Takes the reads in the order of their ends. */
   read(read: Read, inConflicts: ReadonlySet<string>): void {
     const shown = this.#versionsIn(read);
-    if (read.level === 'any') return;
+    // A backup can be of any moment.
+    const isStale = read.restored ? this.#circumstances.takeovers !== undefined : this.#model.mayBeStale(read);
+    if (read.level === 'any' || (isStale && read.level !== 'settled')) return;
     const isSettled = read.level === 'settled';
     for (const version of shown) {
       const erasure = this.#model.erasureOf(version, { fromMs: read.startMs, untilMs: read.endMs }, isSettled);
@@ -122,6 +124,7 @@ class SpaceJudge {
 
   policies(): void {
     for (const { node, startMs, endMs, policy } of this.#journal.policyReads) {
+      if (this.#model.mayBeStale({ startMs, endMs })) continue;
       if (this.#model.mayHavePolicy(policy, { fromMs: startMs, untilMs: endMs })) continue;
       const last = this.#model.lastPolicyChange(startMs);
       const since = last ? `; ${JSON.stringify(last.policy)} was acknowledged at ${seconds(last.endMs)}` : '';
@@ -183,7 +186,7 @@ class SpaceJudge {
     const { restored } = read;
     if (restored && this.#model.dueMs(version, restored.ttlMs) <= restored.readMs) return undefined;
     const acknowledged = version.stores.filter((store) => isAcknowledged(store) && store.endMs < read.startMs);
-    const firm = acknowledged.findLast(isFirm);
+    const firm = acknowledged.findLast(this.#model.isFirm);
     if (firm) {
       const seen = this.#sightings.get(version)?.findLast(({ endMs }) => endMs < read.startMs);
       const fromMs = Math.max(firm.startMs, seen?.startMs ?? 0);

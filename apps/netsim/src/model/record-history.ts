@@ -12,7 +12,9 @@ export function recordHistoryOf(journal: Journal, circumstances: Circumstances):
     const byId = new Map<string, Version[]>();
     for (const version of ofSpace.versions)
       if (version.id !== undefined) byId.set(version.id, [...(byId.get(version.id) ?? []), version]);
-    return [...byId].flatMap(([id, versions]) => operationsOf(`${space}/${id}`, id, versions, ofSpace, model));
+    return [...byId].flatMap(([id, versions]) =>
+      operationsOf(`${space}/${id}`, id, versions, ofSpace, model, circumstances),
+    );
   });
   return { operations: operations.sort((a, b) => a.startMs - b.startMs) };
 }
@@ -23,18 +25,21 @@ function operationsOf(
   versions: readonly Version[],
   { forgets, policies, reads }: SpaceJournal,
   model: SpaceModel,
+  { isAvailable = false, takeovers }: Circumstances,
 ): readonly Operation[] {
   const removals = forgets.filter((forget) => forget.id === id);
   const writes = [...versions.flatMap(({ stores }) => stores), ...removals];
   const mayBeWeak = ({ ack, endMs }: Write): boolean =>
     ack === undefined
-      ? policies.some(
+      ? isAvailable ||
+        policies.some(
           ({ startMs, policy }) =>
             startMs <= endMs && (policy.ack === 'local' || policy.partitionPolicy === 'available'),
         )
       : ack === 'local';
   const firstMs = Math.min(...writes.map(({ startMs }) => startMs));
   const endsMs = Math.min(
+    takeovers?.fromMs ?? Infinity,
     ...writes.filter((write) => mayBeWeak(write) || (write.outcome === 'ok' && !isFirm(write))).map((w) => w.startMs),
     ...versions.flatMap((version) =>
       model.bulkRemovals(version).flatMap(({ fromMs, untilMs }) => (untilMs < firstMs ? [] : fromMs)),

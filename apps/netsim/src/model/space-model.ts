@@ -18,6 +18,10 @@ export interface Circumstances {
   readonly hasLostDisk: boolean;
   /** The times in which a primary may have changed. */
   readonly failovers: readonly Span[];
+  /** Whether the cluster has the partition policy `available`. */
+  readonly isAvailable?: boolean;
+  /** The time in which a replica may have led that took over alone. Reads may be stale then, and no write of the run is firm. */
+  readonly takeovers?: Span | undefined;
 }
 
 /** The time in which something may act. */
@@ -71,6 +75,13 @@ export class SpaceModel {
     ];
   }
 
+  readonly isFirm = (write: Write): boolean => this.#circumstances.takeovers === undefined && isFirm(write);
+
+  mayBeStale({ startMs, endMs }: Pick<Call, 'startMs' | 'endMs'>): boolean {
+    const { takeovers } = this.#circumstances;
+    return takeovers !== undefined && overlap(takeovers, { fromMs: startMs, untilMs: endMs });
+  }
+
   /** The other versions that clients have stored under the same id. */
   rivalsOf(version: Version): readonly Version[] {
     return (this.#byId.get(version.id) ?? []).filter((other) => other !== version);
@@ -87,7 +98,7 @@ export class SpaceModel {
 
   /** Whether anything can have removed a version that was there, on a quorum, when `during` began. */
   mayBeGone(version: Version, during: Span): boolean {
-    const forgets = (this.#forgets.get(version.id) ?? []).map(spanOf);
+    const forgets = (this.#forgets.get(version.id) ?? []).map(this.#spanOf);
     return [...forgets, ...this.bulkRemovals(version)].some((span) => overlap(span, during));
   }
 
@@ -97,7 +108,7 @@ export class SpaceModel {
    */
   mayBeDropped(version: Version, during: Span): boolean {
     const ever = { ...during, fromMs: -Infinity };
-    const isProvisional = version.stores.some(({ reached }) => reached === 'provisional');
+    const isProvisional = version.stores.some((store) => store.reached === 'provisional' || this.mayBeStale(store));
     return (
       this.mayBeGone(version, during) ||
       this.#forgets.has(version.id) ||
@@ -117,7 +128,7 @@ export class SpaceModel {
       const mayBeLate = this.#circumstances.failovers.some((span) => overlap(span, { fromMs: dueMs, untilMs }));
       return [{ fromMs: dueMs, untilMs: mayBeLate ? Infinity : untilMs }];
     });
-    return [...filters.map(spanOf), ...this.#deletions, ...byTtl];
+    return [...filters.map(this.#spanOf), ...this.#deletions, ...byTtl];
   }
 
   /** The earliest time at which a version may expire. */
@@ -142,17 +153,17 @@ export class SpaceModel {
     const hasEndedBefore = (ms: number) => stores.every((each) => !mayAct(each) || each.endMs < ms);
     const holdsWeak = isSettled && !this.#circumstances.hasLostDisk;
     const isDone = (call: Call): boolean => isAcknowledged(call) && call.endMs < during.fromMs;
-    const holds = (call: Write): boolean => isDone(call) && (isFirm(call) || holdsWeak);
+    const holds = (call: Write): boolean => isDone(call) && (this.isFirm(call) || holdsWeak);
     const erasures = [
       // A weak forget is about the memory that its node had under the id.
       ...(this.#forgets.get(version.id) ?? []).filter(
-        (call) => holds(call) && (isFirm(call) || this.rivalsOf(version).length === 0),
+        (call) => holds(call) && (this.isFirm(call) || this.rivalsOf(version).length === 0),
       ),
       ...filters.filter(
         (call) =>
           holds(call) &&
           matches(version, call.filter) &&
-          (wasBefore(call.startMs, isFirm) || (call.isComplete && hasEndedBefore(call.startMs))),
+          (wasBefore(call.startMs, this.isFirm) || (call.isComplete && hasEndedBefore(call.startMs))),
       ),
       ...deletions.filter((call) => isDone(call) && stores.some((each) => mayAct(each) && each.endMs < call.askedMs)),
     ];
@@ -165,11 +176,16 @@ export class SpaceModel {
       // A filter leaves no tombstone for what an earlier deletion has removed.
       const sinceMs = 'filter' in erasure ? stores[0]!.startMs : erasure.startMs;
       if (untilMs < sinceMs || call.startMs > byMs) return false;
-      if (hasKey && stores.some((store) => isFirm(store) && store.endMs < call.startMs)) return false;
+      if (hasKey && stores.some((store) => this.isFirm(store) && store.endMs < call.startMs)) return false;
       const fromMs = 'filter' in erasure ? Math.max(call.askedMs, erasure.startMs) : call.askedMs;
       return stores.some((store) => mayAct(store) && store.endMs >= fromMs && store.startMs <= byMs);
     });
   }
+
+  readonly #spanOf = (call: Write): Span => ({
+    fromMs: call.startMs,
+    untilMs: this.isFirm(call) ? call.endMs : Infinity,
+  });
 
   /** From when on a deletion can remove nothing more: once its generation is known to be deleted. */
   #overAtMs(deletion: Deletion): number {
@@ -192,4 +208,3 @@ export class SpaceModel {
 }
 
 const overlap = (a: Span, b: Span): boolean => a.fromMs <= b.untilMs && b.fromMs <= a.untilMs;
-const spanOf = (call: Write): Span => ({ fromMs: call.startMs, untilMs: isFirm(call) ? call.endMs : Infinity });

@@ -24,7 +24,7 @@ export interface RoundOptions {
 const patienceMs = 300_000;
 const spaces = ['alpha', 'beta', 'gamma', 'delta'];
 /** These need a simulation. */
-const simulatedOnly: readonly Habit[] = ['early', 'full-disks', 'liar', 'clocks'];
+const simulatedOnly: readonly Habit[] = ['early', 'full-disks', 'liar', 'clocks', 'takeovers'];
 /** The cut of a backup lasts up to a second. */
 const cutMs = 1_500;
 
