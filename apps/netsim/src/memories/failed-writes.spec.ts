@@ -191,6 +191,38 @@ test.each([
   expect(await story.healed()).toEqual(onEach({ policy: {}, contents }));
 });
 
+test.each([
+  ['is completed before the next write', false, ['after']],
+  ['is dropped if its space has taken a memory since, as in an earlier release', true, ['before', 'since', 'after']],
+])('a deletion that an outage of two hours interrupts %s', async (_, isPassedOver, contents) => {
+  const story = await Story.formed();
+  const away = story.primary;
+  await story.store(away, 'a', 'before');
+  const driver = away.node!.replicated!;
+  const write = driver.write.bind(driver);
+  let writes = 0;
+  driver.write = (...asked) => {
+    // The primary completes a deletion only after an EngramError.
+    if (++writes === 3 && isPassedOver) return Promise.reject(new Error('passed over'));
+    if (writes === 3) story.cutOff(away);
+    return write(...asked);
+  };
+  void erasureOf(away.node!.engine)
+    .deleteSpace(space)
+    .catch(() => undefined);
+  await story.becomes(() => writes === 3);
+  await story.run(100);
+  if (isPassedOver) await story.store(away, 'b', 'since');
+  const isAway = story.machines.map(({ process }) => process === away);
+  for (const machine of story.machines) machine.kill();
+  await story.run(2 * 3_600_000);
+  for (const machine of story.machines.filter((_, at) => !isAway[at])) machine.restart();
+  await story.becomes(() => story.primary !== undefined);
+  await story.store(story.primary, 'c', 'after');
+  story.machines[isAway.indexOf(true)]!.restart();
+  expect(await story.healed()).toEqual(onEach({ policy: {}, contents }));
+});
+
 test('nothing expires during a restore, also after a failover and a restart, and expiry goes on after it', async () => {
   const story = await Story.formed();
   const [begun, ended] = [false, true].map((isDone) => JSON.stringify({ backup: 'b', partsDone: 0, isDone }));

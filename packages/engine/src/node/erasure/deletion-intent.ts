@@ -12,8 +12,6 @@ type Forget = Extract<Operation, { kind: 'forget' }>;
 type Store = Pick<MemoryStore, 'lookup'>;
 
 const prefix = ':deleting:';
-/** A primary completes an intent within seconds. An older one was passed over by an earlier release, which has taken writes since. */
-const validMs = 3_600_000;
 
 const idOf = (number: number): MemoryId => `${prefix}${number}` as MemoryId;
 const cancelledId = (id: MemoryId): MemoryId => `${id}:cancelled` as MemoryId;
@@ -29,13 +27,14 @@ export function newIntent(store: Store, space: SpaceId, nowMs: number): Operatio
   return { kind: 'forget', space, id: idOf(number), atMs: -nowMs };
 }
 
-/** Whether a deletion of the space has begun and must be completed. */
-export function hasIntent(store: Store, space: SpaceId, nowMs: number): boolean {
+/** When the last deletion of the space began that was not cancelled. Undefined without one. */
+export function intentTime(store: Store, space: SpaceId): number | undefined {
+  let atMs: number | undefined;
   for (let number = 1; ; number++) {
     const found = store.lookup(space, idOf(number));
-    if (found.kind === 'absent') return false;
-    const isValid = found.kind === 'forgotten' && found.atMs < 0 && nowMs < validMs - found.atMs;
-    if (isValid && store.lookup(space, cancelledId(idOf(number))).kind !== 'forgotten') return true;
+    if (found.kind === 'absent') return atMs;
+    if (found.kind !== 'forgotten' || found.atMs >= 0) continue;
+    if (store.lookup(space, cancelledId(idOf(number))).kind !== 'forgotten') atMs = -found.atMs;
   }
 }
 

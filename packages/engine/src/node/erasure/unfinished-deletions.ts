@@ -1,13 +1,13 @@
-import { EngramError, type Clock, type SpaceId } from '@engram/kernel';
+import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
 import { deletionOperation, type MemoryStore } from '@engram/memory';
 import type { CommitLog } from '../engine/commit-log.js';
 import { policyLock, type KeyLocks } from '../engine/key-locks.js';
 import { paceOn } from '../engine/pace.js';
 import { writeOf, type Write } from '../engine/store-planner.js';
-import { hasIntent, isIntent } from './deletion-intent.js';
+import { intentTime, isIntent } from './deletion-intent.js';
 
 export interface UnfinishedDeletionsParts {
-  readonly store: Pick<MemoryStore, 'generationOf' | 'lookup' | 'space' | 'spaceDirectory'>;
+  readonly store: Pick<MemoryStore, 'generationOf' | 'held' | 'list' | 'lookup' | 'space' | 'spaceDirectory'>;
   readonly locks: KeyLocks;
   readonly commitLog: () => CommitLog;
   readonly partitions: { of(space: SpaceId): number; all(): readonly number[] };
@@ -17,6 +17,10 @@ export interface UnfinishedDeletionsParts {
   /** Only in virtual time. */
   readonly clock: Clock | undefined;
 }
+
+/** A primary completes an intent within seconds. An older one has met an outage, or an earlier release, which passes it over. */
+const recentMs = 3_600_000;
+const pageMax = 64;
 
 /**
  * Completes the deletions whose request has failed after their intent, on this node or on an earlier primary. Their spaces take no
@@ -76,12 +80,12 @@ export class UnfinishedDeletions {
 
   /** Other primaries write intents only in other epochs. Returns whether this was the first search of the present one. */
   #search(partition: number): boolean {
-    const { store, commitLog, wallClockMs } = this.#parts;
+    const { store, commitLog } = this.#parts;
     const epoch = commitLog().progress?.(partition)?.primaryIn;
     if (epoch === undefined || this.#searchedIn.get(partition) === epoch) return false;
     this.#searchedIn.set(partition, epoch);
     for (const space of store.spaceDirectory?.spacesOf(partition) ?? [])
-      if (store.space(space)!.forgotten > 0 && hasIntent(store, space, wallClockMs())) this.add(space);
+      if (store.space(space)!.forgotten > 0 && intentTime(store, space) !== undefined) this.add(space);
     return true;
   }
 
@@ -107,16 +111,35 @@ export class UnfinishedDeletions {
       const epoch = log.progress?.(partition)?.primaryIn;
       if (epoch === undefined) return this.remove(space);
       await log.confirm(partition, 'quorum');
+      const isOwed = await this.#isOwed(space);
       const progress = log.progress?.(partition);
       // An intent that has diverged is about to be cancelled.
       if (progress?.primaryIn !== epoch || progress.hasDiverged) return;
-      if (hasIntent(store, space, wallClockMs())) {
+      if (isOwed && intentTime(store, space) !== undefined) {
         const deletion = { generation: (store.generationOf?.(space) ?? 0) + 1, atMs: wallClockMs() };
         await commit(writeOf(space, deletionOperation(space, deletion), []));
       }
       this.remove(space);
     } finally {
       release();
+    }
+  }
+
+  /** Whether the space has an intent that no primary has passed over. Times of different clocks are compared only for an old one. */
+  async #isOwed(space: SpaceId): Promise<boolean> {
+    const { store, wallClockMs, clock } = this.#parts;
+    const atMs = intentTime(store, space);
+    if (atMs === undefined) return false;
+    if (wallClockMs() - atMs < recentMs) return true;
+    // A list leaves out what readers do not see yet, as after a restart.
+    const hidden = store.held?.matching(space, {}).map((id) => store.lookup(space, id)) ?? [];
+    if (hidden.some((found) => found.kind === 'memory' && found.memory.storedAtMs > atMs)) return false;
+    const pace = paceOn(clock);
+    for (let after: MemoryId | undefined; ; await pace.step()) {
+      const page = store.list(space, { limit: pageMax, skipsDamaged: true, ...(after !== undefined && { after }) });
+      if (page.memories.some(({ storedAtMs }) => storedAtMs > atMs)) return false;
+      if (page.next === undefined) return true;
+      after = page.next;
     }
   }
 }
