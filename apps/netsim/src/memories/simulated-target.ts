@@ -2,8 +2,17 @@
 import { erasureOf, type BatchResult, type MemoryOperations } from '@engram/engine/node';
 import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryDraft } from '@engram/memory';
-import { markPattern, type Consistency, type Draft, type Failure, type Found, type NodeApi } from '../model/api.js';
-import type { Outcome, Stored, Target } from '../model/api.js';
+import {
+  markPattern,
+  type Consistency,
+  type Draft,
+  type Failure,
+  type Found,
+  type NodeApi,
+  type Outcome,
+  type Stored,
+  type Target,
+} from '../model/api.js';
 import type { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 

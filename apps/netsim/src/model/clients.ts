@@ -1,11 +1,28 @@
 /** The generator: clients that choose at random among all operations of the API, in any space and through any node. */
 import type { Random } from '@engram/kernel';
-import { landmark, markOf, type Consistency, type Found, type Outcome, type Policy, type Stored } from './api.js';
-import type { Target, WriteTerms } from './api.js';
+import {
+  landmark,
+  markOf,
+  type Consistency,
+  type Found,
+  type Outcome,
+  type Policy,
+  type Stored,
+  type Target,
+  type WriteTerms,
+} from './api.js';
 import { Drafts } from './drafts.js';
 import type { Habit } from './habits.js';
-import { settle, type FilterForget, type Forget, type Journal, type Operation, type Scope } from './journal.js';
-import type { Store, Version } from './journal.js';
+import {
+  settle,
+  type FilterForget,
+  type Forget,
+  type Journal,
+  type Operation,
+  type Scope,
+  type Store,
+  type Version,
+} from './journal.js';
 import { isAcknowledged } from './space-model.js';
 
 export interface ClientsOptions {

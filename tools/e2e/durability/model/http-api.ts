@@ -1,8 +1,18 @@
 /** The HTTP API of a real node, as the model uses it. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseDuration } from '@engram/kernel';
-import type { Consistency, Failure, Found, NodeApi, Outcome, Stored } from '../../../../apps/netsim/src/model/index.js';
-import type { Policy, PurgeState, WriteTerms, Written } from '../../../../apps/netsim/src/model/index.js';
+import type {
+  Consistency,
+  Failure,
+  Found,
+  NodeApi,
+  Outcome,
+  Policy,
+  PurgeState,
+  Stored,
+  WriteTerms,
+  Written,
+} from '../../../../apps/netsim/src/model/index.js';
 
 interface Response<Body> {
   readonly body: Body;

@@ -4,8 +4,17 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Random } from '@engram/kernel';
-import { allHabits, Clients, Journal, judge, Operator, readReplicas } from '../../../../apps/netsim/src/model/index.js';
-import { readRestored, violationsOf, type Habit } from '../../../../apps/netsim/src/model/index.js';
+import {
+  allHabits,
+  Clients,
+  Journal,
+  judge,
+  Operator,
+  readReplicas,
+  readRestored,
+  violationsOf,
+  type Habit,
+} from '../../../../apps/netsim/src/model/index.js';
 import type { SeparateHosts } from '../../harness/separate-hosts.js';
 import { engram } from '../../harness/servers-on-hosts.js';
 import { faultsOf } from './faults.js';
