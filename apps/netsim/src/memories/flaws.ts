@@ -68,7 +68,7 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
     summary: 'A provisional write counts as replicated before its primary has it.',
     caughtBy: 'needs-no-repair',
     seed: 1,
-    shows: /diary.* does not exist|found and repaired/,
+    shows: /as provisional|found and repaired/,
     habits: ['diary'],
     plant: forgetProvisionalWrites,
   },

@@ -308,6 +308,9 @@ export class MemoryRun {
     if (this.#watch.takeovers) this.#count('takeover');
     if (this.#nemesis.hasLostDisk) this.#count('lost-disk');
     for (const call of journal.calls) for (const fact of factsOf(call)) this.#count(fact);
+    for (const { versions } of journal.spaces.values())
+      for (const { stores } of versions)
+        if (stores.some(({ reached }) => reached === 'provisional')) this.#count('provisional');
     const found = [
       ...this.#judged(),
       ...Object.entries(nodeChecks).map(([name, promise]) => {

@@ -6,6 +6,8 @@ import { clusterCommandOf, clusterPlanOf, type ClusterChoices } from '../cluster
 import { runCluster, type ClusterReport } from '../clusters/run-cluster.js';
 import { clusterScenarioNamed } from '../clusters/scenarios.js';
 import { storyOf } from '../clusters/story.js';
+import { allHabits } from '../model/habits.js';
+import { operations } from '../model/journal.js';
 import { memoryFlaws } from './flaws.js';
 import { memoriesLinearizable, memoriesStorm, memoryScenarios } from './scenarios.js';
 
@@ -19,11 +21,18 @@ const reportOf = async (seed: number): Promise<ClusterReport> =>
 describe('a cluster of whole nodes under power cuts, kills, partitions and slow disks keeps what a quorum acknowledged', () => {
   const seen = new Map<string, number>();
 
-  test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => {
-    const report = await reportOf(seed);
+  const expectToPass = (report: ClusterReport): void => {
     for (const [fact, value] of Object.entries(report.facts!)) seen.set(fact, (seen.get(fact) ?? 0) + value);
     expect(violationsOf(report), clusterCommandOf(report.plan)).toEqual([]);
     expect(report.voidBecause).toEqual([]);
+  };
+
+  test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => expectToPass(await reportOf(seed)));
+
+  test('with every operation at once', async () => {
+    const habits = allHabits.filter((habit) => !['takeovers', 'liar', 'lost-disk', 'full-disks'].includes(habit));
+    const { report } = await runCluster(storm(1, { nodes: 3, habits, faults: ['one-way', 'slow-disk', 'partition'] }));
+    expectToPass(report);
   });
 
   test('and enough happened to prove it', () => {
@@ -39,6 +48,7 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
       'pause',
       'slow-disk',
       'provisional',
+      ...operations.filter((operation) => operation !== 'resolve'),
     ];
     expect(needed.filter((what) => (seen.get(what) ?? 0) === 0)).toEqual([]);
   });
@@ -48,10 +58,11 @@ test.each(memoryScenarios.filter((each) => each !== memoriesStorm && each !== me
   '$name keeps every promise, and is drawn on a timeline',
   async (scenario) => {
     const plan = clusterPlanOf(scenario, { seed: '1', nodes: scenario.nodesLeast });
-    // A few clients cost less. `netsim sweep memories` runs all of them.
-    const { report, history } = await runCluster({ ...plan, memories: { ...plan.memories!, clients: 4 } });
+    // A few clients and habits cost less. `netsim sweep memories` runs all of them.
+    const habits = ['repeats', 'forgets', 'reads', 'searches', 'diary'] as const;
+    const { report, history } = await runCluster({ ...plan, memories: { ...plan.memories!, clients: 12, habits } });
     expect([violationsOf(report), report.verdict]).toEqual([[], 'passed']);
-    expect(Object.keys(report.facts!)).toEqual(expect.arrayContaining(['forgotten', 'recall done']));
+    expect(Object.keys(report.facts!)).toEqual(expect.arrayContaining(['forget', 'read']));
     expect(clusterPage(report, history, storyOf(history!, report.checks), '')).toContain('is primary of partition 4');
   },
 );
