@@ -236,6 +236,9 @@ test('nothing expires during a restore, also after a failover and a restart, and
   await story.fails(async () => undefined);
   for (const machine of story.machines) machine.restart();
   expect(await story.healed()).toEqual(onEach({ policy: ttl, contents: ['a'] }));
+  const warning = () => story.primary.node!.engine.warnings.byName().get('restore');
+  expect(warning()).toContain('until the restore has ended');
   await note(begun, ended!);
   expect(await story.healed()).toEqual(onEach({ policy: ttl, contents: [] }));
+  expect(warning()).toBeUndefined();
 });

@@ -341,6 +341,7 @@ export class Engine {
     this.purge.include(() => this.consolidator.purge());
     this.purge.include(async () => this.withoutPrimary?.purge());
     this.warnings.add('purge', () => this.purge.warning);
+    this.warnings.add('restore', () => this.#upkeep.warning);
   }
 
   /** Must be called once, before any other method. */

@@ -18,6 +18,7 @@ interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget' | 'isRestor
 }
 
 export const expireEveryMs = 30_000;
+const awaitsRestore = 'no memory expires until the restore has ended; `engram restore` continues it';
 
 /** The periodic work of an engine: checkpoints, consolidation and expiry. At most one run of each is in progress. */
 export class Upkeep {
@@ -49,6 +50,11 @@ export class Upkeep {
 
   get consolidation(): EngineStatus['consolidation'] {
     return { ...this.#consolidation, ...this.#parts.store.knownPatterns };
+  }
+
+  /** Set while memories are due, and an unfinished restore keeps them. */
+  get warning(): string | undefined {
+    return this.#expiry.awaitsRestore ? awaitsRestore : undefined;
   }
 
   /** Counts a run that has brought patterns up to date. */
@@ -111,8 +117,7 @@ export class Upkeep {
       if (this.#parts.commitLog() !== undefined) await this.#parts.deletions.round();
       const hasWarned = this.#expiry.awaitsRestore;
       const forgotten = await this.#expiry.round();
-      if (this.#expiry.awaitsRestore && !hasWarned)
-        this.#options.log?.warn({}, 'no memory expires until the restore has ended; `engram restore` continues it');
+      if (this.#expiry.awaitsRestore && !hasWarned) this.#options.log?.warn({}, awaitsRestore);
       if (forgotten > 0) this.#options.log?.info({ forgotten }, 'memories have expired');
     } catch (error) {
       // Another node may be the primary by now, which then does it.
