@@ -16,9 +16,9 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
   {
     name: 'early-answers',
     summary: 'The log answers before its sync.',
-    caughtBy: 'recovers',
-    seed: 11,
-    shows: /its write was acknowledged|does not start/,
+    caughtBy: 'nothing-lost',
+    seed: 12,
+    shows: /its write was acknowledged/,
     plant: answerBeforeSync,
   },
   {
@@ -41,8 +41,8 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
     name: 'sure-copies',
     summary: 'A copy that may lack the latest writes says that something does not exist.',
     caughtBy: 'nothing-lost',
-    seed: 1,
-    shows: /does not exist; its write was acknowledged/,
+    seed: 4,
+    shows: /does not exist on .*; its write was acknowledged/,
     habits: ['reads'],
     plant: hideStaleness,
   },
@@ -58,7 +58,7 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
     name: 'full-disk-silences',
     summary: 'A voter whose disk was full for a moment stays silent.',
     caughtBy: 'recovers',
-    seed: 2,
+    seed: 4,
     shows: /is not whole again|does not vote any more/,
     habits: ['full-disks'],
     plant: misreportFullDisk,
@@ -100,16 +100,19 @@ function confirmEverything(): () => void {
 }
 
 function hideStaleness(): () => void {
-  return patched(
-    Router.prototype,
-    'chooseRoute',
-    (right) =>
-      function (this: Router, ...asked) {
-        const route = right.apply(this, asked);
-        if (route.kind === 'unavailable') return route;
-        const { staleReason: _, ...sure } = route;
-        return sure;
-      },
+  return allOf(
+    patched(ClusterDriver.prototype, 'missingEntries', () => () => 0),
+    patched(
+      Router.prototype,
+      'chooseRoute',
+      (right) =>
+        function (this: Router, ...asked) {
+          const route = right.apply(this, asked);
+          if (route.kind === 'unavailable') return route;
+          const { staleReason: _, ...sure } = route;
+          return sure;
+        },
+    ),
   );
 }
 

@@ -158,10 +158,10 @@ export class MemoryRun {
     this.#watch.start();
     if (habits.includes('backups')) void this.#backups.archive();
     const working = Promise.all([early ?? work(), this.#operator.work(this.#quietAtMs - cluster.nowMs, isQuiet)]);
-    await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#endIfShown(), 1_000);
+    await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#hasShown(), 1_000);
+    if (this.#hasShown()) throw hasShown;
     this.#nemesis.repair();
     await this.#finish(working, healMs + removalMsMax);
-    this.#endIfShown();
     if (journal.calls.some(({ kinds, outcome }) => kinds[0] === 'removal' && outcome !== 'ok'))
       this.#violation('recovers', `a decommissioned node does not leave the roster: ${cluster.described()}`);
     await this.#checkRecovery();
@@ -279,10 +279,9 @@ export class MemoryRun {
   }
 
   /** Replicas may catch up, but a wrong response to a client stays wrong, so a run can end at it. */
-  #endIfShown(): false {
+  #hasShown(): boolean {
     const { endsAt } = this.#options;
-    if (endsAt && violationsOf(this.#judged()).some((text) => endsAt.test(text))) throw hasShown;
-    return false;
+    return endsAt !== undefined && violationsOf(this.#judged()).some((text) => endsAt.test(text));
   }
 
   /** Lets time pass. Throws once the violation that ends the run has occurred. */

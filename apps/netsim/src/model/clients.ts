@@ -123,7 +123,8 @@ export class Clients {
     if (isRepeatable && count < 10) this.#repeatable.push(request);
     // A user who has made a mistake takes it back at once, and at the same node.
     if (this.#has('forgets') && random.chance(0.1)) return this.#forget(space, node, versions[0]!.id);
-    if (outcome === 'unknown' && !isRepeatable) return this.#contest(space, node, versions[0]!.id);
+    if (outcome === 'unknown' && this.#has('contests') && random.chance(0.5))
+      return this.#contest(space, node, versions[0]!.id);
     for (let tries = 1; isRepeatable && outcome === 'unknown' && tries < triesMax; tries++) {
       await this.#pause(500);
       ({ outcome } = await this.#send(request, this.#anyNode()));
@@ -132,12 +133,12 @@ export class Clients {
 
   /** Mistakes show around a write of unknown outcome. So the client reads its id at the same node, and takes it through another. */
   async #contest(space: string, node: string, id: string | undefined): Promise<void> {
-    if (id === undefined || !this.#has('contests')) return;
+    if (id === undefined) return;
     await this.#get(space, node, id, this.#random.pick(['primary', 'any'] as const));
+    await this.#pause(800);
     const versions = [this.#newVersion(space, { ...this.#drafts.next(space, undefined), id }, false)];
-    for (let tries = 1; tries < triesMax; tries++) {
-      await this.#pause(800);
-      const sent = await this.#send({ space, versions, terms: this.#level(), isBatch: false }, this.#anyNode());
+    for (let tries = 1; tries < triesMax; tries++, await this.#pause(800)) {
+      const sent = await this.#send({ space, versions, terms: this.#level(), isBatch: false }, this.#anyNode(node));
       if (sent.outcome === 'ok' || sent.code.startsWith('id_')) break;
     }
     await this.#get(space, node, id, 'linearizable');
@@ -346,8 +347,8 @@ export class Clients {
     return this.#habits.includes(habit);
   }
 
-  #anyNode(): string {
-    return this.#random.pick(this.#target.nodes());
+  #anyNode(but?: string): string {
+    return this.#random.pick(this.#target.nodes().filter((node) => node !== but));
   }
 
   #pause(msMax: number): Promise<unknown> {
