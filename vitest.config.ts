@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
@@ -9,9 +9,24 @@ const folders = ['packages', 'apps']
   .flatMap((parent) => readdirSync(join(import.meta.dirname, parent)).map((name) => `${parent}/${name}`))
   .concat('tools');
 
+const tier = process.env['TEST_TIER'];
+
+/** The test files of the tier, or all without one. The slow tier also checks all cases of the costly properties. */
+function testsOf(folder: string): string[] {
+  if (tier !== 'slow') return [`${folder}/**/*.{spec,laws}.ts`];
+  const source = folder === 'tools' ? [] : readdirSync(join(import.meta.dirname, folder, 'src'), { recursive: true });
+  const costly = source
+    .map((file) => `${folder}/src/${String(file).replaceAll('\\', '/')}`)
+    .filter((file) => file.endsWith('.laws.ts'))
+    .filter((file) => /\bcases\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
+  return [`${folder}/**/*.slow.spec.ts`, ...costly];
+}
+
 export default defineConfig({
   test: {
     reporters: ['default', new SkippedReporter()],
+    // A package may have no test in one of the tiers.
+    passWithNoTests: tier !== undefined,
     // On Node.js 20, Vitest reports each import for its watch mode without waiting, and a short file can end first.
     onUnhandledError: ({ message }) => !message.includes('"ensureModuleGraphEntry" was pending'),
     // Under `npm test` the projects run side by side. Each further worker would load and optimize the same code again.
@@ -35,13 +50,20 @@ export default defineConfig({
           '--conditions=@engram/source',
           `--import=${new URL('tools/workspace/typescript.mjs', import.meta.url).href}`,
         ],
-        include: [`${folder}/**/*.{spec,laws}.ts`],
+        include: testsOf(folder),
+        setupFiles: [join(import.meta.dirname, 'test-tier.ts')],
         // For what hangs. How long a test takes on a busy machine says nothing about the code.
         testTimeout: 300_000,
         hookTimeout: 300_000,
         expect: { poll: { timeout: 30_000 } },
         // Process tests and examples need the build, so they have configurations and targets of their own.
-        exclude: ['**/node_modules/**', '**/dist/**', '**/out-tsc/**', 'tools/e2e/{process,examples}/**'],
+        exclude: [
+          '**/node_modules/**',
+          '**/dist/**',
+          '**/out-tsc/**',
+          'tools/e2e/{process,examples}/**',
+          ...(tier === 'quick' ? ['**/*.slow.spec.ts'] : []),
+        ],
       },
     })),
   },

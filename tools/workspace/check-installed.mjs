@@ -14,7 +14,7 @@ import { installArguments, readTarballs } from './tarballs.mjs';
 
 const LIMIT_MS = 60_000;
 /** This process already runs one of the supported versions. */
-const OTHER_NODES = ['20', '22', '24'].filter((major) => !process.version.startsWith(`v${major}.`));
+const OTHER_NODES = ['20', '22', '24', '26'].filter((major) => !process.version.startsWith(`v${major}.`));
 
 const published = readTarballs();
 const scratch = mkdtempSync(join(tmpdir(), 'engram-installed-'));

@@ -1,6 +1,6 @@
 /**
- * Runs a command of this workspace on other versions of Node. `npm run test:matrix` runs `npm test` on Node 22 and
- * 24; `npm run test:matrix -- 22 npm test -- unit build` runs another command. Each version works on its own copy of
+ * Runs a command of this workspace on other versions of Node. `npm run test:matrix` runs `npm test` on Node 22, 24
+ * and 26; `npm run test:matrix -- 22 npm test -- unit build` runs another command. Each version works on its own copy of
  * the tree, because native modules are selected at installation.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -11,7 +11,7 @@ import { root } from './ensure-installed.mjs';
 import { installNode } from './node-versions.mjs';
 
 const args = process.argv.slice(2);
-const versions = args[0] ? args[0].split(',') : ['22', '24'];
+const versions = args[0] ? args[0].split(',') : ['22', '24', '26'];
 const command = args.length > 1 ? args.slice(1) : ['npm', 'test'];
 let failures = 0;
 

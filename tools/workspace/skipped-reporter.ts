@@ -1,6 +1,8 @@
 /**
  * Prints why tests were skipped, and fails the run if one does not say. A test gives its reason with
  * `context.skip(reason)`, or beside `skipIf` and `runIf` with the option `{ meta: { skipReason } }`.
+ *
+ * On Linux the quick tier fails on any skip. The slow tier fails on a reason that says "is not installed".
  */
 import type { Reporter, TestCase, TestModule, TestRunEndReason, Vitest } from 'vitest/node';
 
@@ -17,12 +19,28 @@ export class SkippedReporter implements Reporter {
       for (const reason of new Set(reasons)) {
         // A filter and a failed hook skip tests too.
         if (reason === undefined && (this.#isFiltered || ending !== 'passed')) continue;
-        if (reason === undefined) process.exitCode = 1;
+        const complaint = complaintAbout(reason, process.env['TEST_TIER'], process.platform);
+        if (complaint !== undefined) process.exitCode = 1;
         const count = reasons.filter((each) => each === reason).length;
-        console.log(`skipped: ${count} of ${module.relativeModuleId}: ${reason ?? 'NO REASON IS GIVEN'}`);
+        console.log(
+          `skipped: ${count} of ${module.relativeModuleId}: ${[reason, complaint].filter(Boolean).join('. ')}`,
+        );
       }
     }
   }
+}
+
+/** Why a skip fails the run. Undefined if it does not. */
+export function complaintAbout(
+  reason: string | undefined,
+  tier: string | undefined,
+  platform: string,
+): string | undefined {
+  if (reason === undefined) return 'NO REASON IS GIVEN';
+  if (tier === 'quick' && platform === 'linux') return 'THE QUICK TIER SKIPS NOTHING: move it to a *.slow.spec.ts';
+  if (tier === 'slow' && reason.includes('is not installed'))
+    return 'THE FULL TIER NEEDS IT: .ci/install-programs installs it';
+  return undefined;
 }
 
 function reasonOf(test: TestCase): string | undefined {

@@ -1,35 +1,52 @@
 /**
- * `npm test`: installs what is missing, then runs every target of the gate in one `nx run-many`. The summary and the
+ * `npm test`: installs what is missing, then runs the targets of the quick tier in one `nx run-many`. The summary and the
  * reasons of failures come last, because some tools only show the end of a long output.
  *
- * `npm test -- lint unit` runs only these steps. Further options go to Nx: `npm test -- --skip-nx-cache`.
+ * `npm test -- lint unit` runs only these steps, and `npm test -- slow` what `npm run test:full` adds.
+ * Further options go to Nx: `npm test -- --skip-nx-cache`.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { availableParallelism, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { availableParallelism, homedir, tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
 import { ensureInstalled, root } from './ensure-installed.mjs';
 
-/** Each step and its Nx target. tools/project.json and nx.json say what a target checks. */
+/** The steps of each tier, and their Nx targets. tools/project.json and nx.json say what a target checks. */
+const tiers = {
+  quick: {
+    sync: 'sync',
+    format: 'format',
+    lint: 'oxlint',
+    types: 'types',
+    build: 'build',
+    unit: 'test',
+    kill: 'kill',
+    failover: 'failover',
+    releases: 'releases',
+  },
+  slow: {
+    'unit-slow': 'test-slow',
+    api: 'api',
+    tarballs: 'tarballs',
+    packages: 'packages',
+    installed: 'installed',
+    examples: 'examples',
+    'released-examples': 'released-examples',
+    cookbook: 'cookbook',
+    start: 'start',
+    fuzz: 'fuzz',
+    'kill-slow': 'kill-slow',
+    upgrade: 'upgrade',
+    process: 'process',
+    longer: 'longer',
+  },
+};
 const steps = {
-  sync: 'sync',
-  format: 'format',
-  lint: 'oxlint',
-  types: 'types',
-  api: 'api',
-  unit: 'test',
-  build: 'build',
-  tarballs: 'tarballs',
-  packages: 'packages',
-  installed: 'installed',
-  examples: 'examples',
-  process: 'process,releases',
-  releases: 'releases',
-  cookbook: 'cookbook',
-  start: 'start',
-  fuzz: 'fuzz',
-  kill: 'kill',
+  quick: Object.values(tiers.quick),
+  slow: Object.values(tiers.slow),
+  ...tiers.quick,
+  ...tiers.slow,
 };
 
 const args = process.argv.slice(2);
@@ -43,7 +60,10 @@ if (unknown.length > 0) {
 
 ensureInstalled();
 
-const targets = named.length > 0 ? named.map((name) => steps[name]) : Object.values(steps);
+const targets = new Set((named.length > 0 ? named : ['quick']).flatMap((name) => steps[name]));
+// Where .ci/install-programs puts the programs of the full tier.
+const programs = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'engram-tests/programs/bin');
+if (process.platform !== 'win32') process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin', programs].join(delimiter);
 const workers = `${Math.ceil(availableParallelism() / 4)}`;
 const records = mkdtempSync(join(tmpdir(), 'engram-gate-'));
 const began = performance.now();
@@ -52,7 +72,7 @@ const { status } = spawnSync(
   [
     createRequire(import.meta.url).resolve('nx/bin/nx.js'),
     'run-many',
-    `--targets=${[...new Set(targets.join(',').split(','))].join(',')}`,
+    `--targets=${[...targets].join(',')}`,
     // One more than there are cores, because many tests wait for sockets and timers.
     `--parallel=${Math.min(8, availableParallelism() + 1)}`,
     '--output-style=static',
@@ -70,7 +90,7 @@ process.exitCode = status ?? 1;
 
 function printSummary(tasks) {
   const row = (result, name, seconds, cpuSeconds) =>
-    `${result.padEnd(5)} ${name.padEnd(20)} ${seconds.toFixed(1).padStart(6)} s ${cpuSeconds ? `${cpuSeconds.toFixed(1).padStart(7)} s CPU` : ''}`;
+    `${result.padEnd(5)} ${name.padEnd(24)} ${seconds.toFixed(1).padStart(6)} s ${cpuSeconds ? `${cpuSeconds.toFixed(1).padStart(7)} s CPU` : ''}`;
   tasks.sort((one, other) => one.task.localeCompare(other.task));
   for (const line of tasks.flatMap(({ skipped }) => skipped)) console.log(line);
   console.log('\n── summary of the targets that were not cached');

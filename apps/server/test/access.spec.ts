@@ -12,15 +12,14 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
 import { startServer, type RunningServer } from '../src/server.js';
 import { Access, apiKeyOf, forNodes, outdatedAfterMs, storedKey, type ApiKey, type AuditLog } from '@engram/api/access';
-import type { LocalAccess } from '@engram/api/access/local-access';
 import { roleNames, roles, type Role } from '@engram/api/access/roles';
 import { permissionOf } from '@engram/api/http';
 import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
+import { running, localAccess, type Answer, ask, create } from './access-fixtures.js';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-access-'));
-const running: RunningServer[] = [];
 afterAll(async () => {
   await Promise.all(running.map((server) => server.close('the tests are done')));
   rmSync(directory, { recursive: true, force: true });
@@ -35,54 +34,6 @@ async function start(name: string, env: Record<string, string> = {}): Promise<Ru
   running.push(server);
   return server;
 }
-
-const localAccess = ({ dataDirectory }: RunningServer): LocalAccess =>
-  JSON.parse(readFileSync(join(dataDirectory, 'local-access.json'), 'utf8')) as LocalAccess;
-
-interface Answer {
-  readonly status: number;
-  readonly body: {
-    readonly id: string;
-    readonly key: string;
-    readonly error?: { readonly code: string; readonly message: string };
-  };
-  readonly text: string;
-  readonly headers: Headers;
-}
-
-async function ask(
-  server: RunningServer,
-  key: string | undefined,
-  method: string,
-  path: string,
-  body?: object,
-  headers: Record<string, string> = {},
-): Promise<Answer> {
-  const response = await fetch(`http://${server.httpAddress}${path}`, {
-    method,
-    headers: {
-      ...(key !== undefined && { authorization: `Bearer ${key}` }),
-      ...(body && { 'content-type': 'application/json' }),
-      ...headers,
-    },
-    ...(body && { body: JSON.stringify(body) }),
-  });
-  const text = await response.text();
-  const isJson = response.headers.get('content-type')?.includes('json') === true;
-  return {
-    status: response.status,
-    text,
-    headers: response.headers,
-    body: (isJson ? JSON.parse(text) : undefined) as Answer['body'],
-  };
-}
-
-const create = async (server: RunningServer, role: Role, spaces?: readonly string[]): Promise<Answer['body']> => {
-  const request = { name: role, roles: [role], ...(spaces && { spaces }) };
-  const created = await ask(server, localAccess(server).key, 'POST', '/api/v1/keys', request);
-  expect(created.status, created.text).toBe(201);
-  return created.body;
-};
 
 test('of concurrent calls of a client, only the one outside the spaces of its key is refused', async () => {
   const server = await start('batches');
@@ -416,62 +367,6 @@ test('a node without keys says how to turn them on', async () => {
 test('a stored key with a role of a newer version allows only what this version knows', () => {
   const stored = { n: 'new', r: ['reader', 'archivist'], s: ['*'], c: 1, h: [['abc']] };
   expect(apiKeyOf('k1', stored).roles).toEqual(['reader']);
-});
-
-test('all nodes of a cluster know the keys, restrict what they forward, and refuse a revoked key within a second', async () => {
-  const inCluster = {
-    ENGRAM_CLUSTER_ENABLED: 'true',
-    ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',
-    ENGRAM_CLUSTER_SWIM_PRESET: 'fast',
-    ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16',
-    ENGRAM_CLUSTER_REPLICATION_FACTOR: '1',
-  };
-  const first = await start('c1', { ...inCluster, ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '1' });
-  const seeds = { ...inCluster, ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: first.swimAddress! };
-  const nodes = [first, await start('c2', seeds), await start('c3', seeds)];
-  const isBalanced = async () => {
-    const { text } = await ask(first, localAccess(first).key, 'GET', '/api/v1/cluster/balance');
-    return (JSON.parse(text) as { nodes: { primaries: number }[] }).nodes.filter(({ primaries }) => primaries > 0)
-      .length;
-  };
-  await expect.poll(isBalanced).toBe(3);
-  // A write fails if its primary changes meanwhile.
-  await expect
-    .poll(async () => (await ask(first, localAccess(first).key, 'GET', '/api/v1/cluster/rebalance/status')).body)
-    .toMatchObject({ state: 'complete' });
-
-  const { key, id } = await create(first, 'writer', ['team-*']);
-  const statusesOf = (path: string) =>
-    Promise.all(nodes.map(async (node) => (await ask(node, key, 'GET', path)).status));
-  await expect.poll(() => statusesOf('/api/v1/spaces')).toEqual([200, 200, 200]);
-
-  const local = localAccess(first).key;
-  for (let at = 0; at < 12; at++)
-    for (const space of [`team-${at}`, `other-${at}`]) {
-      const stored = await ask(first, local, 'POST', '/api/v1/memory', {
-        content: `tea of ${space}`,
-        memory_space: space,
-      });
-      expect(stored.status, stored.text).toBe(201);
-    }
-  for (const node of nodes) {
-    const everywhere = await ask(node, key, 'POST', '/api/v1/recall', {
-      cue: { text: 'tea' },
-      spaces: '*',
-      limit: 100,
-    });
-    expect(everywhere.text.match(/tea of team-/g), everywhere.text).toHaveLength(12);
-    expect(everywhere.text).not.toContain('other-');
-    const spaces = await ask(node, key, 'GET', '/api/v1/spaces');
-    expect(spaces.text).toContain('team-11');
-    expect(spaces.text).not.toContain('other-');
-  }
-
-  expect((await ask(nodes[1]!, localAccess(nodes[1]!).key, 'DELETE', `/api/v1/keys/${id}`)).status).toBe(200);
-  const revokedAtMs = performance.now();
-  await expect.poll(() => statusesOf('/api/v1/spaces')).toEqual([401, 401, 401]);
-  // The promise is a second on a machine that has time.
-  expect(performance.now() - revokedAtMs).toBeLessThan(5_000);
 });
 
 test('requests from a node that answers everybody are refused where keys are needed', () => {

@@ -95,12 +95,6 @@ describe('with a model that is replaced by a rule', () => {
     expect(await found('grey')).toEqual(['The cat is grey']);
   });
 
-  test('a model that does not answer holds up a text for three seconds, and then it is stored without a vector', async () => {
-    hangs = true;
-    await memory.store(draft('a', 'The ferry leaves at nine'));
-    expect(await engine.get(notes, id('a'))).not.toHaveProperty('embedding');
-  });
-
   test('without its model a node goes on by words, and says so once', async () => {
     isBroken = true;
     await memory.store(draft('a', 'The ferry leaves at nine'));
@@ -115,34 +109,6 @@ const embedder = await openEmbedder({ cacheDirectory }).catch((error: Error) => 
   return undefined;
 });
 afterAll(() => embedder?.close());
-
-test.runIf(embedder !== undefined)(
-  'with the real model, vague questions find memories over HTTP',
-  { meta: { skipReason: 'the model minilm cannot be fetched' } },
-  async () => {
-    const node = await httpNode({}, {}, (engine) => ({
-      operationsFor: withVectors(operationsAlone(engine), embedder!, pino({ level: 'silent' })),
-    }));
-    try {
-      await node.server.listen({ host: '127.0.0.1', port: 0 });
-      const { port } = node.server.server.address() as { port: number };
-      const client = new EngramClient(`http://127.0.0.1:${port}`);
-      for (const text of [
-        'The ferry to Bergen leaves at nine',
-        'Caroline adopted a grey cat called Ash',
-        'Standup moved to half past nine',
-        'The rent is due on the first of the month',
-      ])
-        await client.remember(text);
-      const best = async (cue: string) => (await client.recall(cue, { limit: 1 })).memories[0]?.memory.content;
-      expect(await best('who has a pet?')).toContain('grey cat');
-      expect(await best('payment for the apartment')).toContain('rent');
-      expect(await best('when does the boat sail?')).toContain('ferry');
-    } finally {
-      await node.close();
-    }
-  },
-);
 
 test('a space from before the model is copied, and its memories are then found in other words', async () => {
   const embed = async (texts: readonly string[]) =>

@@ -11,7 +11,7 @@ const version = /etcd Version: (\S+)/.exec(String(spawnSync(binary, ['--version'
 /** Why tests with a real etcd are skipped; undefined if they run. */
 export const etcdMissing =
   version === undefined
-    ? `no etcd on this machine (looked for "${binary}"; Debian: apt-get install etcd-server)`
+    ? `etcd is not installed (looked for "${binary}"; Debian: apt-get install etcd-server)`
     : undefined;
 
 /** Servers to kill if the test run is interrupted. */

@@ -1,6 +1,7 @@
 import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { fingerprintOf } from './core/fingerprint-tree.js';
 import { answerRange, reconcileRanges, type RangeExchange, type RangeRecord } from './ranges.js';
 
@@ -92,7 +93,7 @@ test('a walk moves exactly the records that differ, and a walk back makes the st
       for (const store of [here, there]) expect([...store.versions].sort()).toEqual(merged);
     }),
     {
-      numRuns: 50,
+      numRuns: cases(50),
       examples: [
         [[[2_100, 0, 1]]],
         [
@@ -134,7 +135,7 @@ test('writes during a walk neither hide an older difference nor send an outdated
       const missing = keys.filter((key) => !written.has(key) && !(here.versions.has(key) && there.versions.has(key)));
       expect(missing).toEqual([]);
     }),
-    { numRuns: 30 },
+    { numRuns: cases(30) },
   );
 });
 

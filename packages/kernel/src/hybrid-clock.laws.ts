@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { HybridClock, hlcCounter, hlcOf, hlcPhysicalMs, type Hlc } from './hybrid-clock.js';
 
 const maxOffsetMs = 500;
@@ -55,7 +56,7 @@ test('a tick is above every earlier tick and every accepted stamp, under any wal
         }
       }
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -73,7 +74,7 @@ test('a stamp is refused exactly when it is more than maxOffsetMs ahead, and the
         expect(clock.highWater()).toBe(remote > highWater ? remote : highWater);
       }
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -84,7 +85,7 @@ test('stamps order by milliseconds, then by counter, and both parts can be read 
       expect(a < b).toBe(ms1 < ms2 || (ms1 === ms2 && count1 < count2));
       expect([hlcPhysicalMs(a), hlcCounter(a)]).toEqual([ms1, count1]);
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -104,6 +105,6 @@ test('stamps that a node issues after it has received a message are above the st
         expect(nodes[to]!.tick(wall(to)) > sent).toBe(true);
       });
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { isMemoryId, isNodeId, isSpaceId, parseMemoryId, parseNodeId, parseSpaceId } from './ids.js';
 
 const kinds = [
@@ -17,7 +18,7 @@ test.each(kinds)(
         if (is(text)) expect(parse(text)).toBe(text);
         else expect(() => parse(text)).toThrow(expect.objectContaining({ code: 'invalid_argument' }));
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   },
 );
@@ -33,7 +34,7 @@ test('no id can escape from its directory or break the line on which it is print
         if (is(text)) expect(text).not.toMatch(/^\.|[/\\\0\n\r ~]/);
       }
     }),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });
 
@@ -49,6 +50,6 @@ test('the error message is short and printable for any value', () => {
         expect(message).not.toMatch(/[\p{Cc}\p{Cf}\p{Cs}]/u);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });

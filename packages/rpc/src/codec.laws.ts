@@ -1,6 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { decodeMessage, encodeMessage } from './codec.js';
 import { StoreStreamRequest } from './gen/engram/v1/memory.js';
 
@@ -49,14 +50,14 @@ test('any request survives encoding and decoding, and absent differs from empty'
       const bytes = encodeMessage(StoreStreamRequest, request, 'the request');
       expect(decodeMessage(StoreStreamRequest, bytes, 'the request')).toEqual(request);
     }),
-    { numRuns: 200 },
+    { numRuns: cases(200) },
   );
 });
 
 test('random bytes are decoded or refused', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void decodeOrRefuse(bytes)),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -69,6 +70,6 @@ test('a request with one byte changed, or cut off anywhere, is decoded or refuse
       bytes[place % bytes.length]! ^= change;
       decodeOrRefuse(bytes);
     }),
-    { numRuns: 1_000 },
+    { numRuns: cases(1_000) },
   );
 });

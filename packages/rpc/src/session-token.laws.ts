@@ -1,6 +1,7 @@
 import { ok, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import {
   decodeSession,
   encodeSession,
@@ -35,7 +36,7 @@ test('a token decodes to the session that it was made from', () => {
     fc.property(session, fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (one, cluster) => {
       expect(decodeSession(encodeSession({ ...one, cluster }))).toEqual({ ...one, cluster });
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });
 
@@ -47,7 +48,7 @@ test('merging commutes, associates and is idempotent, also beyond what a token h
       expect(mergeSessions(a, a)).toEqual(a);
       expect(mergeSessions(mergeSessions(a, b), b)).toEqual(mergeSessions(a, b));
     }),
-    { numRuns: 1_000 },
+    { numRuns: cases(1_000) },
   );
 });
 
@@ -65,7 +66,7 @@ test('a merged session covers every write or states that there are more, and its
         else ok(kept.epoch > epoch || (kept.epoch === epoch && kept.seq >= seq), `partition ${partition} went back`);
       }
     }),
-    { numRuns: 1_000 },
+    { numRuns: cases(1_000) },
   );
 });
 
@@ -80,7 +81,7 @@ test('a token that lost or changed a character is refused', () => {
         expect.objectContaining({ code: 'invalid_argument' }),
       );
     }),
-    { numRuns: 1_000 },
+    { numRuns: cases(1_000) },
   );
 });
 
@@ -99,6 +100,6 @@ test('any text is either a token or refused as invalid', () => {
         }
       },
     ),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });

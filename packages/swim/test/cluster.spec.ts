@@ -1,59 +1,11 @@
 /** Clusters in the simulated world: the core and its driver, with real bytes on a network with simulated faults. */
 import { describe, expect, test } from 'vitest';
-import type { Member, MemberChange, SwimEffect } from '../src/core/index.js';
-import {
-  simulateSwim,
-  type SeenEffect,
-  type SimulatedNode,
-  type SimulatedSwim,
-  type SimulateSwimOptions,
-} from '../src/testing/index.js';
+import type { Member } from '../src/core/index.js';
+import type { SimulatedNode } from '../src/testing/index.js';
 import { addressOf, claim, identity, packetBytes } from './swim-fixtures.js';
-
-/** A cluster, and all effects of its cores. */
-class Observed {
-  readonly cluster: SimulatedSwim;
-  readonly seen: SeenEffect[] = [];
-
-  constructor(options: SimulateSwimOptions) {
-    this.cluster = simulateSwim({ seeds: 1, ...options });
-    this.cluster.onEffect((seen) => this.seen.push(seen));
-  }
-
-  runTo(untilMs: number): void {
-    this.cluster.run({ untilMs });
-  }
-
-  /** The first time of that change to that member on each node, from `sinceMs` on. */
-  changes(kind: MemberChange['kind'], id: string, sinceMs = 0): ReadonlyMap<string, number> {
-    const first = new Map<string, number>();
-    for (const { atMs, node, effect } of this.cluster.changes) {
-      if (atMs >= sinceMs && effect.kind === kind && effect.member.id === (id as never) && !first.has(node))
-        first.set(node, atMs);
-    }
-    return first;
-  }
-
-  /** Members that were declared dead, once for each node that recorded it. */
-  deaths(sinceMs = 0): string[] {
-    return this.cluster.changes.flatMap(({ atMs, effect }) =>
-      atMs >= sinceMs && effect.kind === 'member-dead' ? [effect.member.id] : [],
-    );
-  }
-
-  effects<Kind extends SwimEffect['kind']>(
-    kind: Kind,
-    sinceMs = 0,
-  ): { readonly node: string; readonly effect: Extract<SwimEffect, { kind: Kind }> }[] {
-    return this.seen.filter(({ atMs, effect }) => atMs >= sinceMs && effect.kind === kind) as never;
-  }
-}
-
-const names = (from: number, to: number): string[] => Array.from({ length: to - from }, (_, i) => `n${from + i}`);
+import { Observed, names, convergeMs } from './cluster-fixtures.js';
 const falseDeaths = (cluster: Observed, killed: readonly string[], sinceMs = 0): string[] =>
   cluster.deaths(sinceMs).filter((id) => !killed.includes(id));
-/** Returns the time until all views agree. Throws if that takes longer than `withinMs`. */
-const convergeMs = ({ cluster }: Observed, withinMs: number): number => cluster.runUntilConverged({ withinMs });
 const seeds = [1, 2, 3, 4, 5];
 
 describe.each(seeds)('eight nodes, seed %i', (seed) => {
@@ -260,21 +212,6 @@ describe.each(seeds)('two nodes with one id, seed %i', (seed) => {
     cluster.runTo(60_000);
     expect(silent(cluster)).toHaveLength(1);
     expect(cluster.effects('refuted', 30_000)).toEqual([]);
-  });
-});
-
-describe('a hundred nodes', () => {
-  test('converge, see a death, and converge after a partition', () => {
-    const cluster = new Observed({ nodes: 100, seed: 7, preset: 'lan' });
-    expect(convergeMs(cluster, 15_000)).toBeLessThan(15_000);
-    const killedAt = cluster.cluster.world.nowMs;
-    cluster.cluster.kill(50);
-    cluster.runTo(killedAt + 30_000);
-    expect(cluster.changes('member-dead', 'n50').size).toBe(99);
-    cluster.cluster.partition(names(0, 40), names(40, 100));
-    cluster.runTo(cluster.cluster.world.nowMs + 120_000);
-    cluster.cluster.heal();
-    expect(convergeMs(cluster, 60_000)).toBeLessThan(60_000);
   });
 });
 

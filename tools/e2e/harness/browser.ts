@@ -9,7 +9,7 @@ const path = [process.env['CHROMIUM'], '/usr/bin/chromium', '/usr/bin/chromium-b
 /** Why there is no browser. Undefined if there is one. */
 export const missingBrowser =
   path === undefined
-    ? 'this machine has no Chromium; install the package `chromium`, or name the program in the variable CHROMIUM'
+    ? 'Chromium is not installed; install the package `chromium`, or name the program in the variable CHROMIUM'
     : undefined;
 
 export function startBrowser(): Promise<Browser> {

@@ -1,5 +1,5 @@
 /** A disk that reports an error for each sync, as the kernel tells a process that runs. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 
 /**
  * Makes every sync of a running process fail, from when `attached` settles until `detach` is called. That includes its writes
@@ -31,7 +31,8 @@ export async function missingStrace(): Promise<string | undefined> {
     detach();
     return undefined;
   } catch (error) {
-    return `strace is not here or may not attach to a process: ${(error as Error).message.trim()}`;
+    if (spawnSync('strace', ['-V']).error !== undefined) return 'strace is not installed';
+    return `strace may not attach to a process: ${(error as Error).message.trim()}`;
   } finally {
     idle.kill('SIGKILL');
   }

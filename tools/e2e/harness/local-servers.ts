@@ -35,7 +35,7 @@ export function missing(program: 'dnsmasq' | 'etcd'): string | undefined {
 export const missingS3 =
   spawnSync('weed', ['version'], { env: environment }).error === undefined
     ? undefined
-    : 'weed, the command of SeaweedFS, is not on the path (conda-forge: seaweedfs)';
+    : 'weed, the command of SeaweedFS, is not installed (conda-forge: seaweedfs)';
 
 /** An S3-compatible store, and the environment with which the SDK finds it. */
 export interface S3Server extends LocalServer {

@@ -110,6 +110,8 @@ function whyNot(): string | undefined {
     }
     return undefined;
   } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT' && process.platform === 'linux')
+      return 'ip is not installed';
     return `network namespaces need root and iproute2: ${(error as Error).message.trim().split('\n').at(-1)}`;
   }
 }

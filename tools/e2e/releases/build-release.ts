@@ -12,10 +12,10 @@ export function buildRelease(commit: string): string {
 
   const git = (cwd: string, ...args: string[]): void => void execFileSync('git', args, { cwd, stdio: 'inherit' });
   try {
-    git(root, 'cat-file', '-e', `${commit}^{commit}`);
+    execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root, stdio: 'ignore' });
   } catch (cause) {
     throw new Error(
-      `This checkout does not have the commit ${commit}. Run \`git fetch --unshallow\`, or name a built checkout with --from.`,
+      `The release ${commit} is built from the history of git, and this checkout does not have that commit. In a shallow clone run \`git fetch --unshallow\`; otherwise use a full clone.`,
       { cause },
     );
   }

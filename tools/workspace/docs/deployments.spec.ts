@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -54,16 +53,5 @@ describe('the alerts', () => {
     const tested = new Set(tests.flatMap((path) => readFileSync(path, 'utf8').match(/(?<=alertname=")\w+/g)));
     const names = [...alerts.matchAll(/- alert: (\S+)/g)].map(([, name]) => name!);
     expect(names.filter((name) => !tested.has(name))).toEqual([]);
-  });
-
-  const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
-  test.runIf(hasPromtool).each([
-    ['are valid for Prometheus', ['check', 'config', join(prometheus, 'prometheus.yml')]],
-    ['fire, and clear when the cause is gone', ['test', 'rules', ...tests]],
-  ])('%s', { meta: { skipReason: 'promtool is not installed' } }, (_what, command) => {
-    // Most of its CPU time would go into collecting garbage.
-    const env = { ...process.env, GOGC: '400', GOMAXPROCS: '1' };
-    const { status, stdout, stderr } = spawnSync('promtool', command, { encoding: 'utf8', env });
-    expect({ status, output: stdout + stderr }).toMatchObject({ status: 0 });
   });
 });

@@ -1,94 +1,14 @@
-import { execFileSync } from 'node:child_process';
-import { resolve } from 'node:path';
-import { describe, expect, test } from 'vitest';
-import { clusterPage } from '../clusters/page/page.js';
-import { clusterCommandOf, clusterPlanOf, type ClusterChoices } from '../clusters/plan.js';
-import { runCluster, type ClusterReport } from '../clusters/run-cluster.js';
-import { clusterScenarioNamed } from '../clusters/scenarios.js';
-import { storyOf } from '../clusters/story.js';
-import { allHabits } from '../model/habits.js';
-import { operations } from '../model/journal.js';
-import { memoryFlaws } from './flaws.js';
-import { memoriesLinearizable, memoriesStorm, memoryScenarios } from './scenarios.js';
+import { expect, test } from 'vitest';
+import { seeds } from '../../../../test-tier.js';
+import { clusterCommandOf, clusterPlanOf } from '../clusters/plan.js';
+import { runCluster } from '../clusters/run-cluster.js';
+import { memoriesStorm } from './scenarios.js';
 
-const storm = (seed: number, choices?: Partial<ClusterChoices>) =>
-  clusterPlanOf(memoriesStorm, { seed: String(seed), ...choices });
-const violationsOf = ({ checks }: ClusterReport) => checks.flatMap(({ violations }) => violations);
-const reports = new Map<number, ClusterReport>();
-const reportOf = async (seed: number): Promise<ClusterReport> =>
-  reports.get(seed) ?? reports.set(seed, (await runCluster(storm(seed))).report).get(seed)!;
-
-describe('a cluster of whole nodes under power cuts, kills, partitions and slow disks keeps what a quorum acknowledged', () => {
-  const seen = new Map<string, number>();
-
-  const expectToPass = (report: ClusterReport): void => {
-    for (const [fact, value] of Object.entries(report.facts!)) seen.set(fact, (seen.get(fact) ?? 0) + value);
-    expect(violationsOf(report), clusterCommandOf(report.plan)).toEqual([]);
-    expect(report.voidBecause).toEqual([]);
-  };
-
-  test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => expectToPass(await reportOf(seed)));
-
-  test('with every operation at once', async () => {
-    const habits = allHabits.filter((habit) => !['takeovers', 'liar', 'lost-disk', 'full-disks'].includes(habit));
-    const { report } = await runCluster(storm(1, { nodes: 3, habits, faults: ['one-way', 'slow-disk', 'partition'] }));
-    expectToPass(report);
-  });
-
-  test('and enough happened to prove it', () => {
-    const needed = [
-      'acknowledged',
-      'unknown deadline_exceeded',
-      'refused unavailable',
-      'power-cut',
-      'kill',
-      'blackout',
-      'partition',
-      'one-way',
-      'pause',
-      'slow-disk',
-      'provisional',
-      ...operations.filter((operation) => operation !== 'resolve'),
-    ];
-    expect(needed.filter((what) => (seen.get(what) ?? 0) === 0)).toEqual([]);
-  });
-});
-
-test.each(memoryScenarios.filter((each) => each !== memoriesStorm && each !== memoriesLinearizable))(
-  '$name keeps every promise, and is drawn on a timeline',
-  async (scenario) => {
-    const plan = clusterPlanOf(scenario, { seed: '1', nodes: scenario.nodesLeast });
-    // A few clients and habits cost less. `netsim sweep memories` runs all of them.
-    const habits = ['repeats', 'forgets', 'reads', 'searches', 'diary'] as const;
-    const { report, history } = await runCluster({ ...plan, memories: { ...plan.memories!, clients: 12, habits } });
-    expect([violationsOf(report), report.verdict]).toEqual([[], 'passed']);
-    expect(Object.keys(report.facts!)).toEqual(expect.arrayContaining(['forget', 'read']));
-    expect(clusterPage(report, history, storyOf(history!, report.checks), '')).toContain('is primary of partition 4');
-  },
-);
-
-test.each(['1', '2'])('the history of contested ids is linearizable with seed %s', async (seed) => {
-  const { report } = await runCluster(clusterPlanOf(memoriesLinearizable, { seed }));
-  expect([violationsOf(report), report.verdict]).toEqual([[], 'passed']);
-});
-
-describe('the trial detects that', () => {
-  const trialsMax = 20;
-  const titled = memoryFlaws.map((flaw) => [flaw.summary[0]!.toLowerCase() + flaw.summary.slice(1, -1), flaw] as const);
-
-  test.each(titled)('%s', async (_title, { name, scenario, seed, shows, caughtBy }) => {
-    const said: string[] = [];
-    for (let at = 0; at < trialsMax && !shows.test(said.join('\n')); at++) {
-      const plan = clusterPlanOf(clusterScenarioNamed(scenario), { seed: String(seed + at), flaw: name });
-      const { report } = await runCluster(plan, { endsAt: shows });
-      said.push(...report.checks.find(({ checker }) => checker === caughtBy)!.violations);
-    }
-    expect(said.join('\n')).toMatch(shows);
-  });
-});
-
-test('one seed produces the same history in every process', async () => {
-  const sweep = [resolve(import.meta.dirname, '../main.ts'), 'sweep', 'memories-storm', '--seeds', '12', '--jobs', '1'];
-  const printed = execFileSync(process.execPath, [...process.execArgv, ...sweep, '--verbose'], { encoding: 'utf8' });
-  expect(printed).toContain(`12 ${(await reportOf(12)).hash}`);
+test.each(seeds(8, 9))('whole nodes agree with the model through a storm of faults, seed %i', async (seed) => {
+  const { report } = await runCluster(clusterPlanOf(memoriesStorm, { seed: String(seed) }));
+  expect(
+    report.checks.flatMap(({ violations }) => violations),
+    clusterCommandOf(report.plan),
+  ).toEqual([]);
+  expect(report.voidBecause).toEqual([]);
 });

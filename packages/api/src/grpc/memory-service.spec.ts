@@ -305,16 +305,6 @@ describe('listing', () => {
     expect(await allIds({ limit: 4, tag: 'odd' })).toEqual(ids.filter((_, i) => i % 2 === 1));
   });
 
-  test('a page of large memories ends early, and the next page continues after it', async () => {
-    const ids = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
-    for (const id of ids) await client.store({ draft: { content: id.repeat(1_048_576), id } });
-
-    const first = await client.list({ limit: 7 });
-
-    expect(first.memories.map(({ id }) => id)).toEqual(['a', 'b']);
-    expect(await allIds({ limit: 7 })).toEqual(ids);
-  });
-
   async function allIds(request: { limit: number; tag?: string }): Promise<string[]> {
     const ids: string[] = [];
     let after: string | undefined;
@@ -358,22 +348,6 @@ describe('storing on a stream', () => {
       [1n, [['a', stored], 'invalid_argument', 'invalid_argument', ['c', stored]]],
       [2n, [['a', already], 'id_conflict', 'invalid_argument']],
     ]);
-  });
-
-  test('a long stream is stored completely and in order', async () => {
-    const batches = function* () {
-      for (let batch = 0; batch < 100; batch++)
-        yield Array.from({ length: 50 }, (_, i) => ({ content: `memory ${batch * 50 + i}`, memorySpace: 'long' }));
-    };
-
-    const ids: string[] = [];
-    for await (const { results } of client.storeStream(batches())) {
-      for (const { result } of results) ids.push(result?.$case === 'stored' ? result.value.id : 'refused');
-    }
-
-    expect(ids).toHaveLength(5_000);
-    expect(ids).toEqual([...ids].sort());
-    expect(engine.get('long' as never, ids[4_999] as never).content).toBe('memory 4999');
   });
 
   test.each([0, batchDraftsMax + 1])('a batch of %i drafts ends the stream and is not stored', async (length) => {

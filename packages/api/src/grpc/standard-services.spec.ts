@@ -1,45 +1,11 @@
 /** Health and reflection, called with bytes written out from the protocols, and by grpcurl where it is installed. */
-import { execFile, spawnSync } from 'node:child_process';
 import { on, once } from 'node:events';
-import { promisify } from 'node:util';
-import { EngramError } from '@engram/kernel';
 import { createMemoryClient } from '@engram/rpc';
-import { Client, credentials, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { Admission } from '../http/admission.js';
-import { startGrpcServer, type GrpcEngine, type GrpcServerOptions } from './grpc-server.js';
-
-const same = (bytes: Buffer): Buffer => bytes;
-const text = (field: number, value: string) => Buffer.from([(field << 3) | 2, value.length, ...Buffer.from(value)]);
+import { text, start } from '../../test/standard-services-fixtures.js';
 const [serving, notServing, unknown] = [1, 2, 3].map((value) => Buffer.of(8, value));
-
-/** A server that refuses every client for the lack of a key. */
-async function start(options: Partial<GrpcServerOptions> = {}) {
-  const server = await startGrpcServer({
-    bind: '127.0.0.1:0',
-    engine: { nodeId: 'n1', recallTimeoutMs: 5_000 } as GrpcEngine,
-    log: { error: () => undefined },
-    authorize() {
-      throw new EngramError('unauthenticated', 'No key.');
-    },
-    ...options,
-  });
-  const client = new Client(server.address, credentials.createInsecure());
-  onTestFinished(() => (client.close(), server.close(100)));
-  const check = (request: Buffer) =>
-    new Promise((resolve) =>
-      client.makeUnaryRequest('/grpc.health.v1.Health/Check', same, same, request, (error, response) =>
-        resolve(error?.code ?? response),
-      ),
-    );
-  const watch = (service: string) =>
-    client.makeServerStreamRequest('/grpc.health.v1.Health/Watch', same, same, text(1, service)).on('error', () => {});
-  const reflection = (version = 'v1') =>
-    client
-      .makeBidiStreamRequest(`/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`, same, same)
-      .on('error', () => {});
-  return { server, check, watch, reflection };
-}
 
 test('a check follows readiness, and needs neither a key nor room in the budget of clients', async () => {
   let ready = false;
@@ -91,17 +57,3 @@ test('a reflection stream that keeps sending is closed', async () => {
   for (let n = 0; n < 300; n++) stream.write(Buffer.alloc(0));
   expect(await once(stream, 'error')).toMatchObject([{ code: status.RESOURCE_EXHAUSTED }]);
 });
-
-const hasGrpcurl = spawnSync('grpcurl', ['-version']).error === undefined;
-
-test.runIf(hasGrpcurl)(
-  'grpcurl needs no proto files',
-  { meta: { skipReason: 'grpcurl is not installed' } },
-  async () => {
-    const { server } = await start();
-    const grpcurl = async (...argv: string[]) =>
-      (await promisify(execFile)('grpcurl', ['-plaintext', server.address, ...argv])).stdout;
-    expect(await grpcurl('list', 'engram.v1.Memory')).toContain('engram.v1.Memory.StoreStream');
-    expect(JSON.parse(await grpcurl('grpc.health.v1.Health/Check'))).toEqual({ status: 'SERVING' });
-  },
-);

@@ -1,13 +1,8 @@
 import { request, type IncomingMessage } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
-
-interface Answer {
-  status: number;
-  headers: string;
-  error: { code: string; message: string; hint: string; request_id: string } | undefined;
-}
+import { answerOf } from '../../test/sockets-fixtures.js';
 
 let node: HttpNode;
 let port: number;
@@ -30,16 +25,6 @@ function raw(bytes: string | Buffer, enough: (text: string) => boolean = () => f
     socket.on('error', reject);
     socket.on('close', () => resolve(text));
   });
-}
-
-function answerOf(text: string): Answer {
-  const [head = '', body = ''] = text.split('\r\n\r\n', 2);
-  const status = Number(/^HTTP\/1\.1 (\d{3}) /.exec(head)?.[1]);
-  return {
-    status,
-    headers: head.toLowerCase(),
-    error: body.startsWith('{') ? (JSON.parse(body) as { error: Answer['error'] & object }).error : undefined,
-  };
 }
 
 test.each<[what: string, bytes: string | Buffer, status: number, code: string]>([
@@ -108,37 +93,6 @@ test('a stream that times out while its results are being sent is cut, without a
   const received = await raw(`${head}\r\n\r\n${line}`);
 
   expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200']);
-});
-
-test('a body that does not arrive times out long before a stream does, and its bytes are released', async () => {
-  const narrow = await httpNode({
-    bodyBytesMax: 1_000,
-    batchBodyBytesMax: 1_000,
-    lineBytesMax: 1_000,
-    requestBytesInFlightMax: 1_500,
-    bodyTimeoutMs: 3_000,
-  });
-  try {
-    await narrow.server.listen({ host: '127.0.0.1', port: 0 });
-    const { port: at } = narrow.server.server.address() as AddressInfo;
-    const unfinished =
-      'POST /api/v1/recall HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nExpect: 100-continue\r\nContent-Length: 1000\r\n\r\n{';
-    const held = connect({ port: at, host: '127.0.0.1', allowHalfOpen: true }, () => held.write(unfinished));
-    const received = (): Promise<string> =>
-      new Promise((resolve) => held.once('data', (data) => resolve(data.toString())));
-    // The node has begun to read the body.
-    expect(await received()).toMatch(/^HTTP\/1.1 100 /);
-    const answered = received();
-    const recall = () =>
-      narrow.server.inject({ method: 'POST', url: '/api/v1/recall', payload: { cue: { text: 'x'.repeat(600) } } });
-    await vi.waitFor(async () => expect((await recall()).statusCode).toBe(429), 10_000);
-    expect(answerOf(await answered)).toMatchObject({ status: 408, error: { code: 'deadline_exceeded' } });
-    // The client keeps its half of the connection open. The node does not.
-    await vi.waitFor(async () => expect((await recall()).statusCode).not.toBe(429), 10_000);
-    held.destroy();
-  } finally {
-    await narrow.close();
-  }
 });
 
 test.each([

@@ -55,7 +55,7 @@ export async function runCli(argv: readonly string[], cli: Cli, host: Host): Pro
 
 /**
  * Declares all commands. A command imports what only it needs when it runs, so that the others start quickly
- * (loaded-packages.spec.ts).
+ * (loaded-packages.slow.spec.ts).
  */
 export function buildProgram(cli: Cli, host: Host, exit: (code: number) => void): Command {
   const program = new Command('engram');

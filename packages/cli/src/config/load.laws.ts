@@ -1,6 +1,7 @@
 import { formatAddress, parseAddress } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { aliases } from './aliases.js';
 import { variableOf } from './keys.js';
 import { ConfigError, formatValue, keys, printableConfig, resolveConfig, type LoadedConfig } from './index.js';
@@ -78,7 +79,7 @@ describe('any configuration', () => {
           }
         },
       ),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     );
   });
 
@@ -103,7 +104,7 @@ describe('any configuration', () => {
     );
     fc.assert(
       fc.property(fc.string({ unit: pieces }), (text) => void outcomeOf(text, {})),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     );
   });
 
@@ -125,7 +126,7 @@ describe('any configuration', () => {
           expect(said).not.toContain(secret);
         },
       ),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
   });
 });
@@ -135,7 +136,7 @@ test('a formatted address parses back', () => {
     fc.property(fc.oneof(fc.ipV4(), fc.ipV6(), fc.domain()), fc.integer({ min: 0, max: 65_535 }), (host, port) => {
       expect(parseAddress(formatAddress({ host, port }))).toEqual({ host, port });
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });
 
@@ -146,6 +147,6 @@ test('a formatted duration parses back', () => {
       const checked = key.schema.safeParse(ms);
       if (checked.success) expect(key.schema.parse(JSON.parse(formatValue(key, checked.data)))).toBe(ms);
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   );
 });

@@ -1,6 +1,7 @@
 import { applyFaults, randomFaultSchedule } from '@engram/kernel/sim';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { belongings, formationWorld, type FormationTrial } from '../../test/formation-world.js';
 import { decodeFormationMessage, encodeFormationMessage, formationBytesMax } from './formation-codec.js';
 import type { FormationMessage } from './formation-messages.js';
@@ -40,7 +41,7 @@ describe('forming a cluster under faults', () => {
         expect(ids.size).toBe(1);
         expect(undecided).toBe(0);
       }),
-      { numRuns: 25 },
+      { numRuns: cases(25) },
     );
   });
 
@@ -49,7 +50,7 @@ describe('forming a cluster under faults', () => {
       fc.property(fc.integer({ min: 0, max: 1_000_000 }), (seed) => {
         expect(run({ seed, nodes: 5, expect: 3 }).ids.size).toBeLessThanOrEqual(1);
       }),
-      { numRuns: 25 },
+      { numRuns: cases(25) },
     );
   });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { Counter, ObservedMap, ObservedSet, Register, type Replicated } from '../index.js';
 import { histories, mergeLaws } from '../testing/index.js';
 
@@ -73,7 +74,7 @@ function meaning(type: Type, events: readonly Event[], cancelled: ReadonlySet<nu
   return Object.fromEntries(value);
 }
 
-const runs = Number(process.env['LAW_RUNS'] ?? 200);
+const runs = Number(process.env['LAW_RUNS'] ?? cases(200));
 const text = (value: unknown): string => JSON.stringify(value);
 
 describe.each<[string, Type, fc.Arbitrary<Operation>]>([

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { histories, mergeLaws } from '../testing/index.js';
 import { Evidence } from './evidence.js';
 import { VersionVector, type Dot } from './version-vector.js';
@@ -28,7 +29,7 @@ const contains = (all: Evidence<number>, part: Evidence<number>): boolean => {
   );
 };
 /** Histories, each with two cases of every law. `LAW_RUNS=200000 npm test -w @engram/conflict` runs more. */
-const runs = Number(process.env['LAW_RUNS'] ?? 10_000);
+const runs = Number(process.env['LAW_RUNS'] ?? cases(10_000));
 const laws = (): void => mergeLaws(merge, pasts, { equals, contains, runs, seed: 5 });
 
 describe('evidence', () => {
@@ -57,7 +58,7 @@ describe('evidence', () => {
           shown(apply(a, operation, 'replica-0').merge(b)),
         );
       }),
-      { numRuns: 5_000 },
+      { numRuns: cases(5_000) },
     );
   });
 

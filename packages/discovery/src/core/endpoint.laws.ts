@@ -1,6 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { canonicalHost, familyOf, tryParseEndpoint, formatEndpoint } from './endpoint.js';
 
 /** Strings of these characters are valid addresses far more often than arbitrary strings. */
@@ -30,7 +31,7 @@ test('parsing never throws, and the canonical notation of an endpoint is parsed 
         expect(tryParseEndpoint(formatEndpoint(endpoint))).toEqual(endpoint);
       },
     ),
-    { numRuns: 5_000 },
+    { numRuns: cases(5_000) },
   );
 });
 
@@ -41,7 +42,7 @@ test('the same IPv4 and IPv6 literals are accepted as by Node', () => {
       if (text.includes('%')) return;
       expect(host !== undefined && familyOf(host) !== 0).toBe(isIPv4(text) || isIPv6(text));
     }),
-    { numRuns: 5_000 },
+    { numRuns: cases(5_000) },
   );
 });
 
@@ -57,6 +58,6 @@ test('different notations of one IPv6 address become the same', () => {
         if (mapped?.includes(':')) expect(mapped).toBe(short);
       },
     ),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });

@@ -99,22 +99,6 @@ describe('a look-up', () => {
     expect((await sourceAt(server.url).lookUp(forever)).endpoints).toEqual(['10.0.0.1:7946', '10.0.0.2:7946']);
     expect(server.asked.map(({ body }) => new URLSearchParams(body).get('NextToken'))).toEqual([null, 'two', 'three']);
   });
-
-  test('reads at most ten pages and 1,024 endpoints, and reports this in notes', async () => {
-    const page = (at: number) =>
-      describeInstances(
-        Array.from({ length: 1_000 }, (_, i) => instance({ privateIp: `10.${at}.${i >> 8}.${i & 255}` })),
-        `page-${at}`,
-      );
-    await using server = await ScriptedServer.start((_, response, count) => void response.end(page(count)));
-    const answer = await sourceAt(server.url, { timeoutMs: 60_000 }).lookUp(forever);
-    expect(answer.endpoints).toHaveLength(1_024);
-    expect(answer.notes).toEqual([
-      'more than 10 pages of instances, of which the first 10 were read',
-      '8976 endpoints left out, beyond the limit of 1024',
-    ]);
-    expect(server.asked).toHaveLength(10);
-  });
 });
 
 describe('with failures', () => {

@@ -1,7 +1,5 @@
 import { OptionsError } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import { testHttpSourceFailures } from '../../test/http-source-failures.js';
-import { selfSigned } from '../../test/certificate.js';
 import { catalogueEntry, healthEntry, permissionDenied } from '../../test/consul-fixtures.js';
 import { forever, ScriptedServer, sendJson } from '../../test/scripted-server.js';
 import type { SourceAnswer } from '../source.js';
@@ -29,22 +27,6 @@ describe('a look-up', () => {
     expect(asked?.path).toBe('/v1/health/service/engram');
     expect(Object.fromEntries(asked?.query ?? [])).toEqual({ passing: '1', stale: '1', tag: 'primary', dc: 'dc2' });
     expect(asked?.headers['x-consul-token']).toBe(token);
-  });
-
-  test('uses TLS if a certificate authority is configured, and sends its token only then', async (context) => {
-    using certificate = selfSigned();
-    if (certificate === undefined) return context.skip('no openssl on this machine');
-    await using server = await ScriptedServer.start(
-      (_, response) => sendJson(response, [healthEntry('10.1.10.12', '', 7946)]),
-      certificate,
-    );
-    expect(
-      (await consulSource({ address: server.address, token, tls: { ca: certificate.cert } }).lookUp(forever)).endpoints,
-    ).toEqual(['10.1.10.12:7946']);
-    await expect(
-      consulSource({ address: server.address, token, scheme: 'https' }).lookUp(forever),
-    ).rejects.toMatchObject({ hint: expect.stringContaining('certificate authority') });
-    expect(server.asked).toHaveLength(1);
   });
 
   test('reads the catalogue if failing services are included', async () => {
@@ -109,14 +91,6 @@ describe('a look-up', () => {
       endpoints: ['10.0.0.2:7946'],
       notes: ['2 entries left out, without a usable address', '1 entry left out, without a usable port'],
     });
-  });
-});
-
-describe('with failures', () => {
-  testHttpSourceFailures({
-    sourceAt: (port, timeoutMs) => consulSource({ address: `127.0.0.1:${port}`, token, timeoutMs }),
-    secret: token,
-    refusal: { status: 403, text: permissionDenied, hint: /policy has service:read/ },
   });
 });
 

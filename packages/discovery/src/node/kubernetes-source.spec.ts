@@ -246,35 +246,6 @@ describe('a watch', () => {
 });
 
 describe('inside a pod', () => {
-  test.skipIf(certificate === undefined)(
-    'the address comes from the environment, and the server needs a certificate of the cluster',
-    { meta: { skipReason: 'openssl is not installed' } },
-    async () => {
-      await using server = await ScriptedServer.start(
-        (_, response) => sendJson(response, podList([pod('a', { ip: '10.0.0.1' })])),
-        certificate,
-      );
-      vi.stubEnv('KUBERNETES_SERVICE_HOST', '127.0.0.1');
-      vi.stubEnv('KUBERNETES_SERVICE_PORT', String(server.port));
-      const source = kubernetesSource({ labelSelector: 'app=engram', serviceAccountDirectory: account });
-      expect((await source.lookUp(forever)).endpoints).toEqual(['10.0.0.1:7946']);
-    },
-  );
-
-  test.skipIf(certificate === undefined)(
-    'the token is not sent to a server with a certificate of another authority',
-    { meta: { skipReason: 'openssl is not installed' } },
-    async () => {
-      using other = selfSigned();
-      await using server = await ScriptedServer.start((_, response) => sendJson(response, podList([])), other);
-      await expect(sourceAt(`https://${server.address}`).lookUp(forever)).rejects.toMatchObject({
-        code: 'discovery_failed',
-        hint: expect.stringContaining('certificate authority'),
-      });
-      expect(server.asked).toEqual([]);
-    },
-  );
-
   test('a rotated token is used from the next look-up', async () => {
     await using server = await listing(podList([]));
     const source = sourceAt(server.url);
@@ -314,24 +285,6 @@ describe('with a kubeconfig', () => {
     );
     return file;
   };
-
-  test.skipIf(certificate === undefined)(
-    'server, authority, user and namespace are those of its current context',
-    { meta: { skipReason: 'openssl is not installed' } },
-    async () => {
-      await using server = await ScriptedServer.start(
-        (_, response) => sendJson(response, podList([pod('a', { ip: '10.0.0.1' })])),
-        certificate,
-      );
-      const source = kubernetesSource({
-        labelSelector: 'app=engram',
-        kubeconfig: kubeconfig(`https://${server.address}`),
-      });
-      expect((await source.lookUp(forever)).endpoints).toEqual(['10.0.0.1:7946']);
-      expect(server.asked[0]?.path).toBe('/api/v1/namespaces/from-context/pods');
-      expect(server.asked[0]?.headers.authorization).toBe(`Bearer ${token}`);
-    },
-  );
 
   test('a server error does not contain the token of the file', async () => {
     const file = kubeconfig(`https://127.0.0.1:${await closedPort()}`);

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { decodeFrame, encodeFrame, type MulticastFrame } from './multicast-frame.js';
 
 const count = fc.nat({ max: Number.MAX_SAFE_INTEGER });
@@ -25,7 +26,7 @@ const frame: fc.Arbitrary<MulticastFrame> = fc.oneof(
 test('a frame is decoded as it was encoded', () => {
   fc.assert(
     fc.property(frame, (written) => void expect(decodeFrame(encodeFrame(written))).toEqual(written)),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });
 
@@ -38,7 +39,7 @@ test('changed bytes are decoded or rejected without an exception', () => {
       const read = decodeFrame(bytes);
       if (typeof read === 'object') expect(decodeFrame(encodeFrame(read))).toEqual(read);
     }),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });
 
@@ -61,7 +62,7 @@ test('random bytes and arbitrary JSON never cause an exception', () => {
           typeof decodeFrame(bytes) === 'object' ? 'object' : decodeFrame(bytes),
         ),
     ),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });
 

@@ -1,40 +1,16 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { networkInterfaces } from 'node:os';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Discovery } from '../discovery.js';
-import type { SelfRegistration } from '../source.js';
 import { createDiscovery } from './create-discovery.js';
-import { multicastSource, type MulticastSource, type MulticastSourceOptions } from './multicast-source.js';
-
-/**
- * A random group, so that tests that run at the same time, in this or another working tree, do not affect each other.
- */
-const group = `239.255.${1 + Math.floor(Math.random() * 250)}.${1 + Math.floor(Math.random() * 250)}:${20_000 + Math.floor(Math.random() * 20_000)}`;
-const loopback =
-  Object.entries(networkInterfaces()).find(([, addresses]) =>
-    addresses?.some(({ address }) => address === '127.0.0.1'),
-  )?.[0] ?? 'lo';
+import { multicastSource, type MulticastSource } from './multicast-source.js';
+import { group, closing, sourceOf, self } from '../../test/multicast-source-fixtures.js';
 const signal = new AbortController().signal;
 // The expected events take milliseconds, but much longer on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
-const closing: (() => Promise<unknown>)[] = [];
 afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
-
-function sourceOf(options: Partial<MulticastSourceOptions> = {}): MulticastSource {
-  const source = multicastSource({
-    cluster: 'orders',
-    group,
-    interface: loopback,
-    ttl: 0,
-    announceMs: 100,
-    ...options,
-  });
-  closing.push(() => source.close?.() ?? Promise.resolve());
-  return source;
-}
 
 function discoveryOf(source: MulticastSource, self: string): Discovery {
   const discovery = createDiscovery({ sources: [source], self: [self] });
@@ -42,13 +18,6 @@ function discoveryOf(source: MulticastSource, self: string): Discovery {
   discovery.start();
   return discovery;
 }
-
-const self = (nodeId: string, swim: string, more: Partial<SelfRegistration> = {}): SelfRegistration => ({
-  cluster: 'orders',
-  nodeId,
-  swim,
-  ...more,
-});
 
 /** Sends frames to the group as a foreign process. */
 async function say(...frames: (string | object)[]): Promise<void> {
@@ -194,26 +163,6 @@ test('by default all interfaces are used, and a peer on this machine is counted 
   await there.register?.(self('n1', '127.0.0.1:7001'), { signal });
   expect(await here.lookUp({ signal })).toEqual({ endpoints: ['127.0.0.1:7001'], notes: [] });
 });
-
-/** Most machines cannot route IPv6 multicast over loopback, so this test needs a network. */
-const v6 = Object.entries(networkInterfaces()).find(([, addresses]) =>
-  addresses?.some(({ internal, family }) => !internal && family === 'IPv6'),
-)?.[0];
-test.skipIf(v6 === undefined)(
-  'an IPv6 group works in the same way',
-  { meta: { skipReason: 'no interface has IPv6 multicast' } },
-  async () => {
-    const port = Number(group.split(':')[1]);
-    const options = {
-      group: `[ff02::${port.toString(16)}]:${port}`,
-      announceMs: 60_000,
-      ttl: 1,
-      ...(v6 !== undefined && { interface: v6 }),
-    };
-    await sourceOf(options).register?.(self('n1', '[::1]:7001'), { signal });
-    expect(await sourceOf(options).lookUp({ signal })).toEqual({ endpoints: ['[::1]:7001'], notes: [] });
-  },
-);
 
 test('invalid announcements are refused with a readable reason', async () => {
   const source = sourceOf();

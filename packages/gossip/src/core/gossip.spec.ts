@@ -32,22 +32,6 @@ test('two processes exchange what only one of them has, and the newer version of
     expect(Object.fromEntries(notes)).toEqual({ 'only a': note('x'), 'only b': note('y'), both: note('new', 2) });
 });
 
-/** `GOSSIP_SEEDS=1..100 npm test -w @engram/gossip` runs a hundred. */
-const [first = 1, last = first] = (process.env['GOSSIP_SEEDS'] ?? '1').split('..').map(Number);
-const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-
-test.each(seeds)(
-  'after a split of a hundred processes all are equal within a minute, although a fifth of the messages is lost (seed %i)',
-  (seed) => {
-    const world = new GossipWorld({ seed, nodes: 100, loss: 0.2 });
-    for (const [index, process] of world.processes.entries())
-      for (let count = 0; count < 2; count++) process.write(`${index}/${count}`, note('a note of some length'));
-    expect(seconds(world, 60, () => world.areEqual)).toBeLessThan(60);
-    expect(world.processes[7]!.notes.size).toBe(200);
-    expect(world.reports).toEqual([]);
-  },
-);
-
 test('equal processes send little, and ever more rarely', () => {
   const world = new GossipWorld({ seed: 5, nodes: 2 });
   for (const { write } of world.processes) for (let i = 0; i < 1_000; i++) write(`note ${i}`, note('same'));

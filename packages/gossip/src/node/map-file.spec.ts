@@ -1,9 +1,6 @@
-import { once } from 'node:events';
 import { cp, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileIdentity } from '@engram/kernel/node';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { openSharedMap, type LiveMap, type SharedMapOptions } from '../index.js';
 import { recordsOf } from './map-file-format.js';
@@ -106,17 +103,6 @@ test('maps share a directory, but not a file', async () => {
   await start({ directory, name: '../other' });
   expect((await stat(join(directory, '..%2Fother.map'))).isFile()).toBe(true);
   await expect(start()).rejects.toMatchObject({ code: 'data_directory_locked' });
-});
-
-test('a map that a process of release 0.2.0 has open is refused', async ({ skip }) => {
-  skip(process.platform !== 'linux', 'elsewhere that release takes the same lock');
-  const lock = `${path}.lock`;
-  await writeFile(lock, '');
-  const earlier = createServer().listen(`\0engram-gossip ${fileIdentity(await stat(lock, { bigint: true }))}`);
-  await once(earlier, 'listening');
-  await expect(start()).rejects.toMatchObject({ code: 'data_directory_locked' });
-  await once(earlier.close(), 'close');
-  expect((await start()).size).toBe(0);
 });
 
 test('a write that fails is reported, and made up for when the disk works again', async () => {

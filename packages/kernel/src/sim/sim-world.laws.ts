@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { Driver, plusMs, type Core, type Instant, type Random, type Wake } from '../index.js';
 import {
   applyFaults,
@@ -137,7 +138,7 @@ describe('replay', () => {
         };
         expect(hashOf(JSON.parse(JSON.stringify(faults)) as FaultAction[])).toBe(hashOf(faults));
       }),
-      { numRuns: 60 },
+      { numRuns: cases(60) },
     );
   });
 
@@ -163,7 +164,7 @@ describe('replay', () => {
         };
         expect(hashOf({ record: true, transcript: {} })).toBe(hashOf({}));
       }),
-      { numRuns: 30 },
+      { numRuns: cases(30) },
     );
   });
 });
@@ -181,7 +182,7 @@ describe('simultaneous events', () => {
   test('are permuted by the tie seed and by nothing else', () => {
     fc.assert(
       fc.property(fc.integer(), (tieSeed) => orderWith(tieSeed) === orderWith(tieSeed)),
-      { numRuns: 50 },
+      { numRuns: cases(50) },
     );
     expect(new Set(Array.from({ length: 100 }, (_, tieSeed) => orderWith(tieSeed))).size).toBeGreaterThan(95);
   });
@@ -209,7 +210,7 @@ describe('random streams', () => {
         };
         expect(outcome(extra)).toEqual(outcome(0));
       }),
-      { numRuns: 30 },
+      { numRuns: cases(30) },
     );
   });
 
@@ -265,7 +266,7 @@ describe('accounts', () => {
         }
         expect(sums).toEqual({ sent, delivered, gone: dropReasons.reduce((sum, reason) => sum + dropped[reason], 0) });
       }),
-      { numRuns: 40 },
+      { numRuns: cases(40) },
     );
   });
 
@@ -283,7 +284,7 @@ describe('accounts', () => {
         expect(world.run({}).reason).toBe('idle');
         expect(world.network.totals().inFlight).toBe(0);
       }),
-      { numRuns: 30 },
+      { numRuns: cases(30) },
     );
   });
 });
@@ -325,7 +326,7 @@ test('code of a killed node never runs, whenever and however the node is killed'
       world.run({ untilMs: 1_200 });
       expect(living.size).toBe(4);
     }),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 
@@ -355,6 +356,6 @@ test('a fault of one direction changes nothing about the other', () => {
       };
       expect(arrivals(true)).toEqual(arrivals(false));
     }),
-    { numRuns: 50 },
+    { numRuns: cases(50) },
   );
 });

@@ -2,6 +2,7 @@
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import type { Memory } from './memory.js';
 import { SpaceIndex } from './space-index.js';
 
@@ -45,6 +46,6 @@ test('any memory can be added and removed, also one that no check would let pass
       index.remove(parseMemoryId('m2'));
       expect([index.size, index.terms]).toEqual([0, 0]);
     }),
-    { numRuns: 40 },
+    { numRuns: cases(40) },
   );
 });

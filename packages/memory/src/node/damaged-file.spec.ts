@@ -1,14 +1,10 @@
-import { copyFile, readFile, truncate, writeFile } from 'node:fs/promises';
+import { truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { EngramError, Random } from '@engram/kernel';
+import { Random } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import { fakeLog } from '../../test/fake-log.js';
-import { MapModel, seenInModel, seenInStore } from '../../test/map-model.js';
 import { inTempDirectory } from '../../test/temp-directory.js';
 import { openMemoryStore } from './memory-store.js';
-import type { LoggedOperation } from './operation.js';
-
-const log = fakeLog('damage', 1_200, 400).map((logged, i) => (i % 50 === 0 ? withLongContent(logged) : logged));
+import { withStoreFile, refusedAsDamaged } from '../../test/damaged-file-fixtures.js';
 
 // Each test opens a store many times, which takes long on a busy machine.
 describe('a damaged store file', { timeout: 60_000 }, () => {
@@ -33,20 +29,6 @@ describe('a damaged store file', { timeout: 60_000 }, () => {
       }
       // Only the end of the file can consist of free pages.
       expect(refused).toBeGreaterThan(lengths.length - 5);
-    }));
-
-  test('a file partly overwritten with noise is refused with its path, or opens unchanged', () =>
-    withStoreFile(async ({ directory, file, bytes, expectIntact }) => {
-      const random = Random.fromSeed('noise');
-      let refused = 0;
-      for (let round = 0; round < 120; round++) {
-        const damaged = Buffer.from(bytes);
-        const at = random.below(bytes.length);
-        damaged.set(random.bytes(Math.min(1 + random.below(600), bytes.length - at)), at);
-        await writeFile(file, damaged);
-        if (await refusedAsDamaged(directory, expectIntact)) refused++;
-      }
-      expect(refused).toBeGreaterThan(40);
     }));
 
   test('a flipped bit in the text of a memory is refused, not returned', () =>
@@ -85,66 +67,3 @@ describe('a damaged store file', { timeout: 60_000 }, () => {
       });
     }));
 });
-
-interface StoreFile {
-  readonly directory: string;
-  readonly file: string;
-  readonly bytes: Buffer;
-  /** Fails unless the store in the directory has exactly what was stored. */
-  expectIntact(): Promise<void>;
-}
-
-async function withStoreFile(use: (given: StoreFile) => Promise<void>): Promise<void> {
-  await inTempDirectory(async (directory) => {
-    const model = new MapModel();
-    const store = await openMemoryStore({ directory: join(directory, 'good') });
-    for (let i = 0; i < log.length; i += 100) {
-      store.apply(log.slice(i, i + 100));
-      await store.flush();
-    }
-    await store.close();
-    for (const logged of log) model.apply(logged);
-    const nowMs = 1_700_000_000_000 + model.lsn;
-    const expected = seenInModel(model, nowMs);
-
-    const file = join(directory, 'data.mdb');
-    await copyFile(join(directory, 'good', 'data.mdb'), file);
-    await use({
-      directory,
-      file,
-      bytes: await readFile(file),
-      async expectIntact() {
-        const opened = await openMemoryStore({ directory });
-        try {
-          expect(seenInStore(opened, nowMs)).toEqual(expected);
-        } finally {
-          await opened.close();
-        }
-      },
-    });
-  });
-}
-
-/**
- * True if opening is refused with the right error, false if the store opens and is complete. Anything else fails the
- * test.
- */
-async function refusedAsDamaged(directory: string, expectIntact: () => Promise<void>): Promise<boolean> {
-  try {
-    await expectIntact();
-    return false;
-  } catch (error) {
-    if (!(error instanceof EngramError)) throw error;
-    expect(error.code).toBe('store_damaged');
-    expect(error.message).toContain(directory);
-    expect(error.details).toMatchObject({ directory });
-    return true;
-  }
-}
-
-/** Long enough for lmdb to store it on overflow pages. */
-function withLongContent(logged: LoggedOperation): LoggedOperation {
-  if (logged.operation?.kind !== 'store') return logged;
-  const memory = { ...logged.operation.memory, content: `${logged.operation.memory.content} `.repeat(300) };
-  return { ...logged, operation: { ...logged.operation, memory } };
-}

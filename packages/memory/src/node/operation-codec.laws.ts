@@ -2,6 +2,7 @@ import { ok } from 'node:assert';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import type { Memory } from '../core/index.js';
 import { decodeOperation, encodeOperation } from './operation-codec.js';
 import { ackLevels, partitionPolicies } from '../choices.js';
@@ -48,7 +49,7 @@ test('an encoded operation decodes to the same operation', () => {
     fc.property(operation, (given) => {
       expect(plain(decodeOperation(encodeOperation(given)))).toEqual(plain(given));
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -57,12 +58,12 @@ test('the same operation always encodes to the same bytes', () => {
     fc.property(operation, (given) => {
       expect(encodeOperation(decodeOperation(encodeOperation(given)))).toEqual(encodeOperation(given));
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });
 
 test('random bytes are refused with an EngramError or decode to an operation', () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), onlyEngramErrors), { numRuns: 5_000 });
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), onlyEngramErrors), { numRuns: cases(5_000) });
 });
 
 test('an operation with bytes changed is refused with an EngramError or decodes to an operation', () => {
@@ -73,7 +74,7 @@ test('an operation with bytes changed is refused with an EngramError or decodes 
       for (const { at, to } of changes) bytes[at % bytes.length] = to;
       onlyEngramErrors(bytes);
     }),
-    { numRuns: 5_000 },
+    { numRuns: cases(5_000) },
   );
 });
 

@@ -3,6 +3,7 @@ import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { open, type Database } from 'lmdb';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { inTempDirectory } from '../../test/temp-directory.js';
 import { inspectDataFile } from './page-check.js';
 import { readTable } from './read-table.js';
@@ -31,7 +32,7 @@ test('every file that lmdb has committed passes the check, and is read as lmdb r
         inspectDataFile(path);
       });
     }),
-    { numRuns: 25 },
+    { numRuns: cases(25) },
   );
 });
 

@@ -1,6 +1,7 @@
 import { ManualClock, parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { memoryWith, someSpace } from '../../test/memory-fixtures.js';
 import type { Cue, Memory, RecallResult } from '../core/index.js';
 import type { TableReader } from '../core/guarded-table.js';
@@ -106,7 +107,7 @@ test('a recall on a thread equals one on the main thread at some moment between 
         expect(allowed).toContainEqual(result);
       await pool.close();
     }),
-    { numRuns: 30 },
+    { numRuns: cases(30) },
   );
-  expect(sent).toBeGreaterThan(100);
+  expect(sent).toBeGreaterThan((100 * cases(30)) / 30);
 });

@@ -1,24 +1,17 @@
-import { ManualClock, parseMemoryId, type SpaceId } from '@engram/kernel';
-import { systemClock } from '@engram/kernel/node';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { memoryWith, someSpace } from '../../test/memory-fixtures.js';
+import { ManualClock, parseMemoryId } from '@engram/kernel';
+import { describe, expect, test } from 'vitest';
+import { someSpace } from '../../test/memory-fixtures.js';
 import { watched } from '../../test/watched-threads.js';
 import { waitingLimits } from '../core/guarded-table.js';
-import type { Cue, RecallOptions } from '../core/index.js';
 import { poolLimits, tickMs } from '../core/pool/recall-pool.js';
 import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../testing/index.js';
 import { openMemoryStore } from './memory-store.js';
 import type { Operation } from './operation.js';
 import type { RecallThreads } from './pooled-recalls.js';
 import type { MemoryStore, StoreRecall } from './store-contract.js';
-import { workerThreads } from './worker-threads.js';
+import { stored, many, recalled } from '../../test/pooled-recalls-fixtures.js';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const stored = (n: number, content = `note ${n} about tea and topic${n % 7}`, space = someSpace): Operation => ({
-  kind: 'store',
-  memory: memoryWith(`m${n}`, content, { whenMs: n * 864e5, space }),
-});
-const many = (count: number, from = 0): Operation[] => Array.from({ length: count }, (_, n) => stored(from + n));
 function logged(store: MemoryStore, operations: readonly Operation[]): void {
   for (const operation of operations) {
     const lsn = store.applied.lsn + 1;
@@ -26,17 +19,6 @@ function logged(store: MemoryStore, operations: readonly Operation[]): void {
   }
 }
 const idsOf = ({ hits }: StoreRecall): string[] => hits.map(({ id }) => id);
-
-async function recalled(
-  store: MemoryStore,
-  cue: Cue,
-  options: RecallOptions = { limit: 5 },
-  inTime = () => true,
-  space: SpaceId = someSpace,
-): Promise<StoreRecall> {
-  const { hits, ...rest } = await store.recallConcurrently!([space], cue, options, inTime);
-  return { hits: [...hits], ...rest };
-}
 
 describe('in virtual time', () => {
   async function opened(choices: Partial<RecallThreads> = {}, fates: (number | 'dies' | 'hangs')[] = []) {
@@ -191,31 +173,4 @@ describe('in virtual time', () => {
     await until(store.close());
     expect([await refusal, seen.running.size]).toMatchObject([{ code: 'shutting_down' }, 0]);
   });
-});
-
-test('real threads give the results of the main thread, while the space grows and is also recalled at once', async () => {
-  const { seen, recallThreads } = watched({ ...workerThreads(1), memoriesMin: 0, sharesWork: false });
-  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
-  const store = await openMemoryStore({ directory: '/store', database, recallThreads });
-  onTestFinished(() => store.close());
-  store.merge(many(100));
-  await recalled(store, { text: 'tea' });
-  await expect.poll(() => seen.ready + seen.failures.length).toBe(1);
-
-  const options = { limit: 8, explain: true };
-  for (let round = 1; round <= 20; round++) {
-    const cue = { text: `topic${round % 7} note ${round * 100}` };
-    const overtaken = [1, 2, 3].map(() => recalled(store, cue, options));
-    store.merge(many(100, round * 100));
-    const behind = recalled(store, cue, options);
-    const atOnce = round % 2 === 0 ? store.recall([someSpace], cue, options) : undefined;
-    const answer = await behind;
-    expect(answer).toEqual(atOnce ?? store.recall([someSpace], cue, options));
-    expect([answer.hits[0]!.id, answer.hits[0]!.parts!.associations]).toEqual([`m${round * 100}`, 0]);
-    for (const { hits } of await Promise.all(overtaken)) expect(hits).toHaveLength(8);
-    // On a busy machine, a thread may be replaced for not stopping in time.
-    await expect.poll(() => seen.ready, { interval: 5 }).toBe(seen.started);
-  }
-  expect(seen.failures).toEqual([]);
-  expect(seen.answers).toBeGreaterThan(0);
 });

@@ -2,6 +2,7 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { sumOf } from '../../test/fingerprints.js';
 import { inTempDirectory } from '../../test/temp-directory.js';
 import { simulatedDatabase, SimulatedTables } from '../testing/index.js';
@@ -109,7 +110,7 @@ test('in any order and with repetitions, only the last generation of each space 
         await store.close();
       }),
     ),
-    { numRuns: 40 },
+    { numRuns: cases(40) },
   );
 });
 
@@ -125,7 +126,7 @@ test('a snapshot brings nothing back, and carries deletions to a replica that ha
       expect(contentsOf(own)).toEqual(await expected([...here, ...there]));
       await Promise.all([own.close(), other.close()]);
     }),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   );
 });
 

@@ -1,6 +1,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { initialTable, planPlacement, previewMoves, type BalanceOptions, type TargetPlacement } from './balancer.js';
 import { rosterNode, type RosterNode } from './cluster-map.js';
 
@@ -37,7 +38,7 @@ test('every partition has all wanted replicas, or one on each node if there are 
         }
       },
     ),
-    { numRuns: 150 },
+    { numRuns: cases(150) },
   );
 });
 
@@ -54,7 +55,7 @@ test('the initial table does not depend on the order of the nodes', () => {
         );
       },
     ),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   );
 });
 
@@ -76,7 +77,7 @@ test('replicas and primaries exceed the fair share of a node by at most a fifth 
         }
       },
     ),
-    { numRuns: 150 },
+    { numRuns: cases(150) },
   );
 });
 
@@ -104,7 +105,7 @@ test('replicas are spread over as many zones as possible', () => {
         if (spread === 'hard') expect(plan.underReplicated).toHaveLength(possible < 3 ? partitions : 0);
       },
     ),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   );
 });
 
@@ -127,7 +128,7 @@ test('repeated planning converges and never increases the imbalance', () => {
         expect(previewMoves(plan.table, again(plan.table).table).replicas).toEqual([]);
       },
     ),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   );
 });
 
@@ -175,7 +176,7 @@ test('removing any node moves only what it held', () => {
         }
       },
     ),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   );
 });
 
@@ -197,7 +198,7 @@ test('with uneven loads, nodes exceed the fair share by at most a fifth, or by w
         expect(plan.imbalance).toBeLessThanOrEqual(Math.max(0.2, plan.floor));
       },
     ),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { instant, parseNodeId, wake } from '@engram/kernel';
+import { seeds } from '../../../../test-tier.js';
 import { leaseBugs, runLease, type LeaseBug } from '../../test/lease-world.js';
 import {
   LeaseGranter,
@@ -296,7 +297,7 @@ test.each([
 
 describe('simulated', () => {
   test('no two nodes acknowledge for one partition at the same time, in 25 simulations with inaccurate clocks', () => {
-    const runs = Array.from({ length: 25 }, (_, seed) => runLease(seed + 1));
+    const runs = seeds(...Array.from({ length: 25 }, (_, at) => at + 1)).map((seed) => runLease(seed));
     expect(runs.map(({ violation }) => violation)).toEqual(runs.map(() => undefined));
     expect(runs.reduce((sum, run) => sum + run.effective, 0)).toBeGreaterThan(80);
   });

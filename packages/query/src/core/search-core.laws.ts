@@ -1,6 +1,7 @@
 import { instant, plusMs, Random, wake, type Instant } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import {
   mergeHits,
   ReplicaTimes,
@@ -55,7 +56,7 @@ test('whatever the order in which hits arrive, one by one or together, the answe
         expect(done.hits).toEqual(mergeHits(lists, { order, key }, limit));
       },
     ),
-    { numRuns: 5_000 },
+    { numRuns: cases(5_000) },
   );
 });
 

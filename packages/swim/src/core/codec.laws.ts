@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { header, limits, packetBytes } from '../../test/swim-fixtures.js';
 import { datagramMessages, frameMessages, identities } from '../../test/wire-arbitraries.js';
 import { decodePacket, encodePacket } from './codec.js';
@@ -20,7 +21,7 @@ describe('every encoded packet decodes to the same value', () => {
         const outcome = decodePacket(encodePacket(header, { from, messages: list }), header, channel, limits);
         expect(outcome.kind === 'packet' && plain(outcome.packet)).toEqual(plain({ from, messages: list }));
       }),
-      { numRuns: 400 },
+      { numRuns: cases(400) },
     );
   });
 });
@@ -50,7 +51,7 @@ describe('the decoder never throws', () => {
           decodePacket(Uint8Array.from([...header, ...tail]), header, channel, limits).kind,
         );
       }),
-      { numRuns: 3_000 },
+      { numRuns: cases(3_000) },
     );
   });
 
@@ -73,7 +74,7 @@ describe('the decoder never throws', () => {
           }
         },
       ),
-      { numRuns: 3_000 },
+      { numRuns: cases(3_000) },
     );
   });
 
@@ -105,7 +106,7 @@ describe('the decoder never throws', () => {
           decodePacket(Uint8Array.from([...header, ...tail]), header, 'datagram', limits).kind,
         );
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 });

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { instant, plusMs, Random } from '@engram/kernel';
+import { cases } from '../../../../test-tier.js';
 import {
   addressOf,
   CoreHarness,
@@ -74,7 +75,7 @@ describe('gossip', () => {
           expect(viewAfter(again, perDatagram)).toEqual(viewAfter(claims, 1));
         },
       ),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     );
   });
 
@@ -90,7 +91,7 @@ describe('gossip', () => {
           expect(compareClaims(bench.core.member(name) as Member, greatest)).toBe('same');
         }
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
   });
 });
@@ -146,7 +147,7 @@ describe('forged metadata of a member', () => {
           metadata: { bytes: truth },
         });
       }),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     );
   });
 });
@@ -214,7 +215,7 @@ describe('after any sequence of events', () => {
           }
         }
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
   });
 
@@ -235,7 +236,7 @@ describe('after any sequence of events', () => {
           expect([...mirrored.values()]).toEqual(bench.core.view().members);
         }
       }),
-      { numRuns: 200 },
+      { numRuns: cases(200) },
     );
   });
 
@@ -247,7 +248,7 @@ describe('after any sequence of events', () => {
         bench.runMs(10_000);
         expect(bench.core.self().state).toBe(bench.core.phase === 'joined' ? 'alive' : 'left');
       }),
-      { numRuns: 150 },
+      { numRuns: cases(150) },
     );
   });
 
@@ -260,7 +261,7 @@ describe('after any sequence of events', () => {
         fc.pre(at === undefined || at > bench.now);
         expect(bench.core.handle({ kind: 'wake' }, bench.now)).toEqual([]);
       }),
-      { numRuns: 150 },
+      { numRuns: cases(150) },
     );
   });
 });
@@ -293,7 +294,7 @@ describe('hostile input', () => {
             expect(bench.core.view()).toBe(before);
         }
       }),
-      { numRuns: 400 },
+      { numRuns: cases(400) },
     );
   });
 
@@ -319,7 +320,7 @@ describe('hostile input', () => {
         }
         bench.runMs(3_000);
       }),
-      { numRuns: 200 },
+      { numRuns: cases(200) },
     );
   });
 
@@ -334,7 +335,7 @@ describe('hostile input', () => {
         }
         expect(answered).toBeLessThanOrEqual(bytes.length);
       }),
-      { numRuns: 400 },
+      { numRuns: cases(400) },
     );
   });
 
@@ -353,7 +354,7 @@ describe('hostile input', () => {
             if (effect.kind === 'send-datagram') expect(effect.bytes.length).toBeLessThanOrEqual(datagramBytesMax - 10);
         },
       ),
-      { numRuns: 100 },
+      { numRuns: cases(100) },
     );
   });
 });

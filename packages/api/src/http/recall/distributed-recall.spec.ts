@@ -1,7 +1,7 @@
 /** A recall over spaces on several nodes must answer like one node that has all of them. */
 import { parseMemoryId, parseSpaceId, Random, type SpaceId } from '@engram/kernel';
 import type { Cue, MemoryDraft } from '@engram/memory';
-import { coverageOf, type MemoryOperations, type RecallAnswer } from '@engram/engine/node';
+import type { MemoryOperations, RecallAnswer } from '@engram/engine/node';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
 import { RoutedNodes } from '../../../test/routed-nodes.js';
@@ -108,37 +108,6 @@ test('the node that was asked counts how many nodes answered a recall, and that 
   await recall();
   nodes.markUp('n3');
   expect(await grown()).toEqual([2, 5, 2, 1]);
-});
-
-test('the coverage of a partial answer is the share of the best memories that are in it, within 0.05', async () => {
-  const random = Random.fromSeed('coverage');
-  const recall = (operations: Pick<MemoryOperations, 'recall'>, cue: Cue) =>
-    Promise.resolve(operations.recall({ spaces: '*', cue, limit: 10 }));
-  const keysOf = ({ memories }: RecallAnswer): readonly string[] =>
-    memories.map(({ memory }) => `${memory.space}/${memory.id}`);
-  // Each node learns how large the partitions are before it loses others.
-  for (const name of names) await recall(nodes.get(name).as(), { text: 'tea' });
-  const errors: number[] = [];
-  for (const [through, ...down] of [
-    ['n1', 'n2'],
-    ['n1', 'n3'],
-    ['n2', 'n1', 'n3'],
-    ['n3', 'n1'],
-  ] as const) {
-    for (const name of down) nodes.markDown(name);
-    let [claimed, found, asked] = [0, 0, 0];
-    for (; asked < 100; asked += 1) {
-      const cue = { text: [random.pick(words), random.pick(words)].join(' ') };
-      const all = keysOf(await recall(alone.engine, cue));
-      const answer = await recall(nodes.get(through).as(), cue);
-      const part = new Set(keysOf(answer));
-      claimed += coverageOf(answer.penalty);
-      found += all.filter((key) => part.has(key)).length / all.length;
-    }
-    errors.push(Math.abs(claimed - found) / asked);
-    for (const name of down) nodes.markUp(name);
-  }
-  expect(Math.max(...errors)).toBeLessThan(0.05);
 });
 
 test('a follower that is asked for several spaces of one primary answers them', async () => {

@@ -1,7 +1,7 @@
 import type { SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { pattern } from '../../../test/pattern-fixtures.js';
-import { healTrial, PatternWorld, roundMs } from '../../../test/pattern-world.js';
+import { PatternWorld, roundMs } from '../../../test/pattern-world.js';
 
 const ids = (count: number): string[] => Array.from({ length: count }, (_, at) => `memory-${at}`);
 
@@ -11,10 +11,6 @@ function filled(spaces: number, sources: number): PatternWorld {
   expect(trial.untilEqual()).toBeLessThan(Infinity);
   return trial;
 }
-
-test.each([1, 2])('seed %i: 100 nodes agree within 10 rounds of a heal, with a fifth of the messages lost', (seed) => {
-  expect(healTrial(seed)).toBeLessThanOrEqual(10 * roundMs);
-});
 
 test('bytes grow with the difference, not with the state', () => {
   const bytesFor = (trial: PatternWorld, changed: number): number => {

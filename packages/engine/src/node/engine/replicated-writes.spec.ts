@@ -118,20 +118,6 @@ describe('a write', () => {
     await nodes.get('a').engine.forget(space, memory.id, { ack: 'all' });
     for (const node of nodes.all) expect(contents(node)).toEqual([]);
   });
-
-  test('ten thousand concurrent writes need few syncs and few messages', async () => {
-    let syncs = 0;
-    await three({ engine: { wal: { onFsync: () => void syncs++ } } });
-    const texts = numbered(0, 10_000);
-    await store('a', texts.slice(0, 1), { ack: 'all' });
-    await store('a', texts.slice(1));
-    await settled(['a', 'b', 'c'], texts);
-    expect(syncs).toBeLessThan(1_000);
-    // A heartbeat during the writes may cause some entries to be sent twice.
-    const { entriesShipped, entriesResent } = nodes.get('a').core.counters();
-    expect(entriesShipped - entriesResent).toBe(20_002);
-    expect(entriesResent).toBeLessThan(1_000);
-  });
 });
 
 describe('a session token', () => {

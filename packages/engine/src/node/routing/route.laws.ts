@@ -2,6 +2,7 @@ import { parseNodeId, type NodeId } from '@engram/kernel';
 import { replicasOf } from '@engram/placement';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { chooseRoute, type RouteInput } from './route.js';
 
 const everybody = Array.from({ length: 7 }, (_, index) => parseNodeId(`n${index}`));
@@ -53,7 +54,7 @@ test('a request is only forwarded to a live node of the cluster that has a repli
       expect(alive).toContain(route.node);
       expect(replicasOf(map!.table[partition]!)).toContain(route.node);
     }),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });
 
@@ -65,7 +66,7 @@ test('a write goes only to the primary', () => {
       if (route.kind === 'local') expect(question.self).toBe(primary);
       if (route.kind === 'remote') expect(route.node).toBe(primary);
     }),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });
 
@@ -79,7 +80,7 @@ test('a read without a stale reason comes from a primary that may act as one, un
       if (route.kind === 'local') expect([self, leads]).toEqual([primary, true]);
       else expect(route.node).toBe(primary);
     }),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });
 
@@ -95,7 +96,7 @@ test('a local replica that lacks writes of the client answers only when no other
       );
       if (primary !== self) expect(others).toEqual([]);
     }),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });
 
@@ -105,6 +106,6 @@ test('a read is never refused if this node has a replica', () => {
       fc.pre(question.partition === 0 && question.hasReplica);
       expect(chooseRoute({ ...question, operation: 'read' }).kind).not.toBe('unavailable');
     }),
-    { numRuns: 3_000 },
+    { numRuns: cases(3_000) },
   );
 });

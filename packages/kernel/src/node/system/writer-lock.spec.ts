@@ -1,17 +1,11 @@
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { listenAlone } from './socket-lock.js';
 import { lockForWriting } from './writer-lock.js';
-
-const holder = resolve(import.meta.dirname, '../../../test/hold-lock.ts');
-/** Gives a process a network of its own, as in a container, where this process may do that. */
-const unshare = ['unshare', '--map-root-user', '--net'];
-const container = spawnSync(unshare[0]!, [...unshare.slice(1), 'true']).status === 0 ? unshare : [];
-const refused = expect.stringContaining('data_directory_locked');
 
 let root: string;
 let directory: string;
@@ -30,14 +24,6 @@ afterEach(async () => {
   await Promise.all(started.map(kill));
   rmSync(root, { recursive: true, force: true });
 });
-
-async function start(image: string, path = file): Promise<string> {
-  const [command, ...args] = [...container, process.execPath, ...process.execArgv, holder, path, image];
-  const child = spawn(command!, args, { stdio: ['ignore', 'pipe', 'inherit'] });
-  started.push(child);
-  const [said] = (await Promise.race([once(child.stdout!, 'data'), once(child, 'close')])) as [unknown];
-  return String(said).trim();
-}
 
 async function kill(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
@@ -59,28 +45,6 @@ test('of several calls of one process one gets the lock, until it releases it', 
 });
 
 describe.skipIf(process.platform !== 'linux')('on Linux', { meta: { skipReason: 'this is not Linux' } }, () => {
-  test.each(['with flock', 'without flock'])(
-    'a container %s keeps the lock while it is paused, and loses it when it is killed',
-    async (image) => {
-      expect(await start(image)).toBe('holds it');
-      started[0]!.kill('SIGSTOP');
-      expect(await start('with flock')).toEqual(refused);
-      expect(await start('without flock')).toEqual(refused);
-
-      await kill(started[0]!);
-      expect(await start(image)).toBe('holds it');
-      expect(readdirSync(directory)).toHaveLength(image === 'with flock' ? 1 : 2);
-    },
-  );
-
-  test('neither a released lock nor the copy of a held one stops a container without flock', async () => {
-    const unlock = await lockForWriting(file, 'The log');
-    copyFileSync(file, join(root, 'copy.lock'));
-    expect(await start('without flock', join(root, 'copy.lock'))).toBe('holds it');
-    await unlock();
-    expect(await start('without flock')).toBe('holds it');
-  });
-
   test('contenders without flock never hold a file together, and leave nothing behind', async () => {
     const other = await listenAlone(join(directory, 'other.lock'));
     const stops = (await Promise.all([1, 2, 3, 4].map(() => listenAlone(file)))).filter((stop) => stop !== undefined);

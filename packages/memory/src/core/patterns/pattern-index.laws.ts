@@ -1,6 +1,7 @@
 import { parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { PatternIndex, type Pattern } from './pattern-index.js';
 
 const dayMs = 86_400_000;
@@ -74,7 +75,7 @@ describe('patterns', () => {
           expect(patternsOf(index)).toEqual(patternsIn(all));
         },
       ),
-      { numRuns: 2_000 },
+      { numRuns: cases(2_000) },
     );
   });
 
@@ -92,7 +93,7 @@ describe('patterns', () => {
           expect([firstMs, lastMs]).toEqual([Math.min(...times), Math.max(...times)]);
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -112,7 +113,7 @@ describe('patterns', () => {
             expect(patterns.some(({ sources }) => both.every(({ id }) => sources.includes(id)))).toBe(true);
           }
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -158,7 +159,7 @@ describe('patterns', () => {
         for (const memory of all) if (has(memory, word)) index.remove(memory.id);
         expect(JSON.stringify(patternsOf(index)).toLowerCase()).not.toContain(termOf(word));
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { looksLike } from './look-alikes.js';
 import { Vocabulary } from './vocabulary.js';
 
@@ -29,7 +30,7 @@ test('a large vocabulary finds by its index what a small one finds by comparing 
         expect(found(large)).toEqual(found(small));
       }
     }),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 
@@ -55,7 +56,7 @@ test('a search that is repeated while terms come and go finds what a comparison 
         expect(found.sort()).toEqual(alike.sort());
       }
     }),
-    { numRuns: 20 },
+    { numRuns: cases(20) },
   );
 });
 

@@ -1,6 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { lengthFactor } from '../ranking/bm25.js';
 import { rangeSize } from './count-column.js';
 import { defaultRecallTuning } from '../options.js';
@@ -42,7 +43,7 @@ test('postings have what was added and not removed, in any order of the operatio
         }
       },
     ),
-    { numRuns: 200 },
+    { numRuns: cases(200) },
   );
 });
 
@@ -73,7 +74,7 @@ test('no memory gives a common term more weight than the bound of its range', ()
         deepStrictEqual(above, []);
       }
     }),
-    { numRuns: 200 },
+    { numRuns: cases(200) },
   );
 });
 

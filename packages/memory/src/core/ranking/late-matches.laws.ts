@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { anyText, anyWord } from '../../../test/any-text.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { MemoryTable } from '../memory-table.js';
@@ -112,7 +113,7 @@ test('a recall that reads only promising memories returns the same as one that r
         }
       },
     ),
-    { numRuns: 400 },
+    { numRuns: cases(400) },
   );
 });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { anyText } from '../../../test/any-text.js';
 import { analyse } from './analysis.js';
 
@@ -59,7 +60,7 @@ test('ASCII text gives the same terms as its full-width form', () => {
     fc.property(asciiText, (text) => {
       expect(analyse(fullWidth(text)).terms).toEqual(analyse(text).terms);
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -70,7 +71,7 @@ test('the analysis of one text does not affect the next', () => {
       analyse(other);
       expect(analyse(text)).toEqual(first);
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });
 
@@ -79,6 +80,6 @@ test('composed and decomposed letters give the same terms, in any script', () =>
     fc.property(anyText, (text) => {
       expect(analyse(text.normalize('NFD'))).toEqual(analyse(text.normalize('NFC')));
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });

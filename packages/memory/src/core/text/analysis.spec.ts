@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { analyse, analysisLimits, isQuestion, searchableCharacters } from './analysis.js';
 import { ownCopy } from './own-copy.js';
-import { wordsRememberedMax } from './words.js';
 
 const termsOf = (text: string): readonly string[] => analyse(text).terms;
 
@@ -129,14 +128,6 @@ describe('bounds of analysis', () => {
     expect(termsOf('z'.repeat(10_001))).toEqual([term]);
   });
 
-  test('more words than the cache can hold do not change the result', () => {
-    const before = termsOf('remembering');
-    for (let i = 0; i < wordsRememberedMax + 10; i += 5_000) {
-      termsOf(Array.from({ length: 5_000 }, (_, j) => `q${i + j}`).join(' '));
-    }
-    expect(termsOf('remembering')).toEqual(before);
-  });
-
   test('an own copy has the same characters', () => {
     expect(ownCopy('an astonishing word')).toBe('an astonishing word');
   });
@@ -159,10 +150,6 @@ test.each(['word ', 'wörd ', 'aB_', '茶。'])('a text of %j says where its sea
   expect(end).toBeLessThan(text.length);
   expect(termsOf(text.slice(0, end)).length).toBeGreaterThan(0.95 * analysisLimits.termsMax);
   expect(searchableCharacters(text.slice(0, end))).toBe(end);
-});
-
-test.each(['a', 'a_', 'a-', 'aB', '1.', 'я', 'ก', "a'", '+'])('a megabyte of %j is analysed', (unit) => {
-  expect(termsOf(unit.repeat(2 ** 20 / unit.length)).length).toBeLessThanOrEqual(analysisLimits.termsMax);
 });
 
 test('a text of stop words is read only up to the maximum number of words', () => {

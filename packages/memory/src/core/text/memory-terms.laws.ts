@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { analysisLimits, readText } from './analysis.js';
 import { knownCharactersMax } from './known-words.js';
 import { MemoryTerms, type Text } from './memory-terms.js';
@@ -91,7 +92,7 @@ test('a memory has the same terms, whether its words and tags are new, or known 
         if (releases && number !== undefined) vocabulary.release(number);
       }
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   );
 });
 

@@ -1,6 +1,7 @@
 import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { fastKernels } from './code-kernels.js';
 import { columnEnd } from './code-page.js';
 import { codedCue, signPlan } from './coded-cue.js';
@@ -44,7 +45,7 @@ test('the rotation keeps cosines', () => {
       const [a, b] = vectorsOf(seed, dimension, 2) as [Float32Array, Float32Array];
       expect(dot(Float32Array.from(rotated(a)), 0, Float32Array.from(rotated(b)))).toBeCloseTo(dot(a, 0, b), 5);
     }),
-    { numRuns: 30 },
+    { numRuns: cases(30) },
   );
 });
 
@@ -66,7 +67,7 @@ test('WebAssembly and JavaScript read the same, whatever the pages and the vecto
       expect(readings).toEqual(readingsOf(plain, cue!, 20_000));
       expect(readings.map(({ ordinal }) => ordinal)).toEqual([...vectors.keys()].filter((o) => o % 3 !== 1 && o < 200));
     }),
-    { numRuns: 20 },
+    { numRuns: cases(20) },
   );
 });
 
@@ -83,7 +84,7 @@ test('an estimate by levels is close to the cosine, and exact for the vector its
       expect(errors[0]).toBeCloseTo(0, 3);
       expect(Math.hypot(...errors) / Math.sqrt(errors.length)).toBeLessThan(0.3 / Math.sqrt(dimension));
     }),
-    { numRuns: 20 },
+    { numRuns: cases(20) },
   );
 });
 

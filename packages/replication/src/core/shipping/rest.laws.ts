@@ -1,6 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { CoreCluster, entryOf } from '../../../test/core-cluster.js';
 import type { ReplicationEffect } from './messages.js';
 
@@ -60,6 +61,6 @@ test('a node at rest, which visits no replica, does the same as one that visits 
     fc.property(history, (steps) => {
       deepStrictEqual(effectsOf(steps, false), effectsOf(steps, true));
     }),
-    { numRuns: 150 },
+    { numRuns: cases(150) },
   );
 });

@@ -14,7 +14,10 @@ vi.setConfig({ testTimeout: 180_000, expect: { poll: { timeout: 60_000, interval
 const cacheDirectory = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'engram-tests');
 const hasModel = await openEmbedder({ cacheDirectory }).then(
   (embedder) => embedder.close().then(() => true),
-  () => false,
+  (error: Error) => {
+    if (!error.message.includes('cannot be fetched')) throw error;
+    return false;
+  },
 );
 
 test.runIf(hasModel)(

@@ -1,0 +1,15 @@
+import { describe, expect, test } from 'vitest';
+import { seeds } from '../../../../test-tier.js';
+import { runRegister } from '../../test/register-world.js';
+
+describe('simulated', () => {
+  test('forty-five histories are linearizable and contain enough operations', () => {
+    const runs = seeds(...Array.from({ length: 45 }, (_, at) => at + 1)).map((seed) => runRegister(seed));
+    expect(runs.map(({ violation }) => violation)).toEqual(runs.map(() => undefined));
+    const sum = (of: 'answered' | 'changes' | 'voterChanges'): number =>
+      runs.reduce((total, run) => total + run[of], 0);
+    expect([sum('answered') > 2_500, sum('changes') > 600, sum('voterChanges') > 150]).toEqual([true, true, true]);
+    // Every run in which enough voters kept their disks must work again at the end.
+    expect(runs.filter(({ recovered, quorumLeft }) => quorumLeft && !recovered)).toEqual([]);
+  });
+});

@@ -1,0 +1,18 @@
+/** What differs between the two tiers of tests, and between seeds (CONTRIBUTING.md). Vitest also loads it before each test file. */
+import fc from 'fast-check';
+
+const text = process.env['TEST_SEED'] || '0';
+if (!/^\d{1,9}$/.test(text)) throw new Error(`TEST_SEED must be a whole number of at most nine digits, not "${text}"`);
+const offset = Number(text);
+
+fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: offset });
+
+/** The seeds of a simulation that must pass with any seed. `TEST_SEED` is added to each. */
+export function seeds(...fixed: number[]): number[] {
+  return fixed.map((seed) => seed + offset);
+}
+
+/** How many cases a costly property checks. The quick tier checks the first tenth, and at least ten. */
+export function cases(all: number): number {
+  return process.env['TEST_TIER'] === 'quick' ? Math.min(all, Math.max(10, Math.ceil(all / 10))) : all;
+}

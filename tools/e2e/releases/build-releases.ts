@@ -1,0 +1,9 @@
+/** Builds the releases that the rolling upgrade and the longer process tests run, before those start side by side. */
+import { buildRelease } from './build-release.js';
+
+try {
+  for (const commit of ['38f1757c', '915489ee']) buildRelease(commit);
+} catch (error) {
+  console.error((error as Error).message);
+  process.exitCode = 1;
+}
