@@ -376,6 +376,7 @@ export class Follower {
       this.#refuse(stream, copy, item.epoch, 'stale-epoch');
       return undefined;
     }
+    if (copy.isEmpty && (copy.entry?.epoch ?? 0) < item.epoch) copy.filledUnassignedIn = item.epoch;
     const theirs = new EpochHistory(item.lineage, item.seq);
     const common = copy.lineage.lastCommonPosition(theirs);
     // Entries that the same primary shipped after it sent this epoch history are part of its log too.

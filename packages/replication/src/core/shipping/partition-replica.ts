@@ -69,6 +69,8 @@ export class PartitionReplica {
   readonly diverged = new DivergedEntries();
   readonly reappended = new ReappendedEntries();
   provisional: ReplicaRecord['provisional'];
+  /** The epoch in which a primary began to fill this replica, until the node learns an assignment that is as recent. */
+  filledUnassignedIn: number | undefined;
   reign: PrimaryState | undefined;
   following: Following | undefined;
   install: SnapshotInstall | undefined;

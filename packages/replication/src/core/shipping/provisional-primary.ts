@@ -10,8 +10,10 @@ import type { PartitionReplica } from './partition-replica.js';
 export function noteProvisional(shared: ReplicationContext, copy: PartitionReplica): void {
   const entry = copy.entry!;
   const isProvisional = entry.provisional === true && isHolder(entry, shared.self.nodeId);
+  const isNew = copy.isEmpty || copy.filledUnassignedIn !== undefined;
+  if (entry.epoch >= (copy.filledUnassignedIn ?? 0)) copy.filledUnassignedIn = undefined;
   if (isProvisional === (copy.provisional !== undefined)) return;
-  const wasReplica = !copy.isEmpty && countsTowardQuorum(entry, shared.self.nodeId, shared.self.storageId);
+  const wasReplica = !isNew && countsTowardQuorum(entry, shared.self.nodeId, shared.self.storageId);
   copy.provisional = isProvisional
     ? { since: entry.epoch, replicas: wasReplica ? entry.replicas.length : 0 }
     : undefined;
