@@ -1,0 +1,85 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { backupAt, chunkOf, idAt, placeInMemory } from '../test/backup-fixtures.js';
+import { watchSyncs } from '../test/watch-syncs.js';
+import { openPlace } from './backup-place.js';
+import { openShelf } from './backup-shelf.js';
+import { encrypted } from './encrypted-place.js';
+import { decrypt, encrypt } from './encryption.js';
+import { exportBackup } from './export-backup.js';
+import { manifestName } from './manifest.js';
+import { PartWriter } from './part-writer.js';
+import { verifyBackup } from './verify-backup.js';
+
+const part = 'part-000001';
+const key = Buffer.alloc(32, 1);
+const backup = (seq = 1) => backupAt(10, [[0, 1, seq, 5]]);
+
+function temporary(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-backup-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+test('every part is synced whole before the parts are listed', async () => {
+  const directory = temporary();
+  const syncs = await watchSyncs(() => readdirSync(directory).map((name) => statSync(join(directory, name)).size));
+  const writer = new PartWriter(directory, 1);
+  for (const seq of [1, 2]) await writer.write(chunkOf([[0, 1, seq, 5]]));
+  const [one, two] = (await writer.finish()).map(({ bytes }) => bytes);
+  expect(syncs).toEqual([
+    ['file', [one]],
+    ['file', [one, two]],
+  ]);
+});
+
+test.each([
+  ['is that of another backup', () => backup(2).files.get(part)],
+  ['is empty', () => Buffer.alloc(0)],
+  ['has a further frame', (bytes: Buffer) => Buffer.concat([bytes, bytes])],
+  ['is missing', () => undefined],
+])('a backup whose part %s is neither verified nor exported', async (_, damage) => {
+  const [damaged, copy] = [backup(), placeInMemory()];
+  damaged.files.set(part, damage(damaged.files.get(part)!)!);
+  await expect(verifyBackup(damaged)).rejects.toMatchObject({ code: 'store_damaged' });
+  await expect(exportBackup(damaged, async () => copy)).rejects.toMatchObject({ code: 'store_damaged' });
+  expect(copy.files.size).toBe(0);
+});
+
+test('an export replaces a partial file, and writes the manifest last', async () => {
+  const copy = placeInMemory();
+  await exportBackup(backup(), async () => copy);
+  expect([...copy.files.keys()]).toEqual([part, manifestName]);
+  copy.files.set(part, Buffer.of(1));
+  await exportBackup(backup(), async () => copy);
+  expect((await verifyBackup(copy)).operations.forgotten).toBe(1);
+});
+
+test('a directory without a manifest is no backup', async () => {
+  const directory = temporary();
+  await exportBackup(backup(), (id) => openPlace(join(directory, id)));
+  mkdirSync(join(directory, idAt(20)));
+  expect(await openShelf(directory, undefined).ids('backups')).toEqual([idAt(10)]);
+});
+
+test('an encrypted copy shows no text, and reads like the backup', async () => {
+  const copy = placeInMemory();
+  await exportBackup(backup(), async (id) => encrypted(copy, id, key));
+  expect([...copy.files.values()].filter((bytes) => bytes.includes('notes') || bytes.includes('taken_at'))).toEqual([]);
+  expect((await verifyBackup(encrypted(copy, idAt(10), key))).manifest).toEqual(backup().manifest);
+  await expect(verifyBackup(encrypted(backup(), idAt(10), key))).rejects.toMatchObject({ code: 'store_damaged' });
+});
+
+test('an encrypted file opens only unchanged, with its key, under its name and in its backup', () => {
+  const text = Buffer.from('tea');
+  const sealed = encrypt(key, 'id', part, text);
+  expect(decrypt(key, 'id', part, sealed)).toEqual(text);
+  expect(encrypt(key, 'id', part, text)).not.toEqual(sealed);
+  expect(decrypt(Buffer.alloc(32, 2), 'id', part, sealed)).toBeUndefined();
+  expect(decrypt(key, 'other', part, sealed)).toBeUndefined();
+  expect(decrypt(key, 'id', 'part-000002', sealed)).toBeUndefined();
+  for (const [at, byte] of sealed.entries())
+    expect(decrypt(key, 'id', part, Buffer.from(sealed.with(at, byte ^ 1)))).toBeUndefined();
+});

@@ -1,0 +1,185 @@
+import { instant, Random, type Instant } from '@engram/kernel';
+import {
+  contentOf,
+  initialState,
+  LeaseHolder,
+  type LeaseReply,
+  type RegisterRequest,
+  type MapContent,
+} from '@engram/placement/core';
+import { describe, expect, test } from 'vitest';
+import { mapOf, node, placed, voter } from '../../test/maps.js';
+import { assignmentOf, Assignments, storagesOf } from './assignments.js';
+import { BuiltInCoordinator } from './built-in-coordinator.js';
+import { FencedEpochs } from './fenced-epochs.js';
+import { MapSource } from './map-source.js';
+import { NodeLease } from './node-lease.js';
+
+const at = (ms: number) => instant(ms * 1_000);
+const names = ['a', 'b', 'c'];
+const map = mapOf(names, [placed('a', ['b', 'c'])]);
+const stored = initialState(contentOf(map), map.voters);
+const first = stored.accepted!.state;
+const nothing = (): void => {};
+
+test('a new primary gets its assignment only when the leases of its predecessors have expired', () => {
+  const next = mapOf(names, [
+    placed('b', ['a', 'c'], { epoch: 2, previousPrimaries: { nodes: [node('a')], since: 7 } }),
+  ]);
+  const epochs: number[] = [];
+  const assignments = new Assignments(node('b'), {
+    storages: () => storagesOf(next),
+    hasReplica: () => true,
+    haveLeasesExpired: (_, now) => now >= at(700),
+    assign: (entries) => epochs.push(...entries.map(({ epoch }) => epoch)),
+  });
+  assignments.mapChanged(next, map, at(0));
+  assignments.activateHeldBack(next, at(699));
+  expect(epochs).toEqual([]);
+  assignments.activateHeldBack(next, at(700));
+  expect(epochs).toEqual([2]);
+});
+
+test('an assignment keeps the provisional mark, and does not count the target of a move', () => {
+  const moving = mapOf(names, [placed('a', ['b'], { provisional: true, moving: { to: node('c') } as never })]);
+  expect(assignmentOf(moving, 0, storagesOf(moving))).toMatchObject({
+    provisional: true,
+    replicas: [{ storageId: 'a-disk' }, { storageId: 'b-disk' }],
+    learners: [{ storageId: 'c-disk' }],
+  });
+});
+
+test('a fenced primary opens an epoch above the highest promise', () => {
+  const fenced = new FencedEpochs();
+  for (const promised of [5, 3]) fenced.add(0, promised);
+  expect(fenced.reopen(map, node('a'), () => false)?.table[0]?.epoch).toBe(6);
+});
+
+describe('the lease of a node', () => {
+  function leased(isInRoster = true, others = [{ node: node('c'), runsOutInMs: 60_000 }]) {
+    const told: Instant[] = [];
+    const lease = new NodeLease(new LeaseHolder(node('a'), { leastMs: 2_000 }), {
+      id: node('a'),
+      coordinator: { askLease: nothing, release: nothing },
+      neighbours: { isInRoster, isLost: () => false },
+      outbox: { push: nothing } as never,
+      mapOutdated: nothing,
+      validUntil: (until) => told.push(until),
+    });
+    lease.ask(first, at(0));
+    if (isInRoster) lease.ask({ ...first, version: 2 }, at(10_000));
+    const reply: LeaseReply = { kind: 'granted', attempt: isInRoster ? 2 : 1, mapEpoch: 2, others, unknownForMs: 0 };
+    for (const from of map.voters) lease.handle({ kind: 'reply-received', from, reply }, at(isInRoster ? 10_100 : 100));
+    return { lease, told };
+  }
+
+  test.each(['slept', 'declined', 'released'] as const)(
+    'ends in replication when it ends, and at once after %s',
+    (kind) => {
+      const { lease, told } = leased();
+      expect(told.at(-1)).toBe(at(12_000));
+      lease.handle({ kind }, at(10_200));
+      expect(told.at(-1)).toBe(at(10_200));
+    },
+  );
+
+  test('is not requested with another disk than the roster names', () => {
+    expect(leased(false).lease.isHeld(at(100))).toBe(false);
+  });
+
+  test('waits for all previous primaries but the node itself', () => {
+    const { lease } = leased();
+    const haveExpired = (...nodes: string[]) => lease.haveExpired({ nodes: nodes.map(node), since: 2 }, at(10_100));
+    expect([haveExpired('a', 'b'), haveExpired('b', 'c')]).toEqual([true, false]);
+  });
+});
+
+describe('a voter', () => {
+  function voting(fresh = true) {
+    const sent: unknown[] = [];
+    const ports = {
+      send: (_: unknown, message: unknown) => sent.push(message),
+      persist: () => sent.push('persist'),
+      knows: ({ id }: { id: string }) => names.includes(id),
+      distrusted: () => sent.push('distrusted'),
+      heardOfVersion: nothing,
+    };
+    const start = { now: at(0), self: voter('a'), acceptor: stored, fresh };
+    const coordinator = new BuiltInCoordinator(start, {}, Random.fromSeed('voter'), ports as never);
+    return {
+      coordinator,
+      sent,
+      accept(from: string, state = { ...first, version: 2, changeId: 'b.1#1' }): void {
+        const request: RegisterRequest<MapContent> = {
+          kind: 'accept',
+          storageId: 'a-disk',
+          ballot: { round: 1, proposer: 'b.1' },
+          state,
+        };
+        coordinator.received(node(from), { kind: 'register', message: { to: 'acceptor', request } }, at(0));
+      },
+      renew(mapEpoch: number): LeaseReply {
+        coordinator.received(
+          node('c'),
+          { kind: 'lease-request', request: { kind: 'renew', attempt: 1, mapEpoch } },
+          at(0),
+        );
+        return (sent.pop() as { reply: LeaseReply }).reply;
+      },
+    };
+  }
+
+  test('confirms a map once it is on its disk, and grants no lease under an older one from then on', () => {
+    const { coordinator, sent, accept, renew } = voting();
+    expect(renew(1).kind).toBe('granted');
+    accept('b');
+    expect(sent).toEqual(['persist']);
+    coordinator.persisted(at(0));
+    expect(sent[1]).toMatchObject({ message: { reply: { kind: 'accepted' } } });
+    expect([renew(1).kind, renew(2).kind]).toEqual(['withheld', 'granted']);
+  });
+
+  test('neither grants nor accepts below a map that is chosen', () => {
+    const { coordinator, sent, accept, renew } = voting();
+    coordinator.learned({ ...first, version: 3 }, at(0));
+    expect(renew(1).kind).toBe('withheld');
+    accept('b');
+    expect(sent).toMatchObject([{ message: { reply: { kind: 'refused' } } }]);
+  });
+
+  test('does not know its earlier grants after a restart', () => {
+    expect(voting(false).renew(1)).toMatchObject({ unknownForMs: expect.toSatisfy((ms: number) => ms >= 2_000) });
+  });
+
+  test('rejects the ballot of another node, and voters that it mostly does not know', () => {
+    const { sent, accept } = voting();
+    accept('c');
+    accept('b', { ...first, version: 2, changeId: '', voters: ['a', 'x', 'y'].map((name) => voter(name)) });
+    expect(sent).toEqual(['distrusted', 'distrusted']);
+  });
+
+  test('takes a map from another node only if it has accepted that very change, and then its own copy', () => {
+    const { coordinator, accept } = voting();
+    const learned: unknown[] = [];
+    const ports = {
+      coordinator,
+      known: () => first,
+      clusterId: () => map.clusterId,
+      learn: (state: unknown) => learned.push(state),
+      notice: nothing,
+    };
+    const source = new MapSource(ports as never, Random.fromSeed('source'));
+    const accepted = { ...first, version: 2, changeId: 'b.1#1' };
+    accept('b', accepted);
+    for (const more of [
+      { version: 3 },
+      { changeId: 'other' },
+      { previousVoters: map.voters },
+      { value: { ...first.value, clusterId: 'other' as never } },
+    ])
+      source.heardOfMap(node('b'), { ...accepted, ...more }, at(0));
+    expect(learned).toEqual([]);
+    source.heardOfMap(node('b'), { ...accepted, value: { ...first.value, table: [] } }, at(0));
+    expect(learned).toEqual([accepted]);
+  });
+});

@@ -1,0 +1,148 @@
+import { parseMemoryId } from '@engram/kernel';
+import { describe, expect, test } from 'vitest';
+import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
+
+async function filled() {
+  const node = await engineWithReplicas();
+  await node.store('kept');
+  await node.store('tagged', { tags: ['private'] }, { idempotencyKey: 'key' });
+  node.replicas.calls.length = 0;
+  return node;
+}
+const refusedWith = (code: string) => ({ code });
+
+describe('deleting a space', () => {
+  test.each(['local', 'all'] as const)(
+    'takes three entries at quorum, although the space has the level %s',
+    async (ack) => {
+      const { engine, replicas } = await filled();
+      await engine.setSpacePolicy(notes, { ack });
+      replicas.calls.length = 0;
+      expect(await engine.erasure.deleteSpace(notes)).toMatchObject({
+        memories: 2,
+        generation: 0,
+        durability: { reached: 'quorum' },
+      });
+      expect(replicas.calls).toEqual(['set-space-policy at quorum', 'intent at quorum', 'delete-space at quorum']);
+      expect(() => engine.space(notes)).toThrow('notes');
+    },
+  );
+
+  test('does not begin on a primary that is cut off', async () => {
+    const { engine, replicas, ids, store } = await filled();
+    replicas.answers = () => false;
+    const error = await engine.erasure.deleteSpace(notes).catch((caught) => caught);
+    expect([error.code, error.details.indeterminate]).toEqual(['unavailable', undefined]);
+    await store('later');
+    expect(ids()).toEqual(['kept', 'later', 'tagged']);
+  });
+
+  test.each([
+    ['at once', () => {}],
+    [
+      'after a failover',
+      async (node: Awaited<ReturnType<typeof filled>>) => {
+        node.replicas.epoch++;
+        await node.restart();
+      },
+    ],
+  ])('whose intent has failed is completed before the next write, %s', async (_, meanwhile) => {
+    const node = await filled();
+    node.replicas.answers = (call) => !call.startsWith('intent');
+    await expect(node.engine.erasure.deleteSpace(notes)).rejects.toMatchObject({ details: { indeterminate: true } });
+    expect(node.ids()).toEqual(['kept', 'tagged']);
+    await meanwhile(node);
+    node.replicas.calls.length = 0;
+    await expect(node.store('later')).rejects.toMatchObject(refusedWith('unavailable'));
+    await expect.poll(() => node.store('later'), { interval: 1 }).toMatchObject({ outcome: 'stored' });
+    expect(node.replicas.calls).toEqual(['confirm at quorum', 'delete-space at quorum', 'store at local']);
+    expect(node.ids()).toEqual(['later']);
+  });
+
+  test('is not completed from an intent that may have diverged', async () => {
+    const { engine, replicas, store, ids } = await filled();
+    replicas.answers = (call) => !call.startsWith('intent');
+    await engine.erasure.deleteSpace(notes).catch(() => {});
+    replicas.hasDiverged = true;
+    await store('later').catch(() => {});
+    await expect.poll(() => replicas.calls.at(-1), { interval: 1 }).toMatch(/^confirm/);
+    await engine.setSpacePolicy(notes, {}).catch(() => {});
+    expect(ids()).toEqual(['kept', 'tagged']);
+  });
+
+  test.each([
+    [{ isPrimary: false }, 'not_primary'],
+    [{ isProvisional: true }, 'unavailable'],
+    [{ format: 1 }, 'precondition_failed'],
+  ])('is refused by a node with %o', async (state, code) => {
+    const { engine, replicas } = await filled();
+    Object.assign(replicas, state);
+    await expect(engine.erasure.deleteSpace(notes)).rejects.toMatchObject(refusedWith(code));
+    expect(replicas.calls).toEqual([]);
+  });
+
+  test('spares a new space of the same name from a dry run, a late request and a retry of an earlier store', async () => {
+    const { engine, replicas, store, ids, clock } = await filled();
+    expect(await engine.erasure.deleteSpace(notes, { dryRun: true })).toEqual({ memories: 2, generation: 0 });
+    expect(replicas.calls).toEqual([]);
+    await expect(engine.erasure.deleteSpace(notes, { generation: 1 })).rejects.toMatchObject(
+      refusedWith('precondition_failed'),
+    );
+    await engine.erasure.deleteSpace(notes, { generation: 0 });
+    await store('new');
+    expect(await engine.erasure.deleteSpace(notes, { generation: 0 })).toMatchObject({
+      memories: 0,
+      durability: { reached: 'quorum' },
+    });
+    await expect(store('tagged', { tags: ['private'] }, { idempotencyKey: 'key' })).rejects.toThrow('deleted');
+    clock.advance(5_000);
+    await expect(store('kept', {}, { retryAgeMs: () => 4_500 })).rejects.toThrow('deleted');
+    await store('recent', {}, { retryAgeMs: () => 100 });
+    expect(ids()).toEqual(['new', 'recent']);
+  });
+});
+
+describe('forgetting by a filter', () => {
+  test('needs a filter and a confirmation, and has the level of the space, also when it finds nothing', async () => {
+    const { engine, replicas, ids } = await filled();
+    await expect(engine.erasure.forgetMatching(notes, { confirm: true, metadata: {} })).rejects.toMatchObject(
+      refusedWith('invalid_argument'),
+    );
+    expect(await engine.erasure.forgetMatching(notes, { tag: 'private' })).toMatchObject({ matched: 1 });
+    expect(ids()).toEqual(['kept', 'tagged']);
+    replicas.defaultLevel = 'all';
+    for (const matched of [1, 0])
+      expect(await engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true })).toMatchObject({ matched });
+    expect([ids(), replicas.calls]).toEqual([['kept'], ['forget at all', 'confirm at all']]);
+  });
+
+  test('takes the stores that readers do not see yet, and waits for those that may have been acknowledged', async () => {
+    const { engine, replicas, store, ids } = await filled();
+    replicas.answers = () => false;
+    await store('failed', { tags: ['private'] }, { ack: 'quorum' }).catch(() => {});
+    expect(await engine.erasure.forgetMatching(notes, { tag: 'private' })).toMatchObject({ matched: 2 });
+    replicas.epoch++;
+    await expect(engine.erasure.forgetMatching(notes, { tag: 'private' })).rejects.toMatchObject(
+      refusedWith('unavailable'),
+    );
+    replicas.answers = () => true;
+    await store('later');
+    await engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true });
+    expect(ids()).toEqual(['kept', 'later']);
+  });
+
+  test('goes on in steps until no match is left', async () => {
+    const { engine, ids } = await filled();
+    await engine.storeBatch(
+      Array.from({ length: 120 }, (_, at) => ({
+        space: notes,
+        id: parseMemoryId(`m${at}`),
+        content: 'm',
+        tags: ['private'],
+      })),
+    );
+    const first = await engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true });
+    const second = await engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true, cursor: first.next! });
+    expect([first.matched, second.matched, second.next, ids()]).toEqual([100, 21, undefined, ['kept']]);
+  });
+});

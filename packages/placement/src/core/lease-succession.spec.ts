@@ -1,0 +1,128 @@
+import { instant, parseNodeId, wake } from '@engram/kernel';
+import { describe, expect, test } from 'vitest';
+import { LeaseGranter, LeaseHolder, type LeaseReply, type Voter, type VoterConfig } from './index.js';
+
+const at = (ms: number) => instant(ms * 1_000);
+const voter = (id: string): Voter => ({ id: parseNodeId(id), storageId: `disk-${id}` });
+const [a, b, c, d, e] = ['a', 'b', 'c', 'd', 'e'].map(voter) as [Voter, Voter, Voter, Voter, Voter];
+const [self, old] = [parseNodeId('self'), parseNodeId('old')];
+/** Each clock may be 5 % off, so 2 s on one may be 2.21 s on another. */
+const options = { driftPpm: 50_000, leastMs: 2_000, renewMs: 500 };
+const abc: VoterConfig = { voters: [a, b, c], previousVoters: undefined };
+
+/** A holder that has known map 3 for a long time. */
+function successor(electorate = abc) {
+  const core = new LeaseHolder(self, options);
+  let attempt = 0;
+  const learn = (mapEpoch: number, ms: number, voters = electorate): void => {
+    core.handle({ kind: 'map-learned', mapEpoch, electorate: voters }, at(ms));
+    attempt++;
+  };
+  const grant = (voters: Voter[], ms: number, more: Partial<Extract<LeaseReply, { kind: 'granted' }>> = {}): void => {
+    const reply: LeaseReply = { kind: 'granted', attempt, mapEpoch: 4, others: [], unknownForMs: 0, ...more };
+    for (const from of voters) core.handle({ kind: 'reply-received', from, reply }, at(ms));
+  };
+  learn(3, 0);
+  return { core, learn, grant, expiredAt: (...times: number[]) => times.map((ms) => core.haveExpired(old, 4, at(ms))) };
+}
+
+describe('the lease of a previous primary has expired', () => {
+  test.each([
+    ['the rest that the voters report', { others: [{ node: old, runsOutInMs: 1_000 }] }],
+    ['the time for which restarted voters do not know their grants', { unknownForMs: 1_000 }],
+  ])('after %s, counted from their replies and extended by the drift', (_, reported) => {
+    const { learn, grant, expiredAt } = successor();
+    learn(4, 10_000);
+    grant([a, b], 10_200, reported);
+    expect(expiredAt(11_200, 11_299, 11_310)).toEqual([false, false, true]);
+  });
+
+  test('a whole lease after the map was learned, extended by the drift, if no voter answers', () => {
+    const { learn, expiredAt } = successor();
+    learn(4, 10_000);
+    expect(expiredAt(12_000, 12_199, 12_220)).toEqual([false, false, true]);
+  });
+
+  test('only if a majority says so, under the new map', () => {
+    const { learn, grant, expiredAt } = successor();
+    learn(4, 10_000);
+    grant([a, d, { ...b, storageId: 'new-disk' }], 10_000);
+    grant([c], 10_000, { mapEpoch: 3 });
+    expect(expiredAt(10_000)).toEqual([false]);
+    grant([b], 10_000);
+    expect(expiredAt(10_000)).toEqual([true]);
+  });
+
+  test('not on the word of voters that have only just taken over', () => {
+    const { learn, grant, expiredAt } = successor();
+    learn(4, 10_000, { voters: [c, d, e], previousVoters: undefined });
+    grant([c, d, e], 10_000);
+    expect(expiredAt(10_000, 12_199, 12_220)).toEqual([false, false, true]);
+  });
+});
+
+test('a node acknowledges only as the primary, with a lease, and after all previous primaries', () => {
+  const { core, learn, grant } = successor();
+  const placement = { epoch: 2, primary: self, followers: [] };
+  learn(4, 10_000);
+  expect(core.mayAcknowledge(placement, at(10_000))).toBe(false);
+  grant([a, b], 10_000, { others: [{ node: old, runsOutInMs: 500 }] });
+  const after = { ...placement, previousPrimaries: { nodes: [parseNodeId('older'), old], since: 4 } };
+  expect(core.mayAcknowledge(placement, at(10_000))).toBe(true);
+  expect(core.mayAcknowledge({ ...placement, primary: old }, at(10_000))).toBe(false);
+  expect([10_000, 11_000, 12_000].map((ms) => core.mayAcknowledge(after, at(ms)))).toEqual([false, true, false]);
+});
+
+test('a lease lasts as long as the grants of a majority, not as the latest one', () => {
+  const { core, learn, grant } = successor();
+  learn(4, 10_000);
+  grant([a, b], 10_000);
+  learn(5, 11_000);
+  grant([a], 11_000);
+  expect(core.expiresAt).toBe(at(12_000));
+});
+
+test('while the voters change, a lease needs a majority of the old ones and of the new ones', () => {
+  for (const voters of [
+    [a, b],
+    [d, e],
+    [b, c, d],
+  ]) {
+    const { core, grant } = successor({ voters: [c, d, e], previousVoters: [a, b, c] });
+    grant(voters, 0);
+    expect(core.holdsLease(at(0))).toBe(voters.length === 3);
+  }
+});
+
+test('after a suspension neither a late reply nor the grants of former voters give a lease', () => {
+  const { core, learn, grant } = successor();
+  grant([a, b], 0);
+  learn(4, 100, { voters: [c, d, e], previousVoters: undefined });
+  core.handle({ kind: 'slept' }, at(200));
+  grant([c, d], 200);
+  core.handle(wake, at(200));
+  expect(core.holdsLease(at(200))).toBe(false);
+});
+
+describe('a granter', () => {
+  const renew = (core: LeaseGranter, from = old, mapEpoch = 3, ms = 0) =>
+    core.handle(
+      { kind: 'request-received', from, request: { kind: 'renew', attempt: 1, mapEpoch, forMs: 2_000 } },
+      at(ms),
+    )[0]!.reply;
+
+  test('that has restarted assumes a whole lease of every node, extended by the drift', () => {
+    const core = new LeaseGranter({ now: at(0), mapEpoch: 3, fresh: false }, options);
+    expect(core.runsOutInMs(old, at(2_199))).toBeGreaterThan(0);
+    expect(core.withoutLeaseForMs(old, at(2_199))).toBe(0);
+    expect(renew(core, self, 3, 2_199)).toMatchObject({ unknownForMs: expect.toSatisfy((ms: number) => ms > 0) });
+    expect(core.runsOutInMs(old, at(2_220))).toBe(0);
+  });
+
+  test('grants nothing under a map that it does not know, or below one that was chosen', () => {
+    const core = new LeaseGranter({ now: at(0), mapEpoch: 3, fresh: true }, options);
+    expect(renew(core, old, 4).kind).toBe('withheld');
+    for (const mapEpoch of [5, 4]) core.handle({ kind: 'map-chosen', mapEpoch }, at(0));
+    expect([3, 4, 5].map((mapEpoch) => renew(core, old, mapEpoch).kind)).toEqual(['withheld', 'withheld', 'granted']);
+  });
+});
