@@ -1,0 +1,41 @@
+/** The files whose mistakes lose data, show wrong data or let a caller in. Paths are relative to `packages`. */
+export const subjects = {
+  leases: [
+    'placement/src/core/{lease-granter,lease-holder,node-failover}.ts',
+    'cluster/src/core/{node-lease,renewed-leases,fenced-epochs,external-coordinator,turns/*}.ts',
+  ],
+  register: [
+    'placement/src/core/{acceptor,ballot,proposer,quorum}.ts',
+    'cluster/src/core/{map-source,register-participant}.ts',
+  ],
+  shipping: [
+    'replication/src/core/shipping/{ack-tracker,diverged-*,epoch-*,follower,partition-*,position-waiters,primary-*}.ts',
+    'replication/src/core/shipping/{provisional-primary,replica-progress,replication,shipper,snapshot-receiver}.ts',
+  ],
+  log: [
+    'replication/src/core/{recovery,retention,segment-scan,write-ahead-log}.ts',
+    'replication/src/node/{log-directory,recover-directory,segment-file,write-ahead-log}.ts',
+    'gossip/src/node/map-file.ts',
+    'cluster/src/node/storage/{checkpointed-state,durable-file,state-store}.ts',
+  ],
+  merges: [
+    'conflict/src/core/{counter,dots,observed-map,observed-set,register,version-vector}.ts',
+    'gossip/src/core/{map-core,map-records}.ts',
+    'query/src/core/merge-hits.ts',
+    'memory/src/node/{space-state,version-tombstones}.ts',
+    'engine/src/node/engine/{conflict-resolution,review,unconfirmed-writes}.ts',
+  ],
+  expiry: ['engine/src/node/engine/expiry.ts', 'memory/src/node/{expiry-times,idempotency-table}.ts'],
+  erasure: [
+    'engine/src/node/{erasure/*,purge/{local-purge,purge-steps}}.ts',
+    'memory/src/node/{space-deletions,store-purge}.ts',
+  ],
+  access: [
+    'api/src/access/{access,api-key,guarded-operations,key-admin,local-access,roles,space-pattern}.ts',
+    'api/src/http/{authorize,cross-origin,known-hosts}.ts',
+    'rpc/src/{peer-identity,peer-keys}.ts',
+    'swim/src/node/{frame-guard,keyring,replay-*,seal}.ts',
+    'gossip/src/node/message-seal.ts',
+    'cluster/src/node/tls/{node-name,peer-tls,revocation-list}.ts',
+  ],
+};
