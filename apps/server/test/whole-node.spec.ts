@@ -81,9 +81,15 @@ test('simulated servers keep what a quorum acknowledged while they stop, die and
   const { anyPlanOf, anyScenarioNamed, reportOf } = await netsim('any-run');
   onTestFinished(patched(EngramProcess.prototype, 'serve', () => serve));
   onTestFinished(patched(EngramProcess.prototype, 'saysReady', () => saysReady));
-  const choices = { seed: '1', nodes: 3, habits: ['reads', 'repeats'], faults: ['stop', 'kill', 'partition'] };
-  const { checks, verdict, facts } = await reportOf(anyPlanOf(anyScenarioNamed('memories-storm'), choices));
-  expect(checks.flatMap(({ violations }: { violations: string[] }) => violations)).toEqual([]);
-  expect(verdict).toBe('passed');
-  expect(Object.keys(facts)).toEqual(expect.arrayContaining(choices.faults));
+  const faults = ['stop', 'kill', 'partition'];
+  const missing = new Set(faults);
+  // A seed need not pick every kind of fault.
+  for (let seed = 1; seed <= 5 && missing.size > 0; seed += 1) {
+    const choices = { seed: `${seed}`, nodes: 3, habits: ['reads', 'repeats'], faults };
+    const { checks, verdict, facts } = await reportOf(anyPlanOf(anyScenarioNamed('memories-storm'), choices));
+    expect(checks.flatMap(({ violations }: { violations: string[] }) => violations)).toEqual([]);
+    expect(verdict).toBe('passed');
+    for (const fact of Object.keys(facts)) missing.delete(fact);
+  }
+  expect([...missing]).toEqual([]);
 });

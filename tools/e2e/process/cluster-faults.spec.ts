@@ -185,15 +185,18 @@ describe('one of three nodes', () => {
 
   test('whose log is damaged does not start and names the place; with an empty disk it receives its data from the others', async () => {
     const damaged = copies.node('engram-2');
+    // Its earlier memories may have come in a snapshot, which is not in its log.
+    for (let at = 0; at < 10; at += 1) await copies.store(copies.nodes, `in the log ${at}`);
+    await copies.waitForReplicas(copies.nodes);
     await damaged.process.kill('SIGKILL');
     const wal = join(damaged.dataDirectory, 'wal');
     const file = readdirSync(wal)
       .filter((name) => name.endsWith('.wal'))
       .sort()
       .map((name) => join(wal, name))
-      .find((path) => readFileSync(path).includes('before anything 7'))!;
+      .find((path) => readFileSync(path).includes('in the log 2'))!;
     const bytes = readFileSync(file);
-    const at = bytes.indexOf('before anything 7');
+    const at = bytes.indexOf('in the log 2');
     bytes[at] = bytes[at]! ^ 1;
     writeFileSync(file, bytes);
     const { status, said } = startRefused(copies, damaged);

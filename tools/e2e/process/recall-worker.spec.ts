@@ -22,5 +22,7 @@ test('the build of the server has a thread that checks a store', async () => {
   await (await openMemoryStore({ directory })).close();
   const entry = new URL('../../../apps/server/dist/check-worker.js', import.meta.url);
   const worker = new Worker(entry, { workerData: directory, execArgv: [] });
-  expect(await once(worker, 'message')).toEqual([{ state: expect.any(String), digests: new Map() }]);
+  expect(await once(worker, 'message')).toEqual([
+    { state: expect.any(String), digests: new Map(), keys: expect.any(Int32Array) },
+  ]);
 });

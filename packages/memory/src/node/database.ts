@@ -27,9 +27,9 @@ import {
   removeCopy,
   usedBytesOf,
 } from './database-copy.js';
-import type { DatabaseKeys, KeyWatcher } from './keys/key-guard.js';
+import type { DatabaseKeys, KeyRepair, KeyWatcher } from './keys/key-guard.js';
 import { KeyLedger, type TableWriter } from './keys/key-ledger.js';
-import { copyWithKeys, type KeyRepair } from './keys/key-repair.js';
+import { copyWithKeys } from './keys/key-repair.js';
 import { KeySums, sumsKey } from './keys/key-sums.js';
 import { areInOrder, readKeys } from './keys/key-walks.js';
 import { damaged } from './memory-fields.js';

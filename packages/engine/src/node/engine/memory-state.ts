@@ -55,7 +55,7 @@ export interface MemoryStateParts {
   /** Reads all memories from the disk, to find those that are damaged. */
   readonly verify?: () => Promise<void>;
   /** Writes that may still vanish. A replica that got one outside the log would show it. @internal */
-  readonly unconfirmed?: Pick<UnconfirmedWrites, 'pendingIn'>;
+  readonly unconfirmed?: Pick<UnconfirmedWrites, 'hides' | 'statesAt'> & Partial<Pick<UnconfirmedWrites, 'pendingIn'>>;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */
   observe(hlc: Hlc): void;
 }
@@ -142,7 +142,10 @@ export class MemoryState implements ReplicatedState {
     const spaces = this.#spacesOf(partition);
     return {
       read: (cursor, bytesMax) => {
-        const { operations, next } = this.#confirmedAt(partition, seq).read(spaces, cursor, bytesMax);
+        const { store, unconfirmed } = this.#parts;
+        const { operations, next } = unconfirmed?.pendingIn
+          ? this.#confirmedAt(partition, seq).read(spaces, cursor, bytesMax)
+          : store.readSnapshot(spaces, cursor, bytesMax, unconfirmed?.statesAt(partition, seq));
         return { bytes: encodeChunk(operations), next };
       },
     };
@@ -174,14 +177,15 @@ export class MemoryState implements ReplicatedState {
 
   #confirmedAt(partition: number, seq: number): ConfirmedSnapshot {
     const { store, unconfirmed } = this.#parts;
-    return new ConfirmedSnapshot(store, unconfirmed?.pendingIn(partition) ?? [], seq);
+    return new ConfirmedSnapshot(store, unconfirmed?.pendingIn?.(partition) ?? [], seq);
   }
 
   /** Without those that an unconfirmed entry has changed. */
   #recordsOf(partition: number, keys: readonly string[]): readonly Operation[] {
     const records = keys.flatMap((key) => {
       const [space, id] = key.split(' ') as [SpaceId, MemoryId];
-      return this.#parts.partitionOf(space) === partition ? [{ space, id }] : [];
+      const isLeftOut = this.#parts.partitionOf(space) !== partition || this.#parts.unconfirmed?.hides(space, id);
+      return isLeftOut ? [] : [{ space, id }];
     });
     const confirmed = this.#confirmedAt(partition, -1);
     return this.#parts.store.read(records).filter((operation) => confirmed.isConfirmed(operation));

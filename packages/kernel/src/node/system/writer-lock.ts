@@ -112,6 +112,8 @@ async function inUse(file: string, what: string): Promise<EngramError> {
   return new EngramError(
     'data_directory_locked',
     `${what} is in use by another engram process${holder ? ` (${holder})` : ''}.`,
-    { hint: 'Stop that process first, or give this one another directory. One process cannot open it twice either.' },
+    {
+      hint: 'Stop that process first, or start this one with another data directory. One process cannot open it twice either.',
+    },
   );
 }

@@ -9,7 +9,7 @@ import { openMemoryStore } from '../memory-store.js';
 import type { Operation } from '../operation.js';
 import { appliedRecord, memoryRecord } from '../record-codec.js';
 import type { MemoryStore } from '../store-contract.js';
-import type { KeyRepair } from './key-repair.js';
+import type { KeyRepair } from './key-guard.js';
 import { KeySums } from './key-sums.js';
 
 const space = 'notes' as SpaceId;

@@ -1,5 +1,12 @@
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import type { KeyRepair } from './key-repair.js';
+
+/** What a repair has done about the records whose keys were damaged. */
+export interface KeyRepair {
+  /** They have their keys again. */
+  readonly restored: number;
+  /** They were removed, and count as damaged under the keys that were written. */
+  readonly lost: number;
+}
 
 /** What a database does about damaged keys. */
 export interface DatabaseKeys {

@@ -7,16 +7,9 @@ import { ownTurn } from '../database-copy.js';
 import { damaged } from '../memory-fields.js';
 import { readTable } from '../read-table.js';
 import { tombstoneRecord } from '../record-codec.js';
+import type { KeyRepair } from './key-guard.js';
 import { KeyLedger, keyOfRaw } from './key-ledger.js';
 import { KeySums, sumsKey, tableNames, type KeyDifferences, type TableName } from './key-sums.js';
-
-/** What a repair has done about the records whose keys were damaged. */
-export interface KeyRepair {
-  /** They have their keys again. */
-  readonly restored: number;
-  /** They were removed, and count as damaged under the keys that were written. */
-  readonly lost: number;
-}
 
 /** It fails its checksum, so the key counts as damaged until it is repaired or forgotten. */
 const placeholder = Buffer.alloc(8);
