@@ -39,6 +39,7 @@ const tiers = {
     'kill-slow': 'kill-slow',
     upgrade: 'upgrade',
     process: 'process',
+    ready: 'ready',
     longer: 'longer',
   },
 };

@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { threadId } from 'node:worker_threads';
 
-const { version } = createRequire(import.meta.url)('esbuild/package.json');
+const require = createRequire(import.meta.url);
+const { version } = require('esbuild/package.json');
 const cache = join(import.meta.dirname, '../../node_modules/.cache/typescript-hooks');
 mkdirSync(cache, { recursive: true });
 
@@ -24,7 +25,8 @@ export function resolve(specifier, context, nextResolve) {
   return nextResolve(specifier, { ...context, conditions: [...context.conditions, '@engram/source'] });
 }
 
-export async function load(url, context, nextLoad) {
+/** Synchronous, as `registerHooks` demands. */
+export function load(url, context, nextLoad) {
   if (!/^file:.*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
   const text = readFileSync(fileURLToPath(url), 'utf8');
   const options = {
@@ -43,8 +45,7 @@ export async function load(url, context, nextLoad) {
   );
   if (existsSync(file)) return { format: 'module', source: readFileSync(file), shortCircuit: true };
 
-  const { transform } = await import('esbuild');
-  const { code } = await transform(text, options);
+  const { code } = require('esbuild').transformSync(text, options);
   // Other processes read the cache at the same time, and must not see half a file.
   const partial = `${file}.${process.pid}-${threadId}`;
   writeFileSync(partial, code);

@@ -55,7 +55,7 @@ test('the data of agents, which has only the key of its machine, is served as be
   expect((await get(await start('agents'))).status).toBe(200);
 });
 
-test('a new node of a cluster that has keys answers no client', { timeout: 60_000 }, async () => {
+test('a new node of a cluster that has keys answers no client', async () => {
   const inCluster = {
     ENGRAM_CLUSTER_ENABLED: 'true',
     ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',

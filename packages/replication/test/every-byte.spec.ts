@@ -90,7 +90,7 @@ function truncations(segments: SegmentBytes, index: number, markBytes?: Uint8Arr
 
 const bits = (...lengths: number[]): number => lengths.reduce((sum, length) => sum + length, 0) * 8;
 
-describe('a bit flipped anywhere', { timeout: 60_000 }, () => {
+describe('a bit flipped anywhere', () => {
   test('in an idle log is refused or hits a sync marker, which holds no entry; no acknowledged entry is ever lost', () => {
     const kinds = [0, 1, 2].flatMap((index) => flips(sealed, index));
     // The markers at the end of each segment may be lost. The other sync markers are followed by frames.
@@ -115,7 +115,7 @@ describe('a bit flipped anywhere', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a segment truncated at any byte', { timeout: 60_000 }, () => {
+describe('a segment truncated at any byte', () => {
   test('is refused after a clean shutdown, unless only the sync marker is missing', () => {
     const counts = tally([0, 1, 2].flatMap((index) => truncations(sealed, index, mark)));
     expect(Object.keys(counts).sort()).toEqual(['exact', 'refused', 'torn tail without a loss']);
@@ -157,9 +157,7 @@ test('a log with any missing file is refused, except for the oldest ones, which 
   ]);
 });
 
-test('salvage of a log with one flipped bit loses at most the affected entry, and recovery accepts the rest', {
-  timeout: 60_000,
-}, () => {
+test('salvage of a log with one flipped bit loses at most the affected entry, and recovery accepts the rest', () => {
   let losses = 0;
   for (const [index, { bytes }] of sealed.entries()) {
     for (let offset = 0; offset < bytes.length; offset++) {

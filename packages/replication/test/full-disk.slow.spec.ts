@@ -18,9 +18,7 @@ function mountSmallDisk(directory: string): string | undefined {
   }
 }
 
-test('on a disk that is really full, appends are refused and reads work; once it has room again, every acknowledged entry is there', {
-  timeout: 30_000,
-}, async (context) => {
+test('on a disk that is really full, appends are refused and reads work; once it has room again, every acknowledged entry is there', async (context) => {
   const disk = join(await temporaryDirectory(), 'disk');
   mkdirSync(disk);
   const reason = mountSmallDisk(disk);

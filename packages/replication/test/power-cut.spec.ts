@@ -112,9 +112,7 @@ async function cutEverywhere(
   }
 }
 
-test('after a power cut at any disk operation, the log holds a prefix with every acknowledged entry, and accepts appends again', {
-  timeout: 60_000,
-}, async () => {
+test('after a power cut at any disk operation, the log holds a prefix with every acknowledged entry, and accepts appends again', async () => {
   const { violation, cuts, tornTails } = await cutEverywhere();
   expect(violation).toBeUndefined();
   // Ensures that the script is long enough to be meaningful.
@@ -125,6 +123,6 @@ test('after a power cut at any disk operation, the log holds a prefix with every
 test.each<[BrokenPromise, RegExp]>([
   ['data sync does nothing', /lost|damaged/],
   ['directory sync does nothing', /lost|damaged/],
-])('the test detects a disk that violates its guarantee: %s', { timeout: 60_000 }, async (broken, violation) => {
+])('the test detects a disk that violates its guarantee: %s', async (broken, violation) => {
   expect((await cutEverywhere(broken)).violation).toMatch(violation);
 });

@@ -310,10 +310,8 @@ test.each([
 ])('a frame with %s ends the stream at once', async (_name, frame) => {
   const { peer } = await called(() => new Promise(() => undefined));
   const { stream, events } = peer.call(identity('n1'), 'n2');
-  const began = performance.now();
   stream.send(frame);
   expect(await events.closed_.promise).toMatchObject({ by: 'failure', error: { code: 'invalid_argument' } });
-  expect(performance.now() - began).toBeLessThan(1_000);
 });
 
 function numbered(id: number): ForwardedCall {

@@ -38,11 +38,11 @@ function run(
   return { status, output: stdout + stderr };
 }
 
-test('the generated code is what the contracts generate', { timeout: 60_000 }, () => {
+test('the generated code is what the contracts generate', () => {
   expect(run(process.execPath, ['scripts/check-fresh.mjs'], packageRoot)).toEqual({ status: 0, output: '' });
 });
 
-test('the contracts break no released one and obey the lint rules', { timeout: 60_000 }, () => {
+test('the contracts break no released one and obey the lint rules', () => {
   expect(run(process.execPath, [buf, 'breaking', '--against', 'proto/released.binpb'], packageRoot)).toEqual({
     status: 0,
     output: '',
@@ -50,7 +50,7 @@ test('the contracts break no released one and obey the lint rules', { timeout: 6
   expect(run(process.execPath, [buf, 'lint'], packageRoot)).toEqual({ status: 0, output: '' });
 });
 
-test('another implementation of the format decodes the golden bytes to the same values', { timeout: 60_000 }, () => {
+test('another implementation of the format decodes the golden bytes to the same values', () => {
   const bytes = Buffer.from(
     readFileSync(join(packageRoot, 'test/golden/store-request.hex'), 'utf8').replace(/\s/g, ''),
     'hex',
@@ -88,7 +88,7 @@ test('another implementation of the format decodes the golden bytes to the same 
   });
 });
 
-test('a changed field type is reported as breaking', { timeout: 60_000 }, () => {
+test('a changed field type is reported as breaking', () => {
   const folder = contractsWith({ file: 'types.proto', from: 'string content = 1;', to: 'bytes content = 1;' });
 
   const { status, output } = run(process.execPath, [buf, 'breaking', '--against', 'proto/released.binpb'], folder);
@@ -97,7 +97,7 @@ test('a changed field type is reported as breaking', { timeout: 60_000 }, () => 
   expect(output).toContain('"content"');
 });
 
-test('a field without a comment is reported by the lint', { timeout: 60_000 }, () => {
+test('a field without a comment is reported by the lint', () => {
   const folder = contractsWith({ file: 'memory.proto', from: '  // Id of the memory. Required.\n', to: '' });
 
   const { status, output } = run(process.execPath, [buf, 'lint'], folder);

@@ -1,10 +1,12 @@
-/** Three real nodes, and a client that starts at the very moment when all of them report that they are ready. */
-import { availableParallelism, loadavg } from 'node:os';
+/**
+ * Three real nodes, and a client that starts at the very moment when all of them report that they are ready. It has a
+ * target of its own that runs alone, because a node that gets no CPU for longer than its lease must refuse writes.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { ReplicatedSpace, type Answer } from '../harness/replicated-space.js';
 
-test('ready nodes accept writes: 300 at once through three nodes, into new spaces', async (context) => {
+test('ready nodes accept writes: 300 at once through three nodes, into new spaces', async () => {
   const copies = await ReplicatedSpace.start('ready', { environment: { ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '1024' } });
   try {
     // While one node is not ready, the others need not be asked.
@@ -26,10 +28,6 @@ test('ready nodes accept writes: 300 at once through three nodes, into new space
       ),
     );
     const refused = answers.filter(({ status }) => status !== 201);
-    // A node that gets no CPU for longer than its lease must refuse writes, however ready it was.
-    const isStarved = loadavg()[0]! > 2 * availableParallelism() && copies.logs().includes('it has no lease any more');
-    if (isStarved && refused.length > 0 && refused.every(({ status }) => status === 503 || status === 504))
-      context.skip('the machine is overloaded, and a node lost its lease during the writes');
     expect(refused.map(({ status, body }) => `${status} ${JSON.stringify(body)}`)).toEqual([]);
   } finally {
     await copies.close();

@@ -13,6 +13,7 @@ import { engramCommand, startServerProcess } from '../harness/server-process.js'
 import { exceptionsOf, linesOf, recordOf, releases, root } from '../releases/releases.js';
 import { call, contentsOf, engineOptions, startCluster } from '../releases/stored-data.js';
 import { surfaceOf } from '../releases/surface.js';
+import { unpack } from '../releases/unpack.js';
 
 test('every command, flag, route, field, key and metric of a release is still there, but for its listed exceptions', async () => {
   const today = new Set(await surfaceOf(root));
@@ -31,7 +32,7 @@ describe.each(releases.filter((release) => existsSync(recordOf(release, 'data.ta
     const isFirstRecord = release === '38f1757c';
     beforeAll(() => {
       directory = mkdtempSync(join(tmpdir(), 'engram-released-'));
-      execFileSync('tar', ['-xzf', '-'], { cwd: directory, input: readFileSync(recordOf(release, 'data.tar.gz')) });
+      unpack(readFileSync(recordOf(release, 'data.tar.gz')), directory);
       contents = JSON.parse(readFileSync(join(directory, 'contents.json'), 'utf8'));
     });
     afterAll(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));

@@ -249,7 +249,7 @@ const right: [string, Check][] = [
 
 const seeds = Array.from({ length: Number(process.env['LAW_SEEDS'] ?? 3) }, (_, index) => index + 1);
 
-describe('default settings catch', { timeout: 30_000 * seeds.length }, () => {
+describe('default settings catch', () => {
   // Shrinking takes most of the time, and decides nothing here.
   beforeAll(() => {
     const before = fc.readConfigureGlobal();

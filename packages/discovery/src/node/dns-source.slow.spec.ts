@@ -3,9 +3,6 @@ import { bindZone, has, startBind, startDnsmasq } from '../../test/dns-servers.j
 import { createDiscovery } from './create-discovery.js';
 import { dnsSource, type DnsSourceOptions } from './dns-source.js';
 
-// The external DNS servers start slowly on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
-
 const running: { stop(): Promise<void> }[] = [];
 afterEach(() => Promise.all(running.splice(0).map((server) => server.stop())));
 async function started<T extends { stop(): Promise<void> }>(server: Promise<T>): Promise<T> {

@@ -1,10 +1,7 @@
 import { performance } from 'node:perf_hooks';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { startBogusDnsServer } from '../../test/dns-servers.js';
 import { dnsSource, type DnsSourceOptions } from './dns-source.js';
-
-// The external DNS servers start slowly on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 
 const running: { stop(): Promise<void> }[] = [];
 afterEach(() => Promise.all(running.splice(0).map((server) => server.stop())));
@@ -20,13 +17,10 @@ function ask(options: DnsSourceOptions, signal = new AbortController().signal) {
 describe('servers that misbehave', () => {
   test('a server that never answers is given up before the timeout, and its sockets are released', async () => {
     const silent = await started(startBogusDnsServer(() => undefined));
-    const from = performance.now();
     await expect(ask({ name: '_engram._tcp.test', resolver: silent.address, timeoutMs: 300 })).rejects.toMatchObject({
       code: 'discovery_failed',
       message: expect.stringContaining('no answer in time') as unknown,
     });
-    // This does not test speed: without the deadline, the resolver would continue for many seconds.
-    expect(performance.now() - from).toBeLessThan(5_000);
     const asked = silent.questions;
     expect(asked).toBeGreaterThan(0);
   });

@@ -1,9 +1,7 @@
 import { networkInterfaces } from 'node:os';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { group, closing, sourceOf, self } from '../../test/multicast-source-fixtures.js';
 const signal = new AbortController().signal;
-// The expected events take milliseconds, but much longer on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });

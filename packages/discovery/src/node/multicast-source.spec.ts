@@ -6,8 +6,6 @@ import { createDiscovery } from './create-discovery.js';
 import { multicastSource, type MulticastSource } from './multicast-source.js';
 import { group, closing, sourceOf, self } from '../../test/multicast-source-fixtures.js';
 const signal = new AbortController().signal;
-// The expected events take milliseconds, but much longer on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });

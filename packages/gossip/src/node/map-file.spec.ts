@@ -114,7 +114,7 @@ test('a write that fails is reported, and made up for when the disk works again'
   await mkdir(`${path}.new`);
   map.set('key', 1);
   await expect(map.saved()).rejects.toThrow(`Cannot write ${path}`);
-  await vi.waitFor(() => expect(errors).toHaveLength(1));
+  await vi.waitFor(() => expect(errors).toHaveLength(1), 20_000);
   await rm(`${path}.new`, { recursive: true });
   await map.close();
   expect((await start()).get('key')).toBe(1);

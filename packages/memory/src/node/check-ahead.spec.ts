@@ -25,9 +25,7 @@ const passing = (state: string): URL =>
     `data:text/javascript,import { parentPort } from 'node:worker_threads'; parentPort.postMessage({ state: '${state}', digests: new Map() });`,
   );
 
-test('the thread finds the digests that the store would find, and they are handed out once', {
-  timeout: 60_000,
-}, async () => {
+test('the thread finds the digests that the store would find, and they are handed out once', async () => {
   const directory = await filled();
 
   checkAhead(directory, entry, 0);
@@ -41,7 +39,7 @@ test('the thread finds the digests that the store would find, and they are hande
   ]);
 });
 
-test('the store refuses a file that the thread has found damaged', { timeout: 60_000 }, async () => {
+test('the store refuses a file that the thread has found damaged', async () => {
   const directory = await filled();
   truncateSync(join(directory, 'data.mdb'), 16_384);
 

@@ -3,8 +3,7 @@ import { Random } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
 import { withStoreFile, refusedAsDamaged } from '../../test/damaged-file-fixtures.js';
 
-// Each test opens a store many times, which takes long on a busy machine.
-describe('a damaged store file', { timeout: 60_000 }, () => {
+describe('a damaged store file', () => {
   test('a file partly overwritten with noise is refused with its path, or opens unchanged', () =>
     withStoreFile(async ({ directory, file, bytes, expectIntact }) => {
       const random = Random.fromSeed('noise');

@@ -6,8 +6,7 @@ import { inTempDirectory } from '../../test/temp-directory.js';
 import { openMemoryStore } from './memory-store.js';
 import { withStoreFile, refusedAsDamaged } from '../../test/damaged-file-fixtures.js';
 
-// Each test opens a store many times, which takes long on a busy machine.
-describe('a damaged store file', { timeout: 60_000 }, () => {
+describe('a damaged store file', () => {
   test('a truncated file is refused with its path, or opens without loss', () =>
     withStoreFile(async ({ directory, file, bytes, expectIntact }) => {
       const random = Random.fromSeed('cut');

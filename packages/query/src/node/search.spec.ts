@@ -1,4 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { ManualClock, nowMs } from '@engram/kernel';
 import { expect, test, vi } from 'vitest';
 import { createSearch, type Ask, type Replica } from '../index.js';
 
@@ -17,9 +18,21 @@ const after =
     await pause(ms, undefined, { signal });
     return hits;
   };
+const atOnce =
+  (...hits: readonly Hit[]): Replica<string, Hit> =>
+  () =>
+    Promise.resolve(hits);
 const hangs: Replica<string, Hit> = (_query, { signal }) =>
   new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('aborted'))));
 const fails: Replica<string, Hit> = () => Promise.reject(new Error('the disk is gone'));
+
+/** Moves the clock until the search has ended. */
+async function ended<Answer>(clock: ManualClock, searching: Promise<Answer>): Promise<Answer> {
+  let isOver = false;
+  void searching.catch(() => undefined).then(() => (isOver = true));
+  for (await nextTurn(); !isOver; await nextTurn()) clock.advance(5);
+  return searching;
+}
 
 test('the best hits of all shards come in one order, each once', async () => {
   const search = createSearch({
@@ -42,13 +55,15 @@ test('the best hits of all shards come in one order, each once', async () => {
 });
 
 test('another replica answers for one that fails, and for one that hangs', async () => {
+  const clock = new ManualClock();
   const search = createSearch({
-    shards: { a: { replicas: [fails, after(1, hit('a', 1))] }, b: { replicas: [hangs, after(1, hit('b', 1))] } },
+    clock,
+    shards: { a: { replicas: [fails, atOnce(hit('a', 1))] }, b: { replicas: [hangs, atOnce(hit('b', 1))] } },
     order,
     key,
   });
-  const began = performance.now();
-  const answer = await search('tea', { limit: 10, deadlineMs: 2_000 });
+  const began = nowMs(clock);
+  const answer = await ended(clock, search('tea', { limit: 10, deadlineMs: 2_000 }));
   expect(answer).toMatchObject({
     hits: [hit('a', 1), hit('b', 1)],
     partial: false,
@@ -57,20 +72,22 @@ test('another replica answers for one that fails, and for one that hangs', async
       { shard: 'b', replica: 'b 1', hedged: true },
     ],
   });
-  expect(performance.now() - began).toBeLessThan(1_000);
+  expect(nowMs(clock) - began).toBeLessThan(1_000);
 });
 
 test('an answer comes by the deadline and says what is missing, with the weights of the shards', async () => {
+  const clock = new ManualClock();
   const search = createSearch({
+    clock,
     shards: {
-      big: { replicas: [after(1, hit('x', 1))], weight: 75 },
+      big: { replicas: [atOnce(hit('x', 1))], weight: 75 },
       late: { replicas: [hangs], weight: 15 },
       broken: { replicas: [fails], weight: 10 },
     },
     order,
     key,
   });
-  const answer = await search('tea', { limit: 10, deadlineMs: 60 });
+  const answer = await ended(clock, search('tea', { limit: 10, deadlineMs: 60 }));
   expect(answer).toMatchObject({
     hits: [hit('x', 1)],
     partial: true,
@@ -80,7 +97,7 @@ test('an answer comes by the deadline and says what is missing, with the weights
       { shard: 'broken', reason: 'failed', cause: new Error('the disk is gone') },
     ],
   });
-  await expect(search('tea', { limit: 10, deadlineMs: 60, partial: 'refuse' })).rejects.toMatchObject({
+  await expect(ended(clock, search('tea', { limit: 10, deadlineMs: 60, partial: 'refuse' }))).rejects.toMatchObject({
     code: 'unavailable',
     message: 'These shards did not respond: late (late), broken (failed).',
   });
@@ -120,14 +137,18 @@ test('a shard that answers one by one is stopped once no further hit can be amon
 });
 
 test('a stream yields better and better answers', async () => {
+  let answerLate!: (hits: Hit[]) => void;
+  const late = new Promise<Hit[]>((resolve) => (answerLate = resolve));
   const search = createSearch({
-    shards: { a: { replicas: [after(1, hit('a', 1))] }, b: { replicas: [after(60, hit('b', 2))] } },
+    shards: { a: { replicas: [after(1, hit('a', 1))] }, b: { replicas: [() => late] } },
     order,
     key,
   });
   const answers: (readonly string[])[] = [];
-  for await (const { hits, missing } of search.stream('tea', { limit: 5 }))
+  for await (const { hits, missing } of search.stream('tea', { limit: 5, deadlineMs: 60_000 })) {
     answers.push([...hits.map(key), ...missing.map(({ shard, reason }) => `${shard} is ${reason}`)]);
+    answerLate([hit('b', 2)]);
+  }
   expect(answers).toEqual([
     ['a', 'b is waiting'],
     ['b', 'a'],

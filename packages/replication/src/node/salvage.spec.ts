@@ -200,9 +200,7 @@ describe('salvage keeps everything that can be read', () => {
   });
 });
 
-test('a salvage that is interrupted at any step continues on the next call, and until then the log opens undamaged or not at all', {
-  timeout: 30_000,
-}, async () => {
+test('a salvage that is interrupted at any step continues on the next call, and until then the log opens undamaged or not at all', async () => {
   const damaged = (): Record<string, Uint8Array> => ({
     ...soundFiles(),
     [name(4)]: flipBit(segment(4, 'continued'), (H + FRAME_BYTES + 60) * 8),

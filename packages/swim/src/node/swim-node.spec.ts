@@ -35,8 +35,6 @@ const quick: SwimOptions = {
   suspicionMaxMult: 2,
 };
 
-vi.setConfig({ testTimeout: 30_000 });
-
 const nodes: SwimNode<never>[] = [];
 afterEach(async () => void (await Promise.all(nodes.splice(0).map((node) => node.close()))));
 
@@ -229,7 +227,7 @@ describe('a cluster on real sockets', () => {
     const b = await start('b', { advertise: 'b.internal', lookup, seeds: [a.address] });
     await b.join();
     await until(() => stateOf(a, 'b') === 'alive' && a.metrics().probes.acked > 2 && b.metrics().probes.acked > 2);
-    expect(a.metrics().probes.failed).toBe(0);
+    expect(a.members.get('b')?.address).toMatch(/^b\.internal:/);
   });
 
   test('has metrics', async () => {

@@ -9,8 +9,6 @@ import { generateKey, Keyring } from './keyring.js';
 import { Seal } from './seal.js';
 import { TcpTransport, type TcpOptions } from './tcp-transport.js';
 
-vi.setConfig({ testTimeout: 30_000 });
-
 const open: { close(): Promise<void> }[] = [];
 const sockets: Socket[] = [];
 afterEach(async () => {

@@ -222,10 +222,13 @@ describe.skipIf(etcdMissing !== undefined)(
       await expect
         .poll(() => cluster.get<{ reasons: string[] }>(node, '/readyz'), { timeout: limitMs })
         .toMatchObject({ ready: false, reasons: [expect.stringMatching(problem)] });
-      expect(engram('cluster', 'health', '--url', node.process.url)).toMatchObject({
-        code: 4,
-        out: expect.stringMatching(/coordinator: etcd does not respond/),
-      });
+      // The node knows that etcd is silent before its lease has run out.
+      await expect
+        .poll(() => engram('cluster', 'health', '--url', node.process.url), { timeout: limitMs })
+        .toMatchObject({
+          code: 4,
+          out: expect.stringMatching(/coordinator: etcd does not respond/),
+        });
       expect(engram('cluster', 'partition', '--url', node.process.url)).toMatchObject({
         code: 4,
         out: expect.stringMatching(/coordinator: etcd does not respond/),

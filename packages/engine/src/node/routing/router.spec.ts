@@ -1,5 +1,9 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
+  after,
   EngramError,
+  ManualClock,
+  nowMs,
   parseClusterId,
   parseNodeId,
   parseSpaceId,
@@ -274,7 +278,8 @@ test('a request that was already forwarded is answered once, and is refused with
 test('a read does not wait for a node that hangs, and the node gets the requests of others as long as it answers some', async () => {
   const asked: NodeId[] = [];
   const counted: string[] = [];
-  const router = routerOf(counted);
+  const clock = new ManualClock();
+  const router = routerOf(counted, n2, [n3], { clock });
   const never = new Promise<string>(() => undefined);
   const doubts: (string | undefined)[] = [];
   const read = (primary: () => Promise<string>) =>
@@ -287,19 +292,28 @@ test('a read does not wait for a node that hangs, and the node gets the requests
         ),
       }),
     );
-  const slow = () => new Promise<string>((resolve) => void setTimeout(resolve, 400, 'slow, but complete'));
-  const answers = setInterval(() => void read(() => Promise.resolve('quick')), 50);
-  await expect(read(slow)).resolves.toBe('slow, but complete');
-  clearInterval(answers);
+  /** Moves the clock until the read has ended. */
+  const timed = async (reading: Promise<string>, meanwhile = (): void => undefined) => {
+    const beganMs = nowMs(clock);
+    let answer: string | undefined;
+    void reading.then((text) => (answer = text));
+    for (await nextTurn(); answer === undefined; await nextTurn()) {
+      meanwhile();
+      clock.advance(10);
+    }
+    return { answer, tookMs: nowMs(clock) - beganMs };
+  };
+  const slow = () => new Promise<string>((resolve) => after(clock, 400, () => resolve('slow, but complete')));
+  const { answer } = await timed(read(slow), () => void read(() => Promise.resolve('quick')));
+  expect(answer).toBe('slow, but complete');
   expect(asked).not.toContain(n3);
   counted.length = 0;
-  const beganMs = performance.now();
-  await expect(read(() => never)).resolves.toBe('from a copy');
-  expect(performance.now() - beganMs).toBeGreaterThan(240);
+  const first = await timed(read(() => never));
+  expect(first.tookMs).toBeGreaterThan(240);
   // The next one does not find out anew.
-  const againMs = performance.now();
-  await expect(read(() => never)).resolves.toBe('from a copy');
-  expect(performance.now() - againMs).toBeLessThan(200);
+  const next = await timed(read(() => never));
+  expect(next.tookMs).toBeLessThan(50);
+  expect([first.answer, next.answer]).toEqual(['from a copy', 'from a copy']);
   expect(counted).toEqual(['retried', 'get fallback', 'retried', 'get fallback']);
   expect(doubts.at(-1)).toBe('n2 does not respond');
 });
