@@ -3,14 +3,20 @@ name: Publish
 on: workflow_dispatch
 permissions:
   contents: read
-  id-token: write # shows npm where the packages were built
 jobs:
-  publish:
+  test:
     if: startsWith(github.ref, 'refs/tags/v')
+    uses: ./.github/workflows/test.yml
+
+  publish:
+    needs: test
+    permissions:
+      contents: read
+      id-token: write # shows npm where the packages were built
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: npm ci && npm run build
@@ -20,4 +26,4 @@ jobs:
       # All are tried, so that the job can be run again when npm refused one of them.
       - run: |
           for tarball in ./tarballs/*.tgz; do npm publish "$tarball" || failed=1; done
-          exit ${failed:-0}
+          exit "${failed:-0}"

@@ -1,6 +1,7 @@
 /** Builds a release from the history of this repository, once. */
 import { execFileSync, execSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './releases.js';
 
@@ -8,7 +9,8 @@ import { root } from './releases.js';
 export function buildRelease(commit: string): string {
   const checkout = join(root, '.cache/releases', commit);
   const marker = `${checkout}.built`;
-  if (existsSync(marker) && existsSync(checkout)) return checkout;
+  const isBuilt = (): boolean => existsSync(marker) && existsSync(checkout);
+  if (isBuilt()) return checkout;
 
   const git = (cwd: string, ...args: string[]): void => void execFileSync('git', args, { cwd, stdio: 'inherit' });
   try {
@@ -20,16 +22,24 @@ export function buildRelease(commit: string): string {
     );
   }
   console.log(`Building ${commit} in ${checkout}. Later runs reuse it.`);
-  rmSync(marker, { force: true });
-  rmSync(checkout, { recursive: true, force: true });
-  mkdirSync(checkout, { recursive: true });
-  git(root, 'clone', '--quiet', '--no-checkout', '.', checkout);
-  git(checkout, 'checkout', '--quiet', '--detach', commit);
-  // These variables would point npm and Nx at this checkout.
-  const env = Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !/^(NX_|npm_config_local_prefix$)/i.test(name)),
-  );
-  execSync('npm run build', { cwd: checkout, env: { ...env, NX_DAEMON: 'false' }, stdio: 'inherit' });
-  writeFileSync(marker, '');
+  // Test files run side by side, so each builds apart and the first to finish wins.
+  const own = `${checkout}.${randomUUID()}`;
+  mkdirSync(own, { recursive: true });
+  try {
+    git(root, 'clone', '--quiet', '--no-checkout', '.', own);
+    git(own, 'checkout', '--quiet', '--detach', commit);
+    // These variables would point npm and Nx at this checkout.
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !/^(NX_|npm_config_local_prefix$)/i.test(name)),
+    );
+    execSync('npm run build', { cwd: own, env: { ...env, NX_DAEMON: 'false' }, stdio: 'inherit' });
+    if (!isBuilt()) {
+      rmSync(checkout, { recursive: true, force: true });
+      renameSync(own, checkout);
+      writeFileSync(marker, '');
+    }
+  } finally {
+    rmSync(own, { recursive: true, force: true });
+  }
   return checkout;
 }

@@ -1,0 +1,30 @@
+# Every night, seeds that no run has tried. A failure prints its seed and the command that replays it.
+name: Fresh seeds
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  tests:
+    uses: ./.github/workflows/test.yml
+    with:
+      seed: ${{ github.run_number }}000
+
+  sweep:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      SEEDS: ${{ github.run_number }}000..${{ github.run_number }}299
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run netsim -- sweep memories-storm --seeds "$SEEDS"
+      - run: npm run sweep -w @engram/cluster -- --seeds "$SEEDS"
+        if: ${{ !cancelled() }}
