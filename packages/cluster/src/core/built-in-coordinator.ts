@@ -86,7 +86,7 @@ export class BuiltInCoordinator implements Coordinator {
     this.#register.change(expectedVersion, content, voters, then, now);
   }
   learned(state: RegisterState<MapContent>, now: Instant): void {
-    this.#register.learnChosen(state);
+    this.#register.learnChosen(state, now);
     void this.#granter.handle({ kind: 'map-chosen', mapEpoch: state.version }, now);
   }
   acceptedAs(state: RegisterState<MapContent>): RegisterState<MapContent> | undefined {

@@ -7,8 +7,8 @@ import type { Ticks } from './rest.js';
 
 /** Delay before the next map change after a refused one. */
 const retryMs = 500;
-/** The same delay after a version mismatch. It is short, because the refusal contains the current map. */
-const overtakenMs = 20;
+/** The same delay after a version mismatch with a map that this node cannot apply yet. */
+const mismatchMs = 20;
 /** The same delay after an invalid change. A retry only helps once something else has changed. */
 const invalidRetryMs = 5_000;
 
@@ -53,12 +53,13 @@ export class MapWriter {
     then?: (outcome: RegisterOutcome, now: Instant) => void,
   ): void {
     this.#isChanging = true;
+    const expectedVersion = this.#ports.map().version;
     const finished = (outcome: RegisterOutcome, at: Instant): void => {
       this.#isChanging = false;
       then?.(outcome, at);
-      this.#finished(outcome, at);
+      this.#finished(outcome, expectedVersion, at);
     };
-    this.#ports.coordinator.change(this.#ports.map().version, content, voters, finished, now);
+    this.#ports.coordinator.change(expectedVersion, content, voters, finished, now);
   }
 
   /** A failover does not wait for its turn. `then` receives the map after this node has applied the outcome. */
@@ -69,13 +70,13 @@ export class MapWriter {
     now: Instant,
   ): void {
     const finished = (outcome: RegisterOutcome, at: Instant): void => {
-      this.#finished(outcome, at);
+      this.#finished(outcome, expectedVersion, at);
       then(outcome.kind === 'completed', this.#ports.map(), at);
     };
     this.#ports.coordinator.change(expectedVersion, content, undefined, finished, now);
   }
 
-  #finished(outcome: RegisterOutcome, now: Instant): void {
+  #finished(outcome: RegisterOutcome, expectedVersion: number, now: Instant): void {
     const ports = this.#ports;
     if (outcome.kind === 'completed') {
       this.#retryAt = undefined;
@@ -96,14 +97,14 @@ export class MapWriter {
       });
     }
     const { refusal } = outcome;
-    const isOvertaken = refusal.kind === 'version-mismatch';
-    this.#retryAt = plusMs(
-      now,
-      isOvertaken ? overtakenMs * this.#random.float() : retryMs * (0.5 + this.#random.float()),
-    );
-    if (isOvertaken) ports.ticks.dueAt(this.#retryAt);
-    if (ports.isUrgent()) ports.ticks.dueAt(now);
-    if (refusal.kind === 'version-mismatch' || refusal.kind === 'bad-voters') ports.learn(refusal.current, now);
+    const current = 'current' in refusal ? refusal.current : undefined;
+    if (current) ports.learn(current, now);
     else if (refusal.kind === 'indeterminate') ports.askVoters(now);
+    // After another node's change, the register is free. A node that paused now would find it taken again.
+    const isOvertaken = refusal.kind !== 'bad-voters' && ports.map().version > expectedVersion;
+    const pauseMs = refusal.kind === 'version-mismatch' ? mismatchMs : retryMs;
+    this.#retryAt = isOvertaken ? now : plusMs(now, pauseMs * (0.5 + this.#random.float()));
+    if (isOvertaken || ports.isUrgent()) ports.ticks.dueAt(now);
+    else if (refusal.kind === 'version-mismatch') ports.ticks.dueAt(this.#retryAt);
   }
 }

@@ -11,6 +11,7 @@ import {
   type AcceptorEffect,
   type AcceptorState,
   type Ballot,
+  type KnownVoters,
   type MapContent,
   type ProposerEffect,
   type RegisterMessage,
@@ -33,7 +34,7 @@ export interface RegisterPorts {
 }
 
 /**
- * This node's part in the register: its vote, if it is a voter, and the proposer that reads and changes the map. The
+ * This node's part in the register: its vote, if it is a voter, and the proposers that read and change the map. The
  * callback of a request is called at most once.
  */
 export class RegisterParticipant {
@@ -42,7 +43,11 @@ export class RegisterParticipant {
   readonly #random: Random;
   readonly #ports: RegisterPorts;
   #acceptor: Acceptor<MapContent>;
-  #proposer: Proposer<MapContent> | undefined;
+  /**
+   * Reads have their own proposer. Behind a change that waits for its turn, a node would not learn the new maps, and would
+   * lose its lease. Nor does a change wait behind a patient read.
+   */
+  #proposers: readonly [reader: Proposer<MapContent>, writer: Proposer<MapContent>] | undefined;
   #nextRequest = 1;
   readonly #waiting = new Map<number, (outcome: RegisterOutcome, now: Instant) => void>();
   /** The first state of a register, while it is being written to disk. */
@@ -91,13 +96,14 @@ export class RegisterParticipant {
    * vote already knows the voters.
    */
   get knowsVoters(): boolean {
-    return this.#proposer !== undefined;
+    return this.#proposers !== undefined;
   }
   get pending(): number {
     return this.#waiting.size;
   }
   get nextWake(): Instant | undefined {
-    return this.#proposer?.nextWake();
+    const [read, write] = [this.#proposers?.[0].nextWake(), this.#proposers?.[1].nextWake()];
+    return read === undefined || (write !== undefined && write < read) ? write : read;
   }
 
   /** Creates a register, with this node as its only voter at first. */
@@ -113,25 +119,26 @@ export class RegisterParticipant {
   }
 
   /** Records that this state is known to be chosen. */
-  learnChosen(state: RegisterState<MapContent>): void {
-    this.#acceptor.handle({ kind: 'chosen', version: state.version }, 0 as Instant);
+  learnChosen(state: RegisterState<MapContent>, now: Instant): void {
+    this.#acceptor.handle({ kind: 'chosen', version: state.version }, now);
     this.learnVoters(state);
+    const [reader, writer] = this.#known();
+    const voted = this.acceptedAs(state) && this.#acceptor.accepted;
+    const round = Math.max(reader.chosenRound, voted?.ballot.round ?? 0);
+    for (const proposer of [reader, writer]) proposer.handle({ kind: 'chosen', state, round }, now);
   }
 
-  /** Updates the voters that the proposer asks. */
+  /** Updates the voters that the proposers ask. */
   learnVoters({ voters, previousVoters, votersVersion }: RegisterState<MapContent>): void {
-    if (this.#proposer) this.#proposer.handle({ kind: 'voters-learned', voters, votersVersion }, 0 as Instant);
-    else this.#proposer = new Proposer(this.#self, this.#random, { voters, previousVoters, votersVersion });
+    this.#proposers ??= this.#newProposers({ voters, previousVoters, votersVersion });
+    for (const proposer of this.#proposers)
+      proposer.handle({ kind: 'voters-learned', voters, votersVersion }, 0 as Instant);
   }
 
   /** Uses the voters that another node has named, which may be wrong. */
   heardRumour({ voters }: RegisterState<MapContent>): void {
-    this.#proposer ??= new Proposer(this.#self, this.#random, {
-      voters: [],
-      previousVoters: undefined,
-      votersVersion: 0,
-    });
-    this.#proposer.handle({ kind: 'voters-rumoured', voters }, 0 as Instant);
+    this.#proposers ??= this.#newProposers({ voters: [], previousVoters: undefined, votersVersion: 0 });
+    this.#proposers[0].handle({ kind: 'voters-rumoured', voters }, 0 as Instant);
   }
 
   /**
@@ -143,7 +150,7 @@ export class RegisterParticipant {
     now: Instant,
     { patientMs = 0, settles = false }: { readonly patientMs?: number; readonly settles?: boolean } = {},
   ): void {
-    const proposer = this.#known();
+    const [proposer] = this.#known();
     const request = this.#await(then);
     this.#propose(proposer.handle({ kind: 'read', request, patientMs, settles }, now), now);
   }
@@ -158,7 +165,7 @@ export class RegisterParticipant {
     // Voters store what they accept, and none of them could read an invalid map again.
     const problem = mapProblem(value);
     if (problem !== undefined) return then({ kind: 'invalid', problem }, now);
-    const proposer = this.#known();
+    const [, proposer] = this.#known();
     const request = this.#await(then);
     this.#propose(
       proposer.handle({ kind: 'change', request, expectedVersion, value, ...(voters && { voters }) }, now),
@@ -182,8 +189,8 @@ export class RegisterParticipant {
   }
 
   wake(event: Wake, now: Instant): void {
-    if (this.#proposer && (this.#proposer.nextWake() ?? Infinity) <= now)
-      this.#propose(this.#proposer.handle(event, now), now);
+    for (const proposer of this.#proposers ?? [])
+      if ((proposer.nextWake() ?? Infinity) <= now) this.#propose(proposer.handle(event, now), now);
   }
 
   persisted(now: Instant): void {
@@ -205,9 +212,13 @@ export class RegisterParticipant {
     else this.#acceptor.handle({ kind: 'persist-failed' }, now);
   }
 
-  #known(): Proposer<MapContent> {
-    assert(this.#proposer, 'the register is only asked when its voters are known');
-    return this.#proposer;
+  #newProposers(known: KnownVoters): [Proposer<MapContent>, Proposer<MapContent>] {
+    return [new Proposer(this.#self, this.#random, known), new Proposer(this.#self, this.#random, known)];
+  }
+
+  #known(): readonly [reader: Proposer<MapContent>, writer: Proposer<MapContent>] {
+    assert(this.#proposers, 'the register is only asked when its voters are known');
+    return this.#proposers;
   }
 
   #await(then: (outcome: RegisterOutcome, now: Instant) => void): number {
@@ -219,8 +230,9 @@ export class RegisterParticipant {
   #deliver(from: NodeId, message: RegisterMessage<MapContent>, now: Instant): void {
     if (message.to === 'acceptor')
       this.#vote(this.#acceptor.handle({ kind: 'request-received', from, request: message.request }, now), now);
-    else if (this.#proposer)
-      this.#propose(this.#proposer.handle({ kind: 'reply-received', from, reply: message.reply }, now), now);
+    else
+      for (const proposer of this.#proposers ?? [])
+        this.#propose(proposer.handle({ kind: 'reply-received', from, reply: message.reply }, now), now);
   }
 
   #vote(effects: readonly AcceptorEffect<MapContent>[], now: Instant): void {

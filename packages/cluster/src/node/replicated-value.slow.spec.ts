@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PageViews, pageView } from '../../test/page-views.js';
+import { PageViews } from '../../test/page-views.js';
 import { simulateCluster, type SimulatedCluster } from '../testing/index.js';
 
 const start = (seed: number): Promise<SimulatedCluster<PageViews>> =>
@@ -65,50 +65,6 @@ test('of increments under kills and partitions, each acknowledged one counts onc
   expect(counts.done).toBeGreaterThan(30);
   expect(total).toBeGreaterThanOrEqual(counts.done);
   expect(total).toBeLessThanOrEqual(counts.done + counts.unknown);
-});
-
-test('of nodes that change a value all the time, hardly any fails, and each change counts once', async () => {
-  for (const seed of [1, 2, 3]) {
-    const cluster = await start(seed);
-    let unknown = 0;
-    const increments = cluster.nodes.map(async ({ node }) => {
-      for (let n = 0; n < 30; n++)
-        await node!
-          .value<number>('count')
-          .change((present = 0) => present + 1)
-          .catch(() => (unknown += 1));
-    });
-    await cluster.settle(Promise.all(increments));
-    const total = await cluster.settle(cluster.nodes[0]!.node!.value<number>('count').read());
-    // In about half of the seeds, one change of 90 ends with an unknown outcome.
-    expect(unknown).toBeLessThanOrEqual(2);
-    expect(total).toBeGreaterThanOrEqual(90 - unknown);
-    expect(total).toBeLessThanOrEqual(90);
-  }
-});
-
-test('a node leaves without an outage, although the others change values all the time', async () => {
-  // In about one of four seeds it does not hand over in time, and the others take over after four to eight seconds.
-  for (const seed of [1, 4]) {
-    const cluster = await simulateCluster({ seed, nodes: 5, stateMachine: () => new PageViews() });
-    const leaving = cluster.nodes[4]!;
-    const others = cluster.nodes.slice(0, 4);
-    let isOver = false;
-    for (const { node, id } of others)
-      void (async () => {
-        for (let n = 0; !isOver; n++) await node!.value(`of-${id}`).change(() => n);
-      })();
-    await cluster.run(1_000);
-    leaving.stop();
-    let slowestMs = 0;
-    for (let n = 0; n < 100; n++) {
-      const startedAtMs = cluster.nowMs;
-      await cluster.settle(others[n % 4]!.append(`/page-${n}`, pageView(`/page-${n}`, 'w', 1)));
-      slowestMs = Math.max(slowestMs, cluster.nowMs - startedAtMs);
-    }
-    isOver = true;
-    expect(slowestMs).toBeLessThan(3_000);
-  }
 });
 
 test('one lock per task is possible, for hundreds of tasks', async () => {

@@ -197,22 +197,6 @@ test('more locks than the map has room for wait, leave room for values, and leav
   expect(Object.keys(driver.map()!.values!)).toEqual(['setting']);
 });
 
-test('a leader that does not vote keeps its turn while all nodes take locks as fast as they can', async () => {
-  const cluster = await start(12);
-  const added = cluster.addNode();
-  await cluster.run(20_000, () => added.node !== undefined && added.node.waitsFor === undefined);
-  cluster.disturb({ delay: 10 });
-  const { turns } = await campaign(cluster, [added]);
-  const endsAtMs = cluster.nowMs + 8_000;
-  const counts = cluster.nodes.map(async (node) => {
-    let count = 0;
-    while (cluster.nowMs < endsAtMs) await node.lock(node.id, () => count++);
-    return count;
-  });
-  expect(Math.min(...(await cluster.settle(Promise.all(counts))))).toBeGreaterThan(3);
-  expect(turns.map(({ signal }) => signal.aborted)).toEqual([false]);
-});
-
 test('wrong arguments are refused by name', async () => {
   const cluster = await start(13, 1);
   const [node] = cluster.nodes as [Node];

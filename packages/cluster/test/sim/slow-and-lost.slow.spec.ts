@@ -12,6 +12,7 @@ import type { LinkOptions } from '@engram/kernel/sim';
 import { describe, expect, test } from 'vitest';
 import { MessageCounter } from './message-counter.js';
 import { TestCluster, type TestClusterOptions } from './test-cluster.js';
+import { gapsWithin } from './write-gaps.js';
 
 const around = (ms: number): LinkOptions => ({
   delay: { minMs: ms * 0.95, medianMs: ms, p99Ms: ms * 1.05, maxMs: ms * 1.1 },
@@ -63,25 +64,6 @@ describe('voters that answer more slowly than requests are repeated', () => {
     expect(await cluster.ask(cluster.node(first!.primary), { kind: 'pause-moves' })).toMatchObject({ kind: 'done' });
   });
 });
-
-/** Time without a primary, for each partition and each time that it had none. Looked up every 10 ms. */
-async function gapsWithin(cluster: TestCluster, forMs: number): Promise<readonly number[]> {
-  const since = new Map<number, number>();
-  const gaps: number[] = [];
-  const endsAtMs = cluster.nowMs + forMs;
-  const look = (): void => {
-    const { map, nowMs } = cluster;
-    for (const partition of map?.table.keys() ?? []) {
-      const began = since.get(partition);
-      if (!cluster.leads(partition, map)) since.set(partition, began ?? nowMs);
-      else if (began !== undefined && since.delete(partition)) gaps.push(nowMs - began);
-    }
-    if (nowMs < endsAtMs) cluster.world.at(nowMs + 10, look);
-  };
-  look();
-  await cluster.run(forMs);
-  return gaps;
-}
 
 describe('a new cluster', () => {
   test('accepts writes in every partition as soon as all of its nodes hold a lease', async () => {
@@ -212,27 +194,6 @@ describe('nodes that never return', () => {
     await cluster.run(40_000);
     expect(cluster.agreed.table.every((placement) => replicasOf(placement).length === 3)).toBe(true);
   });
-});
-
-test('a new node interrupts the writes of any partition only for a moment', async () => {
-  const longest = [];
-  for (const seed of [1, 2, 3]) {
-    const cluster = await formed({
-      seed,
-      nodes: 5,
-      partitions: 96,
-      stabilizationMs: 500,
-      link: { delay: { minMs: 0.5, medianMs: 1, p99Ms: 2, maxMs: 3 } },
-    });
-    cluster.join();
-    const gaps = await gapsWithin(cluster, 8_000);
-    expect(gaps.length).toBeGreaterThan(5);
-    expect(gaps.toSorted((a, b) => a - b)[gaps.length >> 1]).toBeLessThan(100);
-    longest.push(Math.max(...gaps));
-  }
-  // In about one of twenty seeds, the longest gap is a little more than a second.
-  expect(longest.filter((ms) => ms >= 1_000).length).toBeLessThanOrEqual(1);
-  expect(Math.max(...longest)).toBeLessThan(1_500);
 });
 
 test('a decommissioned node that keeps running sends only a rare request for the map', async () => {

@@ -1,5 +1,6 @@
 import {
   growingStepMax,
+  msBetween,
   plusMs,
   unreachable,
   type Core,
@@ -57,6 +58,11 @@ export type ProposerEvent<V> =
    * The current voters from a trusted source. A proposer whose known voters are all dead finds the new ones this way.
    */
   | { readonly kind: 'voters-learned'; readonly voters: readonly Voter[]; readonly votersVersion: number }
+  /**
+   * A state that is known to be chosen, from a trusted source, and the round in which a voter accepted it; 0 if that is not
+   * known. A change that it has decided ends with the next wake, without a message, and reports this state.
+   */
+  | { readonly kind: 'chosen'; readonly state: RegisterState<V>; readonly round: number }
   /** Deprecated: use `voters-learned`. */
   | { readonly kind: 'voters-heard'; readonly voters: readonly Voter[]; readonly votersVersion: number }
   /** Possible voters from an untrusted source. They are asked in addition to the known voters. */
@@ -108,6 +114,8 @@ interface Operation<V> {
   readonly patientUntil: Instant;
   readonly settles: boolean;
   readonly deadline: Instant;
+  /** Since when this request, or the overtaken changes that it repeats, have wanted a promise. */
+  readonly waitsSince: Instant;
   /**
    * True after a voter may have accepted the change. From then on, a failure can no longer be reported as "nothing
    * was changed".
@@ -125,11 +133,18 @@ const rumouredMax = 16;
 const stepsMax = 256;
 /** Maximum time between two requests to a voter that does not reply. */
 const repeatMsMax = 1_000;
+/** A change that follows an overtaken one within this time is taken for its repetition, and inherits its waiting time. */
+const repeatedWithinMs = 1_000;
+/** Maximum number of rounds that a request skips for its waiting time. */
+const headStartMax = 10_000;
+/** How many round trips a change leaves to the proposer that outbid it: two for a refusal, and two for the repetition. */
+const yieldedRoundTrips = 4;
 
 /** One phase of an attempt. */
 interface Round<V> {
   readonly phase: 'read' | 'prepare' | 'accept';
   readonly ballot: Ballot;
+  readonly openedAt: Instant;
   /** When the request is repeated, and the delay that led to this time. */
   repeatAt: Instant;
   repeatMs: number;
@@ -156,6 +171,9 @@ interface Round<V> {
  * settled state follows a chosen change, and a proposer that asks former voters learns of the change from at least
  * one of them.
  *
+ * Competing proposers take turns. A request skips one round for each millisecond that it has waited, so the one that has
+ * waited longest has the highest ballot, and the others pause until it is done. Safety does not depend on this.
+ *
  * The rounds are in one file, because the proof follows them from one to the next.
  */
 export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
@@ -176,6 +194,13 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   readonly #queue: Operation<V>[] = [];
   #round: Round<V> | undefined;
   #resumeAt: Instant | undefined;
+  /** The newest state of a `chosen` event, and when it arrived. */
+  #told: { readonly state: RegisterState<V>; readonly at: Instant } | undefined;
+  /** The last change, if another one came first. */
+  #overtaken: { readonly waitsSince: Instant; readonly at: Instant } | undefined;
+  /** How long a quorum took to answer the last time. */
+  #roundTripMs = 0;
+  #chosenRound = 0;
 
   /**
    * @param self node of the proposer; it is part of the ballots
@@ -191,6 +216,11 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   /** The voters that this proposer knows. */
   get known(): KnownVoters {
     return this.#known;
+  }
+
+  /** The round of the last state that a read has returned. @internal */
+  get chosenRound(): number {
+    return this.#chosenRound;
   }
 
   /** Number of requests without an outcome. */
@@ -209,6 +239,8 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
       case 'voters-learned':
       case 'voters-heard':
         return this.#hearVoters(event.voters, event.votersVersion);
+      case 'chosen':
+        return this.#hearChosen(event.state, event.round, now);
       case 'voters-rumoured':
         return this.#hearRumour(event.voters);
       case 'wake':
@@ -221,6 +253,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   nextWake(): Instant | undefined {
     const first = this.#queue[0];
     if (first === undefined) return undefined;
+    if (this.#toldOutcome() !== undefined) return this.#told?.at;
     const next = this.#round?.repeatAt ?? this.#resumeAt ?? first.deadline;
     return this.#queue.reduce((earliest, { deadline }) => (deadline < earliest ? deadline : earliest), next);
   }
@@ -253,9 +286,11 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
             name: `${this.#name}#${++this.#changes}`,
           };
     const patientUntil = event.kind === 'read' ? plusMs(now, event.patientMs ?? 0) : now;
+    const before = change && this.#overtaken;
     this.#queue.push({
       request,
       change,
+      waitsSince: before && msBetween(before.at, now) < repeatedWithinMs ? before.waitsSince : patientUntil,
       patientUntil,
       settles: event.kind === 'read' && event.settles === true,
       deadline: plusMs(now, event.timeoutMs ?? this.#options.timeoutMs),
@@ -266,6 +301,8 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   }
 
   #wake(now: Instant): readonly ProposerEffect<V>[] {
+    const told = this.#toldOutcome();
+    if (told !== undefined) return this.#finish(told.outcome, told.state, now);
     const effects = this.#expire(now);
     if (this.#queue.length === 0) return effects;
     if (this.#round !== undefined)
@@ -297,7 +334,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     this.#round = undefined;
     this.#resumeAt = undefined;
     const operation = this.#queue[0];
-    if (operation === undefined) return [];
+    if (operation === undefined || this.#toldOutcome() !== undefined) return [];
     return operation.change === undefined ? this.#open('read', now) : this.#open('prepare', now);
   }
 
@@ -317,7 +354,8 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   }
 
   #open(phase: 'read' | 'prepare', now: Instant): readonly ProposerEffect<V>[] {
-    this.#highestRound += 1;
+    const waitedMs = phase === 'read' ? 0 : msBetween(this.#queue[0]?.waitsSince ?? now, now);
+    this.#highestRound += 1 + Math.min(Math.max(0, Math.floor(waitedMs)), headStartMax);
     const ballot = { round: this.#highestRound, proposer: this.#name };
     this.#round = this.#newRound({ phase, ballot, proposal: undefined }, now);
     return this.#ask(this.#round, this.#everybody());
@@ -331,6 +369,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     const { roundTimeoutMs: repeatMs } = this.#options;
     return {
       ...round,
+      openedAt: now,
       repeatAt: plusMs(now, repeatMs),
       repeatMs,
       asked: new Map(),
@@ -479,6 +518,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     if (this.isQuorum(latest.state, keysAt(round.answers, latest.ballot))) {
       this.#chosenVersion = Math.max(this.#chosenVersion, latest.state.version);
       this.#highestRound = Math.max(this.#highestRound, latest.ballot.round);
+      this.#chosenRound = latest.ballot.round;
       if (latest.state.previousVoters !== undefined && this.#queue[0]?.settles === true)
         return this.#open('prepare', now);
       return this.#finish({ kind: 'completed' }, latest.state, now);
@@ -499,6 +539,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     if (latest === undefined) return [];
     this.#learn(latest);
     if (!this.isQuorum(latest.state, new Set(round.answers.keys()))) return this.#ask(round, latest.state);
+    this.#roundTripMs = msBetween(round.openedAt, now);
     const operation = this.#queue[0];
     return operation === undefined ? [] : this.#propose(this.#proposalOf(operation, latest.state), now);
   }
@@ -511,13 +552,9 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     // A state must be chosen before it is reported. Otherwise another client could still read an earlier one.
     const tell = (outcome: Outcome<V>) => ({ state: current, outcome });
     const refuse = (refusal: ChangeRefusal<V>) => tell({ kind: 'refused', refusal });
-    if (change === undefined || current.changeId === change.name) return tell({ kind: 'completed' });
-    if (current.version !== change.expectedVersion) {
-      // If the found version is higher than the one this change would create, the change may have been chosen and
-      // replaced since. If it is exactly that version, it belongs to another change.
-      const overtaken = operation.proposed && current.version > change.expectedVersion + 1;
-      return refuse({ kind: overtaken ? 'indeterminate' : 'version-mismatch', current });
-    }
+    if (change === undefined) return tell({ kind: 'completed' });
+    const decided = outcomeAt(current, operation);
+    if (decided !== undefined) return tell(decided);
     const voters = change.voters === undefined || sameVoters(change.voters, current.voters) ? undefined : change.voters;
     const problem = voters === undefined ? undefined : voterChangeProblem(current.voters, voters);
     if (problem !== undefined) return refuse({ kind: 'bad-voters', problem, current });
@@ -546,7 +583,8 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   }
 
   #finish(outcome: Outcome<V>, state: RegisterState<V>, now: Instant): readonly ProposerEffect<V>[] {
-    const { request } = this.#queue.shift() as Operation<V>;
+    const { request, change, waitsSince } = this.#queue.shift() as Operation<V>;
+    if (change !== undefined) this.#overtaken = outcome.kind === 'completed' ? undefined : { waitsSince, at: now };
     const effect: ProposerEffect<V> =
       outcome.kind === 'completed'
         ? { kind: 'completed', request, state }
@@ -557,6 +595,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   /** Gives up the round and pauses for a random time, so that two proposers do not defeat each other indefinitely. */
   #backOff(now: Instant): readonly ProposerEffect<V>[] {
     const operation = this.#queue[0];
+    const isOutbid = (this.#round?.outbid.size ?? 0) > 0;
     this.#round = undefined;
     if (operation === undefined) return [];
     const ceiling = Math.min(
@@ -564,8 +603,27 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
       this.#options.backoffMsMax,
     );
     operation.lostRounds += 1;
-    this.#resumeAt = plusMs(now, ceiling * this.#random.float());
+    const yieldedMs = isOutbid ? Math.min(yieldedRoundTrips * this.#roundTripMs, this.#options.backoffMsMax) : 0;
+    this.#resumeAt = plusMs(now, yieldedMs + ceiling * this.#random.float());
     return [];
+  }
+
+  #hearChosen(state: RegisterState<V>, round: number, now: Instant): readonly ProposerEffect<V>[] {
+    this.#highestRound = Math.max(this.#highestRound, Math.min(round, this.#highestRound + stepsMax * growingStepMax));
+    // A change of voters is complete only when it is settled, which takes the rounds.
+    if (state.previousVoters === undefined && state.version > (this.#told?.state.version ?? 0))
+      this.#told = { state, at: now };
+    return [];
+  }
+
+  /** The outcome of the first request, if it is a change that the state of a `chosen` event has decided. */
+  #toldOutcome(): { readonly outcome: Outcome<V>; readonly state: RegisterState<V> } | undefined {
+    const [operation] = this.#queue;
+    const state = this.#told?.state;
+    if (state === undefined || operation?.change === undefined || state.version <= operation.change.expectedVersion)
+      return undefined;
+    const outcome = outcomeAt(state, operation);
+    return outcome && { outcome, state };
   }
 
   #learn({ ballot, state }: Accepted<V>): void {
@@ -586,6 +644,16 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     this.#rumoured = [...this.#rumoured.filter((voter) => !keys.has(voterKey(voter))), ...voters].slice(-rumouredMax);
     return [];
   }
+}
+
+/** The outcome of a change once `current` is chosen. Undefined if the change can still be made. */
+function outcomeAt<V>(current: RegisterState<V>, { change, proposed }: Operation<V>): Outcome<V> | undefined {
+  if (change === undefined || current.changeId === change.name) return { kind: 'completed' };
+  if (current.version === change.expectedVersion) return undefined;
+  // If the found version is higher than the one this change would create, the change may have been chosen and
+  // replaced since. If it is exactly that version, it belongs to another change.
+  const overtaken = proposed && current.version > change.expectedVersion + 1;
+  return { kind: 'refused', refusal: { kind: overtaken ? 'indeterminate' : 'version-mismatch', current } };
 }
 
 function latestOf<V>(answers: Iterable<Accepted<V> | undefined>): Accepted<V> | undefined {

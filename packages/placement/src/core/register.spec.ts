@@ -155,6 +155,62 @@ describe('a proposer', () => {
     expect(core.nextWake()).toBeUndefined();
   });
 
+  const refuse = (core: Proposer<string>, of: Ballot, round: number, ms: number): void => {
+    for (const { id, storageId } of [a, b]) {
+      const promised = ballot(round);
+      const reply = {
+        kind: 'refused',
+        storageId,
+        ballot: of,
+        reason: 'ballot',
+        promised,
+        accepted: undefined,
+      } as const;
+      core.handle({ kind: 'reply-received', from: id, reply }, at(ms));
+    }
+  };
+  const theirs = { ...first(), version: 2, value: 'theirs', changeId: 'x' };
+
+  test('outbids, after a pause, the rounds that others have begun meanwhile', () => {
+    const core = proposer();
+    refuse(core, ballotOf(core.handle(change, at(0))), 50, 1);
+    expect(ballotOf(core.handle(wake, at(100))).round).toBe(151);
+  });
+
+  test('leaves four round trips to the proposer that has outbid it', () => {
+    const core = proposer();
+    const attempt = ballotOf(core.handle(change, at(0)));
+    for (const voter of [a, b]) core.handle(promise(voter, attempt, first()), at(30));
+    refuse(core, attempt, 50, 60);
+    expect(core.nextWake()).toBeGreaterThanOrEqual(at(180));
+  });
+
+  test('gives up a change as soon as another one is chosen, and keeps its waiting time for the repetition', () => {
+    const core = proposer();
+    refuse(core, ballotOf(core.handle(change, at(0))), 50, 1);
+    core.handle({ kind: 'chosen', state: theirs, round: 60 }, at(1));
+    expect(core.nextWake()).toBe(at(1));
+    expect(core.handle(wake, at(1))).toEqual([
+      { kind: 'refused', request: 1, refusal: { kind: 'version-mismatch', current: theirs } },
+    ]);
+    expect(ballotOf(core.handle({ ...change, expectedVersion: 2 }, at(30))).round).toBe(91);
+  });
+
+  test('learns from a chosen state that another proposer has completed its change, unless a later one hides it', () => {
+    for (const [version, outcome] of [
+      [2, { kind: 'completed' }],
+      [3, { kind: 'refused', refusal: { kind: 'indeterminate' } }],
+    ] as const) {
+      const core = proposer();
+      const attempt = ballotOf(core.handle(change, at(0)));
+      core.handle(promise(a, attempt, first()), at(1));
+      const [accept] = sends(core.handle(promise(b, attempt, first()), at(1)));
+      const state = version === 2 && accept?.kind === 'accept' ? accept.state : { ...theirs, version };
+      core.handle({ kind: 'chosen', state, round: 9 }, at(2));
+      expect(core.handle(wake, at(2))).toMatchObject([outcome]);
+    }
+  });
+
   test('completes an unfinished change of voters before it makes its own change', () => {
     const core = proposer();
     const unfinished = {
