@@ -7,7 +7,7 @@ import { resolveSwimOptions, type Member } from '../src/core/index.js';
 import { noMetadata } from '../src/core/member.js';
 import { addressOf, cluster, id, identity } from './swim-fixtures.js';
 
-const alive = (name: string): Member => ({
+export const alive = (name: string): Member => ({
   ...identity(name),
   address: addressOf(name),
   state: 'alive',

@@ -62,7 +62,7 @@ export interface SwimOptions {
   readonly streamTimeoutMs?: number;
   /** Leaving waits until this many peers have acknowledged it. @default 3 */
   readonly leaveConfirmations?: number;
-  /** Leaving ends after this time, even if acknowledgements are missing. @default 5_000 */
+  /** How long leaving waits for running handlers, and then again for acknowledgements. @default 5_000 */
   readonly leaveTimeoutMs?: number;
   /**
    * How long members that left are remembered, so that a stale claim does not bring them back. At least ten times

@@ -1,4 +1,4 @@
-import { Driver, EngramError, unreachable, type Clock, type ClusterId, type NodeId } from '@engram/kernel';
+import { after, Driver, EngramError, unreachable, type Clock, type ClusterId, type NodeId } from '@engram/kernel';
 import type { Membership } from '../core/calls/call-context.js';
 import { CallCore } from '../core/calls/call-core.js';
 import { firstCallStream } from '../core/calls/caller.js';
@@ -48,12 +48,17 @@ export class CallDriver {
   /** Both ends of this node's connection to itself. Their ids differ in the sign. */
   readonly #local = new Set<StreamId>();
   #nextCall: CallId = 1;
+  /** Ends the wait of `drain`. */
+  #onDrained: (() => void) | undefined;
 
   constructor(parts: CallParts) {
     this.#parts = parts;
     this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome));
     this.#core = new CallCore(parts.cluster, parts.membership);
-    this.#driver = new Driver(this.#core, parts.clock, (effect) => this.#perform(effect));
+    this.#driver = new Driver(this.#core, parts.clock, (effect) => {
+      this.#perform(effect);
+      if (this.#onDrained && !this.#core.owesReplies) this.#onDrained();
+    });
   }
 
   isConnected(name: NodeId): boolean {
@@ -117,6 +122,27 @@ export class CallDriver {
     this.#dispatch({ kind: 'member-changed', member });
   }
 
+  /**
+   * Refuses new requests until `resume`. Resolves when those that have begun are answered, or after `limitMs`. Undefined if
+   * there are none.
+   */
+  drain(limitMs: number): Promise<void> | undefined {
+    this.#dispatch({ kind: 'leaving', isLeaving: true });
+    if (!this.#core.owesReplies) return undefined;
+    return new Promise((resolve) => {
+      const cancel = after(this.#parts.clock, limitMs, () => this.#onDrained?.());
+      this.#onDrained = () => {
+        this.#onDrained = undefined;
+        cancel();
+        resolve();
+      };
+    });
+  }
+
+  resume(): void {
+    this.#dispatch({ kind: 'leaving', isLeaving: false });
+  }
+
   /** Ends all calls and connections. New ones are possible after the next join. */
   stop(reason: string): void {
     this.#dispatch({ kind: 'stopped', reason });
@@ -124,6 +150,7 @@ export class CallDriver {
 
   close(error: Error): void {
     this.#driver.stop();
+    this.#onDrained?.();
     for (const call of this.#pending.keys()) this.#settle(call)?.reject(error);
     this.handlers.abortAll(error);
   }

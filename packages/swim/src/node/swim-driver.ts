@@ -248,11 +248,18 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   async leave({ signal }: Waiting = {}): Promise<{ readonly confirmed: number }> {
     this.#checkOpen(signal);
     this.#stopSeedRetry();
-    this.#leaving ??= this.#request<{ readonly confirmed: number }>(
-      (request) => ({ kind: 'leave', request }),
-      undefined,
-    ).finally(() => (this.#leaving = undefined));
+    this.#leaving ??= this.#leave().finally(() => {
+      this.#leaving = undefined;
+      if (!this.#closing) this.#calls.resume();
+    });
     return unlessAborted(this.#leaving, signal);
+  }
+
+  /** Handlers finish before the announcement, because they may need requests of their own. */
+  #leave(): Promise<{ readonly confirmed: number }> {
+    const announce = (): Promise<{ readonly confirmed: number }> =>
+      this.#request((request) => ({ kind: 'leave', request }), undefined);
+    return this.#calls.drain(this.#core.options.leaveTimeoutMs)?.then(announce) ?? announce();
   }
 
   close(): Promise<void> {

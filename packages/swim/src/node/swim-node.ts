@@ -75,7 +75,8 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
   join(options?: Waiting): Promise<Joined>;
 
   /**
-   * Announces that this node leaves, and waits until a few members have acknowledged it or `leaveTimeoutMs` has
+   * Refuses new requests, and gives running handlers up to `leaveTimeoutMs` to answer. Then announces that this node leaves,
+   * and waits until a few members have acknowledged it or `leaveTimeoutMs` has
    * passed. Resolves with the number of acknowledgements.
    */
   leave(options?: Waiting): Promise<{ readonly confirmed: number }>;

@@ -142,13 +142,32 @@ test.each([
   ['the caller', 'close', 'shutting_down'],
   ['the caller', 'leave', expect.stringMatching(/shutting_down|unavailable/)],
 ] as const)('when %s calls %s, the request fails and the handler is aborted', async (who, method, code) => {
-  const [a, b] = await pair();
+  const [a, b] = await pair(() => ({ protocol: { leaveTimeoutMs: 500 } }));
   const running = hanging(b, 'slow');
   const failed = errorOf(a.request('b', '', { topic: 'slow', timeoutMs: 600_000 }));
   const aborted = once(await running, 'abort');
   await (who === 'the caller' ? a : b)[method]();
   expect(await failed).toMatchObject({ code });
   await aborted;
+});
+
+test('a member that leaves answers the requests that it has begun, and refuses new ones until it joins again', async () => {
+  const [a, b] = await pair();
+  const running: (() => void)[] = [];
+  b.handle(async (bytes) => (await new Promise<void>((resolve) => running.push(resolve)), bytes));
+  b.handle(() => 'back', { topic: 'quick' });
+  const numbers = Array.from({ length: 20 }, (_, index) => String(index));
+  const answers = Promise.all(numbers.map((number) => a.request('b', number)));
+  await vi.waitUntil(() => running.length === 20, { timeout: 30_000, interval: 5 });
+
+  const left = b.leave();
+  expect(await errorOf(a.request('b', ''))).toMatchObject({ code: 'unavailable', details: { mayHaveRun: false } });
+  for (const finish of running) finish();
+  await left;
+  expect((await answers).map(text)).toEqual(numbers);
+
+  await b.join();
+  await expect.poll(() => a.request('b', '', { topic: 'quick' }).then(text, () => 'away')).toBe('back');
 });
 
 test('a kept connection follows a rotation of keys, and is cut when one side lacks the key', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CallBench } from '../../../test/call-fixtures.js';
+import { alive, CallBench } from '../../../test/call-fixtures.js';
 import { generationOfTests, id } from '../../../test/swim-fixtures.js';
 import { firstCallStream as first } from './caller.js';
 import { decodeCallFrame, type CallMessage } from './frames.js';
@@ -33,6 +33,16 @@ test('a caller sends no more than the member has read, and never sends what was 
   expect(told(a.receive(first, welcome('b')))).toEqual(['request 1', 'request 2', 'request 3', 'request 4']);
   expect(a.handle({ kind: 'cancel', call: 5 })).toEqual([]);
   expect(told(a.receive(first, { kind: 'credit' }, large))).toEqual(['request 6']);
+});
+
+test('an answer counts although the news that its member has left arrives first', () => {
+  const a = new CallBench({ callsPerConnectionMax: 1 });
+  for (const call of [1, 2]) a.call(call, 'b');
+  a.receive(first, welcome('b'));
+  expect(told(a.handle({ kind: 'member-changed', member: { ...alive('b'), state: 'left' } }))).toEqual([
+    '2 unavailable',
+  ]);
+  expect(told(a.receive(first, { kind: 'answer', id: 1, bytes: nothing }))).toEqual(['call-answered']);
 });
 
 test('calls beyond the limit of a connection wait for an answer', () => {

@@ -32,6 +32,11 @@ export class CallCore implements Core<CallEvent, CallEffect> {
     return this.#caller.isConnected(name);
   }
 
+  /** Whether a handler runs, or its reply waits to be sent. */
+  get owesReplies(): boolean {
+    return this.#responder.owesReplies;
+  }
+
   handle(event: CallEvent | Wake, now: Instant): readonly CallEffect[] {
     this.#absorb(event, now);
     this.#caller.connect(now);
@@ -59,8 +64,11 @@ export class CallCore implements Core<CallEvent, CallEffect> {
       case 'handler-failed':
         return this.#responder.failed(event.run, event.failure, event.text, now);
       case 'member-changed':
-        this.#caller.memberChanged(event.member);
+        this.#caller.memberChanged(event.member, now);
         return this.#responder.memberChanged(event.member);
+      case 'leaving':
+        this.#responder.isLeaving = event.isLeaving;
+        return;
       case 'stopped':
         this.#caller.stop({ code: 'shutting_down', message: event.reason });
         return this.#responder.stop({ code: 'shutting_down', message: event.reason });

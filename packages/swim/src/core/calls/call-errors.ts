@@ -1,7 +1,7 @@
 import type { NodeId } from '@engram/kernel';
 import { isReachable } from '../claims.js';
 import type { Member } from '../member.js';
-import type { Failure } from './frames.js';
+import { leavingText, type Failure } from './frames.js';
 import type { CallError } from './messages.js';
 
 export function unavailable(message: string): CallError {
@@ -48,6 +48,7 @@ export function reported(
     case 'answer-dropped':
       return unavailable(`${to} dropped its response, because too many others wait to be sent`);
     case 'busy':
+      if (text === leavingText) return unavailable(`${to} is leaving`);
       return { code: 'overloaded', message: `${to} handles too many requests already` };
     case 'late':
       return tooLate(to, timeoutMs);

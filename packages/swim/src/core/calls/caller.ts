@@ -65,7 +65,7 @@ export class Caller {
   start(start: StartCall, now: Instant): void {
     const { call: id, to, topic, bytes, timeoutMs } = start;
     const member = this.#context.membership.member(to);
-    if (member) this.#noticeRestart(member);
+    if (member) this.#noticeRestart(member, now);
     const error = this.#refusal(start, member);
     if (error || !member)
       return this.#context.emit({ kind: 'call-failed', call: id, error: error!, mayHaveRun: false });
@@ -104,11 +104,19 @@ export class Caller {
     this.#drop(peer, unavailable(`${what}: ${reason}`));
   }
 
-  memberChanged(member: Member): void {
+  memberChanged(member: Member, now: Instant): void {
     if (!isReachable(member)) this.#earlier.delete(member.id);
     const peer = this.#peers.get(member.id);
     const error = peer && departure(member, peer.generation);
-    if (error) this.#drop(peer, error);
+    if (!error) return;
+    if (member.state !== 'left' || member.generation !== peer.generation || peer.sent.size === 0)
+      return this.#drop(peer, error);
+    // A member answers before it leaves, but the news may overtake the answers. It closes the connection after them.
+    for (const call of peer.waiting) {
+      this.#fail(call, error);
+      this.#remove(call);
+    }
+    this.#expectResponse(peer, now);
   }
 
   stop(error: CallError): void {
@@ -168,8 +176,9 @@ export class Caller {
   }
 
   /** This node raises its own generation without reporting a restart. */
-  #noticeRestart(member: Member): void {
-    if ((this.#peers.get(member.id)?.generation ?? member.generation) < member.generation) this.memberChanged(member);
+  #noticeRestart(member: Member, now: Instant): void {
+    if ((this.#peers.get(member.id)?.generation ?? member.generation) < member.generation)
+      this.memberChanged(member, now);
   }
 
   #addPeer({ id: name, generation }: Member): Peer {

@@ -7,6 +7,9 @@ import { isTopic } from '../codec.js';
 export const failures = ['no-handler', 'handler-failed', 'answer-too-large', 'answer-dropped', 'busy', 'late'] as const;
 export type Failure = (typeof failures)[number];
 
+/** The text with which a member that leaves refuses a request as `busy`. Earlier releases ignore it. */
+export const leavingText = 'leaving';
+
 /** Limit of the text of a failure, in characters. */
 export const failureTextMax = 1_024;
 /** The longest delay that timers support. */

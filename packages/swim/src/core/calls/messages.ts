@@ -29,6 +29,8 @@ export type CallEvent =
   | { readonly kind: 'handler-returned'; readonly run: RunId; readonly bytes: Uint8Array }
   | { readonly kind: 'handler-failed'; readonly run: RunId; readonly failure: Failure; readonly text: string }
   | { readonly kind: 'member-changed'; readonly member: Member }
+  /** While this node leaves, it refuses new requests. */
+  | { readonly kind: 'leaving'; readonly isLeaving: boolean }
   /** This node has left or was superseded. */
   | { readonly kind: 'stopped'; readonly reason: string };
 

@@ -6,7 +6,7 @@ import { tooLarge } from '../metadata.js';
 import type { CallContext } from './call-context.js';
 import { departure, unavailable } from './call-errors.js';
 import { Connection } from './connection.js';
-import { failureTextMax, type CallMessage, type Failure, type Reply } from './frames.js';
+import { failureTextMax, leavingText, type CallMessage, type Failure, type Reply } from './frames.js';
 import type { CallError, RunId } from './messages.js';
 
 /** A connection that another member opened. Its maps are keyed by the caller's ids. */
@@ -30,6 +30,8 @@ const nothing = new Uint8Array(0);
 
 /** Answers the calls of other members. Handlers run side by side, and each reply is sent when it is ready. */
 export class Responder {
+  /** Whether new requests are refused. */
+  isLeaving = false;
   readonly #context: CallContext;
   readonly #clients = new Map<StreamId, Client>();
   readonly #runs = new Map<RunId, Run>();
@@ -44,6 +46,10 @@ export class Responder {
 
   get nextDeadline(): Instant | undefined {
     return this.#deadlines.next;
+  }
+
+  get owesReplies(): boolean {
+    return this.#runs.size > 0 || [...this.#clients.values()].some(({ replies }) => replies.size > 0);
   }
 
   accept(stream: StreamId, from: Address, caller: Identity, now: Instant): void {
@@ -130,6 +136,7 @@ export class Responder {
       this.#context.emit({ kind: 'message-received', from, bytes });
       return void this.#queue(client, { kind: 'answer', id, bytes: nothing });
     }
+    if (this.isLeaving) return void this.#queue(client, { kind: 'failure', id, failure: 'busy', text: leavingText });
     if (this.#runs.size >= limits.callsMax || this.#heldBytes + bytes.length > limits.bytesMax)
       return void this.#queue(client, { kind: 'failure', id, failure: 'busy', text: '' });
     const run: Run = { run: this.#nextRun++, client, id, bytesLength: bytes.length };
