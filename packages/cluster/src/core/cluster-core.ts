@@ -58,6 +58,7 @@ import { FencedEpochs } from './fenced-epochs.js';
 import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
+import { StandIns } from './stand-ins.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
 import { MoveTargets, type StalledTarget } from './move-targets.js';
@@ -104,6 +105,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #map: ClusterMap | undefined;
   readonly #ticks: Ticks;
   readonly #steppingDown: SteppingDown;
+  readonly #standIns: StandIns;
   readonly #assignments: Assignments;
   readonly #fencedEpochs = new FencedEpochs();
   readonly #failovers: Failovers;
@@ -229,6 +231,16 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       outbox: this.#outbox,
       ticks: this.#ticks,
     });
+    this.#standIns = new StandIns({
+      id: this.#id,
+      isAbsent: (node) =>
+        !this.#neighbours.isAlive(node) ||
+        (this.#neighbours.isSuspect(node) && this.#replication?.hasLost(node) === true),
+      hasLost: (node) => this.#replication?.hasLost(node) === true,
+      canStore: (node) => !this.#signs.declines(node) && this.#room.lackOf(node) === undefined,
+      others: () => this.#neighbours.others,
+      holdsLease: (now) => this.#lease.isHeld(now),
+    });
     this.#unheard = new Unheard(this.#id);
     this.#source = new MapSource(
       {
@@ -349,6 +361,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Whether this node was decommissioned. It has no duties left and can be stopped. */
   get isRemoved(): boolean {
     return this.#isRemoved;
+  }
+  /** Whether the vote and the replicas of an absent node are moving, so that this node can leave. @internal */
+  get isFindingStandIns(): boolean {
+    return this.#standIns.isSearching;
   }
   /** Why this node cannot use the map in the external engine. Undefined if it can, and while the engine does not answer. */
   get externalProblem(): ExternalProblem | undefined {
@@ -501,6 +517,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         return this.#turns.want(event.name, event.isWanted, event.generation, now);
       case 'turn-finished':
         return this.#turns.finished(event.name, event.token, now);
+      case 'leave-planned':
+        if (this.#map && this.#neighbours.isInRoster) this.#standIns.begin(this.#map, event.forgets, now);
+        return this.#standIns.isSearching ? this.#ticks.dueAt(now) : undefined;
       case 'leave':
         this.#commands.abandon();
         return this.#steppingDown.leave(this.#map !== undefined, now);
@@ -551,6 +570,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return (
       this.#lease.isHeld(now) &&
       !this.#writer.isChanging &&
+      !this.#standIns.isSearching &&
       this.#steppingDown.trustsLog &&
       this.#assignments.held + this.#reconciler.held + this.#commands.held === 0 &&
       this.#map?.roster.every(({ id }) => (this.#coordinator.lastUntil(id) ?? now) >= now) === true
@@ -567,6 +587,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     }
     this.#assignments.activateHeldBack(this.#map, now);
     this.#steppingDown.watchLog(now);
+    this.#standIns.watch(now);
     if (this.#steppingDown.isLeaving || this.#steppingDown.isHandingOver)
       return this.#steppingDown.handAllOver(this.#map, now);
     if (!this.#neighbours.isInRoster) this.#source.askOthers(now);
@@ -594,6 +615,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // Without a lease this node is unreachable or its log has failed. The other nodes then maintain the map.
     if (!this.#lease.isHeld(now)) return;
     this.#relieve(this.#map, now);
+    const standIn = this.#standIns.next(this.#map, this.#map.policies.strategy ?? this.#options.founding.strategy, now);
+    if (standIn) return this.#writer.change(standIn.content, standIn.voters, now);
     this.#duties.perform(this.#map, now);
     this.#turns.propose(this.#map, now);
   }

@@ -22,6 +22,8 @@ export interface SeenNode {
   readonly alive: boolean;
   /** Whether the node has not answered recently. It can still refute its failure. @default false */
   readonly suspect?: boolean;
+  /** Whether the node has announced that it leaves. @default false */
+  readonly hasLeft?: boolean;
   /** Absent until membership has received it. */
   readonly card?: NodeInfo;
   /** The newest format of a cluster that it reads. Absent until membership has received it. */
@@ -60,6 +62,11 @@ export type ClusterEvent =
    * holds no lease until the mode is off.
    */
   | { readonly kind: 'minority-mode-set'; readonly isOn: boolean }
+  /**
+   * The node wants to leave, and goes on working while `isFindingStandIns`. `forgets`: absent nodes without a vote or a
+   * replica leave the roster.
+   */
+  | { readonly kind: 'leave-planned'; readonly forgets: boolean }
   /** The node must stop. It hands over its partitions, then requests no more leases. */
   | { readonly kind: 'leave' }
   /** This node wants a turn with a name, or no longer. `generation` is that of this process in membership. */

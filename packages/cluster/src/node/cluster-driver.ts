@@ -189,6 +189,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       clusterId: () => (this.#running ? this.#clusterId : this.#rumour?.clusterId),
       keys: options.keys,
       isExpected: (node) => this.#isExpected(node),
+      hasLeft: (node) => this.#seen.some(({ id, hasLeft }) => id === node && hasLeft === true),
       addressOf: (node) => this.addressOf(node, 'grpc'),
       onNotReached: (node, address) => this.#addresses.notReached(node, address),
       maxMessageBytes: options.maxMessageBytes,
@@ -511,6 +512,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       this.links.isBack(id);
       this.#replicate({ kind: 'peer-back', peer: id });
     }
+  }
+
+  /** Begins to replace absent nodes, if this one could not leave otherwise. See `ClusterCore.isFindingStandIns`. @internal */
+  planLeave(forgets: boolean): void {
+    if (this.#running && this.#failure === undefined) this.#dispatch({ kind: 'leave-planned', forgets });
   }
 
   /**

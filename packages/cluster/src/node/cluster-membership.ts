@@ -147,6 +147,7 @@ export class ClusterMembership {
           alive: state === 'alive' || state === 'suspect',
           generation,
           ...(state === 'suspect' && { suspect: true }),
+          ...(state === 'left' && { hasLeft: true }),
           ...(card && { card }),
           ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),
           ...(metadata?.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),

@@ -76,8 +76,9 @@ export interface RunningNode extends AsyncDisposable {
    */
   removeNode(id: string, options?: { readonly signal?: AbortSignal }): Promise<void>;
   /**
-   * Hands over to other nodes, then closes. Writes continue elsewhere without a failover. The node stays a member, and
-   * is expected back.
+   * Hands over to other nodes, then closes. Writes continue elsewhere without a failover. The node keeps its vote and
+   * its replicas, so that it can come back. If a majority depends on it because another node is absent, live nodes first
+   * take the place of that one. That takes at most five minutes, and `close` ends it.
    */
   leave(): Promise<void>;
   /** Closes without a hand-over of partitions. Everything that was acknowledged is on disk. */

@@ -9,6 +9,8 @@ import type { TakesTurns, Turn, TurnOptions } from './turn.js';
 export abstract class NodeHandle implements RunningNode, ListsMembers, TakesTurns {
   /** Membership and replication of the node. */
   protected readonly node: ReplicatingNode;
+  /** Whether `leave` drops absent nodes without a replica from the roster. A purge must know every disk that had data. */
+  protected readonly forgetsAbsentNodes: boolean = false;
   #closing: Promise<void> | undefined;
 
   constructor(node: ReplicatingNode) {
@@ -66,6 +68,7 @@ export abstract class NodeHandle implements RunningNode, ListsMembers, TakesTurn
   async leave(): Promise<void> {
     const turnsEnded = this.node.turns.close();
     if (turnsEnded) await turnsEnded;
+    if (!this.isClosing) await this.node.findStandIns(this.forgetsAbsentNodes);
     if (!this.isClosing) await this.node.handOver();
     await this.close();
   }

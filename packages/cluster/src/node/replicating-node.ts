@@ -12,6 +12,7 @@ import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
 import { PeerKeys, type CallHandler } from '@engram/rpc';
+import { lostAfterMs } from '../core/controller.js';
 import { ClusterDriver } from './cluster-driver.js';
 import type { ClusterMembership } from './cluster-membership.js';
 import type { ClusterMember, ReplicaView } from './cluster-node.js';
@@ -313,6 +314,23 @@ export class ReplicatingNode {
 
   #checkOpen(): void {
     if (this.isClosing) throw new EngramError('shutting_down', 'This node is closed.');
+  }
+
+  /** Waits until this node can leave without costing a majority, as far as live nodes can replace absent ones. @internal */
+  async findStandIns(forgets: boolean): Promise<void> {
+    const { clock } = this.#host;
+    const { log } = this.#settings;
+    const isWaiting = (): boolean =>
+      this.driver.core?.isFindingStandIns === true && !this.isClosing && this.failure === undefined;
+    const endsAtMs = nowMs(clock) + lostAfterMs;
+    this.driver.planLeave(forgets);
+    if (isWaiting()) log.info({}, 'before this node leaves, others take the place of absent nodes');
+    while (isWaiting() && nowMs(clock) < endsAtMs) await sleep(clock, 50);
+    if (isWaiting())
+      log.warn(
+        {},
+        'this node leaves before absent nodes were replaced; some writes may fail until one of them is back',
+      );
   }
 
   /** Hands partitions over to other nodes and announces that this node leaves. `close` must follow. */

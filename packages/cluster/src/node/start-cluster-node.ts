@@ -68,6 +68,7 @@ const checkpointEveryMs = 5_000;
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
 
 class StateMachineNode extends NodeHandle implements ClusterNode {
+  protected override readonly forgetsAbsentNodes = true;
   readonly #options: ResolvedClusterNodeOptions;
   readonly #host: Host;
   readonly #directory: Directory;

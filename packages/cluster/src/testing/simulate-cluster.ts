@@ -175,7 +175,12 @@ export class Cluster<State extends StateMachine> extends Simulation implements S
 
   addNode(): Machine<State> {
     const number = this.nodes.length + 1;
-    const node = new Machine(this.world, number, this.#stateMachine, this.#settings, this.#tuning, this.#onEvent);
+    const { join } = this.#settings;
+    // In a deploy with new names, the first nodes go for good.
+    const hasFounders = this.nodes.slice(0, join.length).every(({ isAlive }) => isAlive);
+    const added = hasFounders ? [] : this.nodes.slice(join.length).filter(({ isAlive }) => isAlive);
+    const settings = { ...this.#settings, join: [...join, ...added.map(({ swimAddress }) => swimAddress)] };
+    const node = new Machine(this.world, number, this.#stateMachine, settings, this.#tuning, this.#onEvent);
     this.nodes.push(node.switchOn());
     return node;
   }

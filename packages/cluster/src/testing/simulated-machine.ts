@@ -17,6 +17,8 @@ export const cannotStart = 'cannot start:';
 export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> {
   readonly id: string;
   readonly swimAddress: string;
+  /** Receives each warning in the log of a process on this machine. */
+  onWarning: ((message: string, details: object) => void) | undefined;
   readonly grpcAddress: string;
   diskSyncMs = 1;
   /** Whether a full disk also refuses writes into space that the log has reserved. */
@@ -120,7 +122,11 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
       connect: (address) => SimulatedSocket.connect(listeners.at('out'), address),
       nonce: () => `${env.id} ${env.bootNumber} ${++nonces}`,
       swim: simulatedMachine(env, listeners.at(this.swimAddress)),
-      log: { info: note('info'), warn: note('warn'), error: note('error') },
+      log: {
+        info: note('info'),
+        warn: (details, message) => (this.onWarning?.(message, details), note('warn')(details, message)),
+        error: note('error'),
+      },
       syncMs,
     };
   }

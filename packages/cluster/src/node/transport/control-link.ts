@@ -5,6 +5,8 @@ import type { PeerLog, PeerTimings } from './peer-links.js';
 
 export interface ControlLinkOptions {
   readonly peer: NodeId;
+  /** Whether the peer has announced that it leaves. */
+  readonly hasLeft?: () => boolean;
   readonly dialer: PeerDialer;
   readonly stream: FrameStreamOptions;
   readonly timings: PeerTimings;
@@ -203,6 +205,7 @@ export class ControlLink {
     const refused = isRefusal(error);
     if (!refused && this.#failures < failuresToReport) return;
     this.#problem = { reason, isRefusal: refused };
+    if (this.#options.hasLeft?.()) return;
     if (this.#reported === (refused ? reason : '')) return;
     this.#reported = refused ? reason : '';
     log.warn(

@@ -70,6 +70,8 @@ const defaultTimings: PeerTimings = {
 /** Identity and limits of the links of one node, and the callbacks that receive what other nodes send. */
 export interface PeerLinksOptions {
   readonly self: NodeId;
+  /** Whether a node has announced that it leaves. That it cannot be reached is then no warning. */
+  readonly hasLeft?: (node: NodeId) => boolean;
   /**
    * Undefined while this node belongs to no cluster. It then opens no calls, and callers are asked to try again later.
    */
@@ -256,6 +258,7 @@ export class PeerLinks {
     if (link === undefined) {
       link = new ControlLink({
         peer: to,
+        hasLeft: () => this.#options.hasLeft?.(to) === true,
         dialer: this.dialer,
         stream: this.#streamOptions('register'),
         timings: this.#timings,
@@ -482,7 +485,7 @@ export class PeerLinks {
     const times = (this.#refusals.get(peer) ?? 0) + 1;
     this.#refusals.set(peer, times);
     if (!Number.isInteger(Math.log2(times))) return;
-    const level = times < warnAfterFailures ? 'info' : 'warn';
+    const level = times < warnAfterFailures || this.#options.hasLeft?.(peer) ? 'info' : 'warn';
     this.#options.log[level]({ peer, reason, times }, 'could not open a replication stream');
   }
 
@@ -508,7 +511,8 @@ export class PeerLinks {
         this.#opening.delete(frames());
         if (end.by === 'failure') {
           if (stream === undefined) this.#notOpened(peer, end.reason);
-          else log.warn({ peer, stream, reason: end.reason }, 'lost a replication stream');
+          else if (!this.#options.hasLeft?.(peer))
+            log.warn({ peer, stream, reason: end.reason }, 'lost a replication stream');
         }
         if (end.by === 'failure' && stream !== undefined) onStreamLost?.(peer);
         if (stream !== undefined) {
@@ -524,8 +528,8 @@ export class PeerLinks {
   }
 
   #refused(error: EngramError, address: string): void {
-    // The other node tries again, and succeeds once this one belongs to the cluster.
-    if (error.code === 'not_ready') return;
+    // The other node tries again, and succeeds once this one belongs to the cluster, or has started again.
+    if (error.code === 'not_ready' || error.code === 'shutting_down') return;
     this.#refusedCalls += 1;
     if (this.#refusedCalls <= refusalsToLog)
       this.#options.log.warn(
