@@ -1,5 +1,5 @@
-import { expect, test, vi } from 'vitest';
-import { LongWork, turnForShortWork } from './long-work.js';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { LongWork, nextTurn, turnForShortWork } from './long-work.js';
 
 test('long work lets other work run, and all long tasks together take one turn at a time', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
@@ -30,10 +30,14 @@ test('long work lets other work run, and all long tasks together take one turn a
 });
 
 test('many short tasks at once let other work run as well', async () => {
+  // A turn that an earlier test has begun must end first.
+  await nextTurn();
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
   const order: string[] = [];
   const busy = async (name: string): Promise<void> => {
     await turnForShortWork();
-    for (const until = performance.now() + 3; performance.now() < until; );
+    vi.advanceTimersByTime(3);
     order.push(name);
   };
   const work = Promise.all(['a', 'b', 'c', 'd'].map(busy));
