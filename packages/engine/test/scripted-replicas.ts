@@ -1,3 +1,4 @@
+import type { Primaries } from '@engram/cluster/node';
 import { EngramError, ManualClock, parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
@@ -27,6 +28,8 @@ export class ScriptedReplicas implements CommitLog {
   neededFrom = Infinity;
   /** Decides for each call whether the other replicas get the log. */
   answers: (call: string) => boolean | Promise<boolean> = () => true;
+  /** Set before a start, it lets the node take provisional writes. */
+  primaries: Primaries | undefined;
   /** Such as `forget at quorum` or `confirm at local`. */
   readonly calls: string[] = [];
   #parts!: CommitLogContext;

@@ -1,0 +1,100 @@
+import { parseMemoryId } from '@engram/kernel';
+import type { Operation } from '@engram/memory';
+import { describe, expect, test } from 'vitest';
+import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
+import { decodeLogChunk, operationsOfChunk } from './log-chunk.js';
+
+async function backingUp() {
+  const node = await engineWithReplicas();
+  await node.store('before');
+  node.engine.backup.begin('backup', { by: 'one' });
+  const scanToEnd = async () => {
+    const operations: Operation[] = [];
+    for (;;) {
+      const next = node.engine.backup.nextPart('backup');
+      node.clock.advance(0);
+      const { chunk, isEnd, lost } = await next;
+      if (chunk) operations.push(...operationsOfChunk(chunk));
+      if (isEnd) return { operations, lost };
+    }
+  };
+  return Object.assign(node, { backup: node.engine.backup, scanToEnd });
+}
+
+test('the log is kept for the backup or archive that needs most of it, until it ends', async () => {
+  const { backup, store } = await backingUp();
+  await store('during');
+  backup.begin('backup', { by: 'one' });
+  backup.begin('archive', { by: 'one', isArchive: true });
+  expect(backup.retainFrom).toBe(2);
+  backup.end('backup');
+  expect(backup.retainFrom).toBe(3);
+});
+
+test('a cut holds back every acknowledgement, and says if it could not for long enough', async () => {
+  const { backup, store, replicas, engine, clock } = await backingUp();
+  expect(backup.cut('backup', 500).positions).toEqual([[0, 1, 1]]);
+  let acknowledged = 0;
+  const writes = [store('during'), engine.erasure.forgetMatching(notes, { tag: 'none', confirm: true })].map((write) =>
+    write.then(() => acknowledged++),
+  );
+  await expect.poll(() => replicas.calls.length, { interval: 1 }).toBe(3);
+  await new Promise(setImmediate);
+  expect([acknowledged, backup.release('backup')]).toEqual([0, true]);
+  await Promise.all(writes);
+  backup.cut('backup', 500);
+  clock.advance(501);
+  expect(backup.release('backup')).toBe(false);
+});
+
+test('only a primary is read, and a partition that it loses meanwhile is read again', async () => {
+  const { backup, replicas, scanToEnd } = await backingUp();
+  expect(backup.scan('backup', [0], 1_000)).toEqual([[0, 1, 1]]);
+  replicas.isPrimary = false;
+  expect((await scanToEnd()).lost).toEqual([0]);
+  expect([backup.scan('backup', [0], 1_000), backup.cut('backup', 500).positions]).toEqual([[], []]);
+  backup.release('backup');
+});
+
+test('the state of a backup has the deletions of spaces', async () => {
+  const { backup, engine, scanToEnd } = await backingUp();
+  await engine.erasure.deleteSpace(notes);
+  backup.scan('backup', [0], 1_000);
+  expect((await scanToEnd()).operations).toContainEqual(
+    expect.objectContaining({ kind: 'delete-space', space: notes }),
+  );
+});
+
+test('the log of a backup has the entries after its state, up to its cut', async () => {
+  const { backup, store, clock } = await backingUp();
+  for (const id of ['two', 'three', 'four']) await store(id);
+  const read = backup.readLog(
+    'backup',
+    1,
+    [{ partition: 0, after: { epoch: 1, seq: 1 }, until: { epoch: 1, seq: 3 } }],
+    10_000,
+  );
+  clock.advance(0);
+  expect(decodeLogChunk((await read).chunk!).map(({ seq }) => seq)).toEqual([2, 3]);
+});
+
+describe('restored operations', () => {
+  const forget = (id: string, atMs = 1): Operation => ({ kind: 'forget', space: notes, id: parseMemoryId(id), atMs });
+
+  test('are written at quorum, and begin no deletion', async () => {
+    const { backup, replicas } = await backingUp();
+    const intent = { kind: 'forget', space: notes, id: ':deleting:1', atMs: -5 } as Operation;
+    await backup.restore([forget('before'), intent]);
+    expect(replicas.calls.at(-1)).toBe('forget,forget at quorum');
+  });
+
+  test('are refused by a provisional primary, and in a format that may not be written yet', async () => {
+    const { backup, replicas } = await backingUp();
+    replicas.format = 1;
+    await expect(backup.restore([{ ...forget('before'), generation: 1 }])).rejects.toMatchObject({
+      code: 'precondition_failed',
+    });
+    replicas.isProvisional = true;
+    await expect(backup.restore([forget('before')])).rejects.toMatchObject({ code: 'unavailable' });
+  });
+});
