@@ -24,6 +24,7 @@ export class ScriptedReplicas implements CommitLog {
   isProvisional = false;
   hasDiverged = false;
   format = 2;
+  refusedLevel: AckLevel | undefined;
   /** The first entry that the other replicas need. */
   neededFrom = Infinity;
   /** Decides for each call whether the other replicas get the log. */
@@ -41,7 +42,9 @@ export class ScriptedReplicas implements CommitLog {
     return this;
   }
 
-  checkLevel(): void {}
+  checkLevel(level: AckLevel): void {
+    if (level === this.refusedLevel) throw new EngramError('unavailable', `ack=${level} needs more replicas.`);
+  }
 
   leads(): boolean {
     return this.isPrimary;
@@ -72,6 +75,7 @@ export class ScriptedReplicas implements CommitLog {
       hasDiverged: this.hasDiverged,
       isProvisional: this.isProvisional,
       has: () => true,
+      seqOf: (position) => position.seq,
     };
   }
 
@@ -93,7 +97,7 @@ export class ScriptedReplicas implements CommitLog {
     if (await this.answers(call)) this.#confirmed = this.#position().seq;
     else if (level !== 'local')
       throw new EngramError('unavailable', 'No quorum.', { details: { indeterminate: true } });
-    return { requested: level, reached: level, copies: 1 };
+    return { requested: level, reached: level, copies: 1, token: { partition: 0, ...this.#position() } };
   }
 
   #position() {
@@ -102,7 +106,7 @@ export class ScriptedReplicas implements CommitLog {
 }
 
 /** An engine of one partition with such replicas, on a simulated disk. Its clocks stand still until the test advances `clock`. */
-export async function engineWithReplicas() {
+export async function engineWithReplicas(name = 'one') {
   const [files, tables] = [new SimulatedFileSystem(), new SimulatedTables()];
   const paths = { path: '/data', walPath: '/data/wal', storePath: '/data/store' };
   const [replicas, clock] = [new ScriptedReplicas(), new ManualClock()];
@@ -110,11 +114,11 @@ export async function engineWithReplicas() {
   const open = () =>
     openEngine({
       dataDirectory: paths.path,
-      directory: { ...paths, nodeId: parseNodeId('one'), release: async () => {} },
+      directory: { ...paths, nodeId: parseNodeId(name), release: async () => {} },
       wal: { fileSystem: files, layOutBytes: 0 },
       memory: { database: simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 }) },
       version: 'test',
-      random: Random.fromSeed('scripted'),
+      random: Random.fromSeed(name),
       partitions: 1,
       clock,
       wallClockMs,

@@ -12,13 +12,17 @@ class Bench {
   readonly drained = new Set<string>();
   readonly beingFilled = new Set<string>();
   readonly leaving = new Set<string>();
+  readonly storesAhead = new Set<string>();
   leads = true;
+  hasRecovered = false;
   now = 0 as Instant;
   readonly keeper = new ReplicaReconciler(node('a'), {
     leads: () => this.leads,
     follows: (id) => !this.beingFilled.has(id),
     isAlive: (id) => !this.dead.has(id) && !this.otherDisks.has(id),
     hasOtherDisk: (id) => this.otherDisks.has(id),
+    hasRecovered: () => this.hasRecovered,
+    isStoreAhead: (id) => this.storesAhead.has(id),
     lackOfRoom: () => undefined,
     progressOf: () => 0,
     storageOf: (id) => `${id}-disk`,
@@ -161,6 +165,22 @@ describe('a primary that hands over', () => {
     expect(bench.tend(map)?.primary).toBe('b');
   });
 
+  test('names no replica that lacks entries while another one has not answered', () => {
+    const bench = begun();
+    bench.keeper.fenced(map, 0, 4, node('a'), { epoch: 3, seq: 9 });
+    bench.keeper.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 8 });
+    bench.keeper.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 9 });
+    bench.dead.add('c');
+    expect(bench.tend(map)).toBeUndefined();
+  });
+
+  test('passes on the provisional mark, and the earlier primaries whose leases may still run', () => {
+    const marks = { provisional: true, previousPrimaries: { nodes: [node('c')], since: 6 } } as const;
+    const bench = begun();
+    for (const name of ['a', 'b']) bench.keeper.fenced(map, 0, 4, node(name), { epoch: 3, seq: 9 });
+    expect(bench.tend({ ...map, table: [{ ...map.table[0]!, ...marks }] })).toMatchObject({ primary: 'b', ...marks });
+  });
+
   test('names no successor before it is fenced itself', () => {
     const bench = begun();
     bench.keeper.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 9 });
@@ -198,4 +218,41 @@ describe('a primary that hands over', () => {
     expect(said).toEqual([false, false, false, true]);
     expect(bench.keeper.reconcile(both, bench.now)?.table.map(({ primary }) => primary)).toEqual(['b', 'b']);
   });
+});
+
+describe('the mark of a provisional primary', () => {
+  const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'], { provisional: true })]);
+  const regular = placed('a', ['b', 'c'], { epoch: 2 });
+
+  test('goes once enough replicas have handed over their diverged entries', () => {
+    const bench = new Bench();
+    expect(bench.tend(map)).toBeUndefined();
+    bench.hasRecovered = true;
+    expect(bench.tend(map)).toEqual(regular);
+  });
+
+  test.each(['dead', 'storesAhead'] as const)(
+    'goes without that once all have followed for 30 seconds, which begin again after one was among the %s',
+    (set) => {
+      const bench = new Bench();
+      const follow = (ms: number) => (bench.tend(map), bench.confirmLast(), bench.after(ms), bench.tend(map));
+      expect(follow(29_999)).toBeUndefined();
+      bench[set].add('c');
+      expect(follow(1)).toBeUndefined();
+      bench[set].clear();
+      expect([follow(29_999), bench.asked.at(-1)![3]]).toEqual([undefined, 'all']);
+      bench.after(1);
+      expect(bench.tend(map)).toEqual(regular);
+    },
+  );
+});
+
+test('a confirmation that fails changes no replica', () => {
+  const bench = new Bench();
+  bench.otherDisks.add('b');
+  const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
+  bench.tend(map);
+  expect(bench.asked).toEqual([['confirm', -1, 0, 'quorum']]);
+  bench.keeper.confirmed(-1, false, bench.now);
+  expect(bench.tend(map)).toBeUndefined();
 });

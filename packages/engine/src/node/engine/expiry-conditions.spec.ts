@@ -122,3 +122,21 @@ test('a memory with a time of its own stays until then', async () => {
   expect(node.ids()).toEqual(['late-1', 'old']);
   expect(() => node.engine.get(notes, parseMemoryId('late-0'))).toThrow('late-0');
 });
+
+test('a memory that is restored with an earlier time expires in the next round', async () => {
+  const node = await expiring();
+  await node.engine.setSpacePolicy(notes, { ttlMs: 100 * expireEveryMs });
+  await node.round();
+  const memory = { ...node.engine.get(notes, parseMemoryId('old')), id: parseMemoryId('older'), storedAtMs: 1 };
+  await node.engine.backup.restore([{ kind: 'store', memory }]);
+  await node.round();
+  expect(node.ids()).toEqual(['old']);
+});
+
+test('nothing expires by a clock that the other nodes contradict', async () => {
+  const node = await expiring();
+  const told = { offsetMs: node.wallClockMs() - 86_400_000, isSteady: true };
+  node.engine.wallClock.join(async () => [told, told]);
+  await node.round();
+  expect(node.ids()).toEqual(['old']);
+});

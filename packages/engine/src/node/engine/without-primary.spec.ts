@@ -64,3 +64,14 @@ test('forgetting a provisional write forgets that memory only, and its text is n
   expect(node.primary.log).toMatchObject([{ kind: 'forget', id: expect.stringMatching(/^:forgotten:.*:tea$/) }]);
   expect(node.ids()).toEqual(['confirmed']);
 });
+
+test('forgetting a store that no quorum has forgets that memory only, and a confirmed one loses its id', async () => {
+  const node = await cutOff();
+  Object.assign(node.replicas, { isPrimary: true, answers: () => false, neededFrom: 1 });
+  await node.store('tea');
+  node.replicas.isPrimary = false;
+  for (const id of ['tea', 'confirmed']) await node.engine.withoutPrimary!.forget(notes, parseMemoryId(id));
+  node.primary.answers = true;
+  await node.handOver();
+  expect(node.primary.log).toMatchObject([{ id: expect.stringMatching(/^:forgotten:.*:tea$/) }, { id: 'confirmed' }]);
+});

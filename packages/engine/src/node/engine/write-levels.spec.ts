@@ -1,6 +1,7 @@
-import { parseMemoryId } from '@engram/kernel';
+import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { describe, expect, test, vi } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
+import { decodeChunk, encodeChunk } from './snapshot-chunk.js';
 
 const tea = parseMemoryId('tea');
 
@@ -35,7 +36,7 @@ test('a repeated write is appended again, because the other replicas may lack it
 });
 
 test('two nodes give the same id to a request with an idempotency key', async () => {
-  const [one, other] = [await engineWithReplicas(), await engineWithReplicas()];
+  const [one, other] = [await engineWithReplicas(), await engineWithReplicas('other')];
   other.clock.advance(5);
   for (const { engine } of [one, other])
     await engine.store({ space: notes, content: 'tea', tags: [] }, { idempotencyKey: 'key' });
@@ -137,4 +138,64 @@ describe('a checkpoint releases no entry', () => {
     expect(await releasedUpTo(({ engine }) => vi.spyOn(engine.backup, 'retainFrom', 'get').mockReturnValue(3))).toEqual(
       [2],
     ));
+});
+
+test('a level that a request or a space names is refused if it cannot be reached, and never lowered', async () => {
+  const { engine, replicas, store } = await engineWithReplicas();
+  await engine.setSpacePolicy(notes, { ack: 'all' });
+  replicas.refusedLevel = 'all';
+  await expect(store('tea', {}, { ack: 'all' })).rejects.toThrow('ack=all');
+  await expect(store('tea')).rejects.toThrow('has the policy');
+  await expect(engine.setSpacePolicy(notes, { ack: 'all' })).rejects.toThrow('ack=all');
+  await engine.setSpacePolicy(notes, {});
+  expect(replicas.calls).toEqual(['set-space-policy at quorum', 'set-space-policy at quorum']);
+});
+
+test('a write at all stays hidden when a quorum has it, and in a later epoch a quorum stands in', async () => {
+  const { replicas, store, ids } = await engineWithReplicas();
+  await store('tea');
+  replicas.answers = () => false;
+  await store('cake', {}, { ack: 'all' }).catch(() => {});
+  const progress = replicas.progress.bind(replicas);
+  replicas.progress = () => ({ ...progress(), reached: { replica: 2, quorum: 2, all: 1 } });
+  expect(ids()).toEqual(['tea']);
+  replicas.epoch++;
+  expect(ids()).toEqual(['cake', 'tea']);
+});
+
+test('a confirmed write shows no hidden one of the same id in another space, and no later forget of its own', async () => {
+  const { engine, replicas, store, ids } = await engineWithReplicas();
+  const other = parseSpaceId('other');
+  await store('jam');
+  replicas.answers = () => false;
+  await store('tea', {}, { ack: 'quorum' }).catch(() => {});
+  await engine.forget(notes, parseMemoryId('jam'), { ack: 'quorum' }).catch(() => {});
+  await store('tea', { space: other });
+  expect(ids()).toEqual(['jam']);
+  await store('tea');
+  await engine.forget(notes, parseMemoryId('jam'));
+  expect(ids()).toEqual(['tea']);
+});
+
+test('a replica is repaired with no write that is still hidden', async () => {
+  const { parts, replicas, store } = await engineWithReplicas();
+  await store('tea');
+  replicas.answers = () => false;
+  await store('cake', {}, { ack: 'quorum' }).catch(() => {});
+  expect(decodeChunk(parts.state.contents.read(0, ['notes cake', 'notes tea']))).toMatchObject([
+    { memory: { id: tea } },
+  ]);
+  const snapshot = decodeChunk(parts.state.openSnapshot(0, 1).read('', 10_000).bytes);
+  expect(snapshot.filter(({ kind }) => kind === 'store')).toMatchObject([{ memory: { id: tea } }]);
+});
+
+test('a write that is handed over waits for a store of its id, and becomes a conflict, which is decided at quorum', async () => {
+  const { engine, parts, replicas, store, ids } = await engineWithReplicas();
+  const memory = { space: notes, id: tea, content: 'coffee', tags: [], confidence: 1, whenMs: 1, storedAtMs: 1 };
+  await Promise.all([store('tea'), parts.state.contents.append(0, encodeChunk([{ kind: 'store', memory }]))]);
+  expect(engine.listConflicts({ limit: 9 }).conflicts).toMatchObject([
+    { memory: { content: 'tea' }, others: [memory] },
+  ]);
+  await engine.decideConflict(notes, tea, { strategy: 'keep_both' });
+  expect([ids(), replicas.calls.at(-1)]).toEqual([['tea', 'tea.2'], 'store,conflict at quorum']);
 });

@@ -1,6 +1,8 @@
 import { parseMemoryId } from '@engram/kernel';
+import { fingerprintOf, type Operation } from '@engram/memory';
 import { describe, expect, test } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
+import { encodeChunk } from '../engine/snapshot-chunk.js';
 
 async function filled() {
   const node = await engineWithReplicas();
@@ -57,6 +59,31 @@ describe('deleting a space', () => {
     await expect.poll(() => node.store('later'), { interval: 1 }).toMatchObject({ outcome: 'stored' });
     expect(node.replicas.calls).toEqual(['confirm at quorum', 'delete-space at quorum', 'store at local']);
     expect(node.ids()).toEqual(['later']);
+  });
+
+  test.each([
+    [
+      'is dropped after an hour if the space has a later memory',
+      3_600_000,
+      1,
+      ['kept', 'next', 'older-release', 'tagged'],
+    ],
+    ['is completed after an hour if the space has none', 3_600_000, 0, ['next']],
+    ['is completed within the hour', 3_599_999, 1, ['next']],
+  ])('whose intent an earlier release has passed over %s', async (_, agoMs, laterMs, left) => {
+    const node = await engineWithReplicas();
+    const atMs = node.wallClockMs() - agoMs;
+    const stored = (id: string, storedAtMs: number): Operation => ({
+      kind: 'store',
+      memory: { space: notes, id: parseMemoryId(id), content: id, tags: [], confidence: 1, whenMs: 0, storedAtMs },
+    });
+    const intent = { kind: 'forget', space: notes, id: ':deleting:1', atMs: -atMs } as Operation;
+    node.parts.state.merge(
+      0,
+      encodeChunk([stored('kept', 1), stored('tagged', 1), intent, stored('older-release', atMs + laterMs)]),
+    );
+    await expect.poll(() => node.store('next'), { interval: 1 }).toMatchObject({ outcome: 'stored' });
+    expect(node.ids()).toEqual(left);
   });
 
   test('is not completed from an intent that may have diverged', async () => {
@@ -131,6 +158,17 @@ describe('forgetting by a filter', () => {
     expect(ids()).toEqual(['kept', 'later']);
   });
 
+  test('takes a memory that has lost the contest for its id, and leaves the one that has won', async () => {
+    const { engine, parts, ids } = await filled();
+    const memory = { ...engine.get(notes, parseMemoryId('kept')), content: 'secret', tags: ['lost'] };
+    await parts.state.contents.append(0, encodeChunk([{ kind: 'store', memory }]));
+    expect(await engine.erasure.forgetMatching(notes, { tag: 'lost', confirm: true })).toMatchObject({ matched: 1 });
+    expect([ids(), JSON.stringify(engine.listConflicts({ limit: 9, which: 'all' })).includes('secret')]).toEqual([
+      ['kept', 'tagged'],
+      false,
+    ]);
+  });
+
   test('goes on in steps until no match is left', async () => {
     const { engine, ids } = await filled();
     await engine.storeBatch(
@@ -145,4 +183,25 @@ describe('forgetting by a filter', () => {
     const second = await engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true, cursor: first.next! });
     expect([first.matched, second.matched, second.next, ids()]).toEqual([100, 21, undefined, ['kept']]);
   });
+});
+
+test('a retry of a store from before a deletion stays out, also where a node without a replica has taken it', async () => {
+  const { engine, parts, store, ids, wallClockMs } = await filled();
+  const draft = { space: notes, id: parseMemoryId('tagged'), content: 'tagged', tags: ['private'] };
+  const memory = engine.get(notes, draft.id);
+  await engine.erasure.deleteSpace(notes);
+  await store('new');
+  const idempotency = { key: 'notes/key', fingerprint: fingerprintOf(draft), expiresAtMs: wallClockMs() + 86_400_000 };
+  await parts.state.contents.append(0, encodeChunk([{ kind: 'store', memory, idempotency, generation: 1 }]));
+  await expect(engine.store(draft)).rejects.toMatchObject(refusedWith('id_forgotten'));
+  expect(ids()).toEqual(['new']);
+});
+
+test('after a restart, the time of day tells whether a retry began before a deletion', async () => {
+  const node = await filled();
+  await node.engine.erasure.deleteSpace(notes);
+  await node.restart();
+  node.clock.advance(5_000);
+  await expect(node.store('kept', {}, { retryAgeMs: () => 4_500 })).rejects.toThrow('deleted');
+  expect((await node.store('kept', {}, { retryAgeMs: () => 100 })).outcome).toBe('stored');
 });

@@ -1,0 +1,94 @@
+import { ManualClock } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { settleMs, TurnCalls } from './turn-calls.js';
+import type { Turn } from './turn.js';
+
+const settled = () => new Promise(setImmediate);
+
+/** The calls of one node. The test plays the core, which gives and takes the turn of `jobs`. */
+function node() {
+  const clock = new ManualClock();
+  const state = { token: undefined as number | undefined, failure: undefined as string | undefined };
+  const [turns, finished, ends] = [[] as Turn[], [] as number[], [] as (() => void)[]];
+  let tell!: (effect: object) => void;
+  const channel = {
+    isOpen: true,
+    listen: (listener: typeof tell) => (tell = listener),
+    want: () => {},
+    has: (_: string, token: number) => token === state.token,
+    finish: (_: string, token: number) => finished.push(token),
+  };
+  const calls = new TurnCalls({
+    channel: channel as never,
+    clock,
+    log: { warn: () => {} },
+    failure: () => state.failure,
+    generation: () => 1,
+    mapChanged: async () => {},
+  });
+  const work = (turn: Turn) => new Promise<void>((resolve) => void (turns.push(turn), ends.push(resolve)));
+  const give = (token: number) => tell({ kind: 'turn-began', name: 'jobs', token: (state.token = token) });
+  const take = () => ((state.token = undefined), tell({ kind: 'turn-ended', name: 'jobs' }));
+  return { calls, clock, state, turns, finished, ends, work, give, take };
+}
+
+test('a function runs with the token of its turn, and the turn is given back only when it has settled', async () => {
+  const { calls, work, give, turns, finished, ends } = node();
+  const locks = [calls.lock('jobs', work), calls.lock('jobs', work)];
+  give(7);
+  await settled();
+  expect([turns.map(({ token }) => token), finished]).toEqual([[7], []]);
+  ends[0]!();
+  await locks[0];
+  expect([turns.length, turns[0]!.signal.aborted, finished]).toEqual([1, true, [7]]);
+});
+
+test('no function begins in a turn that has ended meanwhile', async () => {
+  const { calls, work, give, take, turns } = node();
+  void calls.lock('jobs', work);
+  give(7);
+  take();
+  await settled();
+  expect(turns).toEqual([]);
+});
+
+test('the end of a turn aborts its signal at once, and the result of the lock does not count', async () => {
+  const { calls, work, give, take, turns, ends } = node();
+  const lock = calls.lock('jobs', work);
+  give(7);
+  await settled();
+  let aborts = 0;
+  turns[0]!.signal.addEventListener('abort', () => aborts++);
+  take();
+  expect(aborts).toBe(1);
+  ends[0]!();
+  await expect(lock).rejects.toMatchObject({ details: { indeterminate: true } });
+});
+
+test.each([{ token: undefined }, { failure: 'a bug' }])(
+  'a signal that is read after %o is aborted, before any timer has fired',
+  async (change) => {
+    const { calls, work, give, turns, state } = node();
+    void calls.lead('jobs', work);
+    give(7);
+    await settled();
+    expect(turns[0]!.signal.aborted).toBe(false);
+    Object.assign(state, change);
+    expect(turns[0]!.signal.aborted).toBe(true);
+  },
+);
+
+test('a function that ignores its signal keeps the turn for three seconds, and no other one runs beside it on its node', async () => {
+  const { calls, work, give, turns, finished, clock } = node();
+  const caller = new AbortController();
+  for (const options of [{ signal: caller.signal }, {}]) void calls.lock('jobs', work, options);
+  give(7);
+  await settled();
+  caller.abort();
+  clock.advance(settleMs - 1);
+  expect(finished).toEqual([]);
+  clock.advance(1);
+  give(8);
+  await settled();
+  expect([turns.length, finished]).toEqual([1, [7, 8]]);
+});

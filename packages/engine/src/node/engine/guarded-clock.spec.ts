@@ -1,0 +1,33 @@
+import { ManualClock } from '@engram/kernel';
+import { SimulatedFileSystem } from '@engram/replication/testing';
+import { expect, test } from 'vitest';
+import { GuardedClock } from './guarded-clock.js';
+
+const [startMs, yearMs] = [Date.UTC(2026, 0, 1), 365 * 86_400_000];
+
+async function machine() {
+  const files = new SimulatedFileSystem();
+  const time = { wallMs: startMs };
+  const start = async () => {
+    const clock = new GuardedClock({
+      wallClockMs: () => time.wallMs,
+      clock: new ManualClock(),
+      roundMs: 30_000,
+      file: '/data/clock',
+      files,
+      log: undefined,
+    });
+    await clock.open();
+    return clock;
+  };
+  return { time, start };
+}
+
+test('a clock that jumps ahead expires nothing and tells others so, also across a restart', async () => {
+  const { time, start } = await machine();
+  const clock = await start();
+  expect([await clock.expiryMs(), clock.tell().isSteady]).toEqual([startMs, true]);
+  time.wallMs += yearMs;
+  expect([await clock.expiryMs(), clock.tell().isSteady]).toEqual([undefined, false]);
+  expect(await (await start()).expiryMs()).toBeUndefined();
+});

@@ -1,0 +1,278 @@
+import { EngramError, parseMemoryId, Random } from '@engram/kernel';
+import { peerHeaders, sessionHeader } from '@engram/rpc';
+import { describe, expect, test } from 'vitest';
+import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
+import type { ForwardedCall } from '../requests/peer-requests.js';
+import { memoryCalls } from '../requests/memory-calls.js';
+import { retryAgeHeader } from '../requests/retry-age.js';
+import { consistencyHeader, noForwardHeader } from './request-context.js';
+import { RoutedEngine } from './routed-engine.js';
+
+type Headers = Record<string, string | undefined>;
+const clusterId = '0123456789abcdefghjkmnpqrs';
+const [tea, cake] = [parseMemoryId('tea'), parseMemoryId('cake')];
+const draft = { space: notes, content: 'milk', tags: [] };
+const cue = { cue: { text: 'tea' }, limit: 9 };
+const unavailable = { code: 'unavailable' };
+
+/** The primary `one` has `tea` and `cake`. Its follower `two` has only `tea`, and gets no further entry. */
+async function cluster(partitionPolicy?: 'available' | 'majority') {
+  const [one, two] = [await engineWithReplicas('one'), await engineWithReplicas('two')];
+  for (const node of [one, two]) await node.store('tea');
+  await one.store('cake');
+  if (partitionPolicy) {
+    two.replicas.primaries = { partitionPolicy, canReach: () => false, append: async () => {} };
+    await two.restart();
+  }
+  [two.replicas.isPrimary, one.replicas.calls.length] = [false, 0];
+  const state = {
+    isCut: false,
+    isConfirmed: true,
+    lacking: 1,
+    missingNodes: [] as string[],
+    /** Runs once, after the next forwarded request. Its response is lost. */
+    instead: undefined as (() => unknown) | undefined,
+    /** Runs in each barrier. */
+    collect: (): unknown => undefined,
+  };
+  const map = {
+    roster: [{ id: 'one' }, { id: 'two' }],
+    table: [{ epoch: 1, primary: 'one', followers: ['two'] }],
+    policies: { ack: 'quorum', partitionPolicy: 'majority' },
+    format: { number: 2 },
+  };
+  const callerOf = (header: (name: string) => string | undefined) => ({
+    header,
+    remainingMs: () => Infinity,
+    requestId: 'test',
+  });
+  const forward = async (to: 'one' | 'two', method: 'get', request: never, call: ForwardedCall) => {
+    const ofNode: Headers = {
+      [peerHeaders.forwardedBy]: to === 'one' ? 'two' : 'one',
+      [peerHeaders.cluster]: clusterId,
+    };
+    const answered: Headers = {};
+    const calls = memoryCalls({
+      operationsFor: (caller) => routed[to].for(caller),
+      recallTimeoutMs: 60_000,
+      messageBytesMax: 2 ** 20,
+      areForwarded: true,
+    });
+    const answerWith = (name: string, value: string) => (answered[name] = value);
+    const response = await calls[method](request, {
+      ...callerOf((name) => ofNode[name] ?? call.header(name)),
+      answerWith,
+    } as never);
+    const { instead } = state;
+    if (instead && method !== ('recall' as string)) {
+      state.instead = undefined;
+      await instead();
+      throw new EngramError('unavailable', 'Disconnected.', { details: { indeterminate: true } });
+    }
+    call.onAnswer?.((name) => answered[name]);
+    return response;
+  };
+  const routedEngineOf = (name: 'one' | 'two') => {
+    const { engine, replicas } = { one, two }[name];
+    const hasApplied = ({ seq }: { seq: number }) => seq <= replicas.progress().position.seq;
+    const view = {
+      map: () => map,
+      mapChanged: async () => {},
+      clusterId: () => clusterId,
+      leads: () => replicas.isPrimary,
+      isAlive: () => !state.isCut,
+      hasQuorum: () => !state.isCut && state.isConfirmed,
+      entriesLacking: () => state.lacking,
+      primaryIn: () => replicas.progress().primaryIn,
+      checkEpoch: async () => state.isConfirmed,
+      hasApplied,
+      awaitPosition: async (position: { seq: number }) => hasApplied(position),
+    };
+    return new RoutedEngine(engine, {
+      cluster: view as never,
+      partitionOf: () => 0,
+      requests: { forward } as never,
+      addressOf: () => undefined,
+      collect: async () => (await state.collect(), state.missingNodes as never),
+      random: Random.fromSeed(name),
+      budgetMs: 60_000,
+      sessionWaitMs: 0,
+    });
+  };
+  const routed = { one: routedEngineOf('one'), two: routedEngineOf('two') };
+  const at = (name: 'one' | 'two', headers: Headers = {}) => routed[name].for(callerOf((header) => headers[header]));
+  return { one, two, state, at };
+}
+
+describe('a read', () => {
+  test('goes to the primary, and a follower that answers instead says so, and never that a memory does not exist', async () => {
+    const { at, state } = await cluster();
+    const whole = at('two');
+    const { confidence } = await whole.recall({ ...cue, spaces: [notes] });
+    expect([(await whole.get(notes, cake)).id, whole.staleReason]).toEqual([cake, undefined]);
+    state.isCut = true;
+    const stale = at('two');
+    expect([(await stale.get(notes, tea)).id, stale.staleReason]).toEqual([tea, expect.stringContaining('one')]);
+    await expect(at('two').get(notes, cake)).rejects.toMatchObject(unavailable);
+    for (const spaces of [[notes], '*'] as const) {
+      const answer = await at('two').recall({ ...cue, spaces });
+      expect([answer.partial, answer.penalty > 0, answer.confidence < confidence]).toEqual([true, true, true]);
+    }
+    expect((await at('two').listSpaces()).missing).toMatchObject([{ partitions: [0] }]);
+  });
+
+  test('of a primary without its lease is marked, also through another node', async () => {
+    const { at, one } = await cluster();
+    one.replicas.isPrimary = false;
+    for (const name of ['one', 'two'] as const) {
+      const operations = at(name);
+      await operations.list(notes, { limit: 9 });
+      expect(operations.staleReason).toContain('one');
+      expect((await at(name).recall({ ...cue, spaces: '*' })).partial).toBe(true);
+      expect((await at(name).listSpaces()).missing).toMatchObject([{ partitions: [0] }]);
+    }
+  });
+
+  test('of any replica is marked while that replica lacks entries, and the primary is asked for what it does not find', async () => {
+    const { at, state } = await cluster();
+    const isMarked = async (id: typeof tea) => {
+      const operations = at('two', { [consistencyHeader]: 'any' });
+      await operations.get(notes, id);
+      return operations.staleReason !== undefined;
+    };
+    expect([await isMarked(tea), await isMarked(cake)]).toEqual([true, false]);
+    state.lacking = 0;
+    expect(await isMarked(tea)).toBe(false);
+  });
+
+  test('is marked or refused while a write that it needs may have been acknowledged', async () => {
+    const { at, one } = await cluster();
+    one.replicas.answers = () => false;
+    await one.engine.forget(notes, tea, { ack: 'quorum' }).catch(() => {});
+    one.replicas.epoch++;
+    const operations = at('one');
+    await operations.list(notes, { limit: 9 });
+    expect([operations.staleReason !== undefined, (await at('one').recall({ ...cue, spaces: '*' })).partial]).toEqual([
+      true,
+      true,
+    ]);
+    await expect(at('one', { [noForwardHeader]: '1' }).get(notes, tea)).rejects.toMatchObject(unavailable);
+  });
+
+  test.each(['one', 'two'] as const)(
+    'that is linearizable fails at %s unless a majority confirms the primary, as does the refusal of such a write',
+    async (name) => {
+      const { at, state } = await cluster();
+      const operations = () => at(name, { [consistencyHeader]: 'linearizable' });
+      expect((await operations().get(notes, cake)).id).toBe(cake);
+      await expect(operations().recall({ ...cue, spaces: '*' })).rejects.toMatchObject({ code: 'invalid_argument' });
+      state.isConfirmed = false;
+      const taken = { ...draft, id: tea };
+      await expect(operations().get(notes, cake)).rejects.toMatchObject(unavailable);
+      await expect(operations().list(notes, { limit: 9 })).rejects.toMatchObject(unavailable);
+      await expect(operations().recall({ ...cue, spaces: [notes] })).rejects.toMatchObject(unavailable);
+      await expect(operations().store(taken)).rejects.toMatchObject(unavailable);
+      expect(await operations().storeBatch([taken])).toMatchObject([{ error: unavailable }]);
+    },
+  );
+});
+
+test.each(['one', 'two'] as const)(
+  'each write at %s gives a session token, which a replica without that write refuses',
+  async (name) => {
+    const { at, state } = await cluster();
+    const writes: ((operations: ReturnType<typeof at>) => Promise<unknown>)[] = [
+      (operations) => operations.store(draft),
+      (operations) => operations.storeBatch([draft]),
+      (operations) => operations.forget(notes, tea),
+      (operations) => operations.setSpacePolicy(notes, {}),
+      (operations) => operations.erasure!.forgetMatching(notes, { tag: 'none', confirm: true }),
+    ];
+    for (const write of writes) {
+      state.isCut = false;
+      const writer = at(name);
+      await write(writer);
+      const reader = () => at('two', { [sessionHeader]: writer.session, [consistencyHeader]: 'any' });
+      expect((await reader().list(notes, { limit: 9 })).memories.map(({ id }) => id)).toContain(cake);
+      state.isCut = true;
+      await expect(reader().get(notes, tea)).rejects.toMatchObject({ code: 'copy_behind' });
+      expect(await reader().recall({ ...cue, spaces: '*' })).toMatchObject({ partial: true, memories: [] });
+    }
+  },
+);
+
+describe('a forwarded write', () => {
+  test('keeps its level and its key, and each item of a batch has a key of its own', async () => {
+    const { at, one } = await cluster();
+    await at('two').store(draft, { ack: 'all', idempotencyKey: 'key' });
+    await at('two').forget(notes, tea, { ack: 'all' });
+    expect(one.replicas.calls).toEqual(['store at all', 'forget at all']);
+    await at('one').store(draft, { idempotencyKey: 'key' });
+    for (const name of ['two', 'one'] as const) await at(name).storeBatch([draft, draft], { idempotencyKey: 'batch' });
+    expect(one.ids()).toHaveLength(4);
+  });
+
+  test('whose response is lost is stored once, and not again after its space was deleted', async () => {
+    const { at, one, state } = await cluster();
+    state.instead = () => {};
+    expect([(await at('two').store(draft)).outcome, one.ids().length]).toEqual(['stored', 3]);
+    state.instead = () => one.engine.erasure.deleteSpace(notes);
+    await expect(at('two').store(draft)).rejects.toThrow('deleted');
+    await expect(at('one', { [retryAgeHeader]: '5' }).store(draft)).rejects.toThrow('deleted');
+    expect(await at('one', { [retryAgeHeader]: '5' }).storeBatch([draft])).toMatchObject([{ outcome: 'refused' }]);
+  });
+});
+
+test('without a primary a write is provisional only in a space that is `available`, and only if it names no level', async () => {
+  const { at, state } = await cluster('available');
+  state.isCut = true;
+  await expect(at('two').store(draft, { ack: 'local' })).rejects.toMatchObject(unavailable);
+  const { memory, durability } = await at('two').store(draft);
+  expect(durability.reached).toBe('provisional');
+  state.isCut = false;
+  const reader = at('two');
+  expect([(await reader.get(notes, memory.id)).id, reader.staleReason !== undefined]).toEqual([memory.id, true]);
+  const strict = await cluster('majority');
+  strict.state.isCut = true;
+  await expect(strict.at('two').store(draft)).rejects.toMatchObject(unavailable);
+});
+
+describe.each(['one', 'two'] as const)('an erasure through %s', (name) => {
+  test('scans after its barrier, names the nodes that are missing, and keeps every part of its filter', async () => {
+    const { at, one, state } = await cluster();
+    const match = { tags: ['private'], whenMs: 5_000, metadata: { owner: 'ann' } };
+    const others = {
+      early: { whenMs: 1 },
+      late: { whenMs: 9_000 },
+      other: { metadata: { owner: 'bob' } },
+      untagged: { tags: [] },
+    };
+    for (const [id, other] of Object.entries(others)) await one.store(id, { ...match, ...other });
+    Object.assign(state, { missingNodes: ['three'], collect: () => one.store('handed-over', match) });
+    const filter = { tag: 'private', afterMs: 4_000, beforeMs: 6_000, metadata: match.metadata };
+    expect(await at(name).erasure!.forgetMatching(notes, filter)).toMatchObject({
+      matched: 1,
+      missingNodes: ['three'],
+    });
+    expect(one.ids()).toContain('handed-over');
+    await at(name).erasure!.forgetMatching(notes, { ...filter, confirm: true });
+    expect(one.ids()).toEqual(['cake', 'early', 'late', 'other', 'tea', 'untagged']);
+  });
+
+  test('deletes no space in a dry run, and no later generation than it names', async () => {
+    const { at, one } = await cluster();
+    await at(name).erasure!.deleteSpace(notes, { dryRun: true });
+    expect(one.ids()).toEqual(['cake', 'tea']);
+    await at(name).erasure!.deleteSpace(notes, { generation: 0 });
+    await one.store('new');
+    await at(name).erasure!.deleteSpace(notes, { generation: 0 });
+    expect(one.ids()).toEqual(['new']);
+  });
+
+  test('does not say that nothing was there while a node that may have it is missing', async () => {
+    const { at, one, state } = await cluster();
+    await one.engine.setSpacePolicy(notes, { ack: 'local' });
+    state.missingNodes = ['three'];
+    await expect(at(name).forget(notes, parseMemoryId('elsewhere'))).rejects.toMatchObject(unavailable);
+  });
+});
