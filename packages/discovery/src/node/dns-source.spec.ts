@@ -1,4 +1,3 @@
-import { performance } from 'node:perf_hooks';
 import { afterEach, describe, expect, test } from 'vitest';
 import { startBogusDnsServer } from '../../test/dns-servers.js';
 import { dnsSource, type DnsSourceOptions } from './dns-source.js';
