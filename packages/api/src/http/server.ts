@@ -282,6 +282,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
       hosts,
       validators,
       bodyBytesMax,
+      log: server.log,
       admitClient,
       idOf,
       onRequest,

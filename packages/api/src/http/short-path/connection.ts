@@ -11,14 +11,12 @@ import { handOver, type Begun, type ShortResponse, type ShortRoute } from './beg
 
 type OnIncoming = (request: IncomingMessage, isKeepAlive: boolean) => number;
 
-/** What node:http adds to a socket. It is not documented, so `isSupported` names the versions that are tested. */
+/** What node:http adds to a socket. It is not documented, so `probe.ts` tries it at each start. */
 interface HttpSocket extends Socket {
   readonly parser?: { onIncoming?: OnIncoming } | null;
   /** The response in progress. */
   _httpMessage?: OutgoingMessage | null;
 }
-
-const isSupported = Number.parseInt(process.versions.node, 10) <= 24;
 
 /** Keeps node:http from closing a connection as idle, during shutdown or after the keep-alive timeout. */
 const inProgress = new OutgoingMessage().on('timeout', () => undefined);
@@ -35,7 +33,7 @@ export function takePlainRequests(server: Server, routeOf: (request: IncomingMes
     parser.onIncoming = (request, isKeepAlive) =>
       connection.incoming(request, isKeepAlive ? routeOf : none, isKeepAlive);
   };
-  if (isSupported) server.on('connection', watch).on('secureConnection', watch);
+  server.on('connection', watch).on('secureConnection', watch);
 }
 
 const none = (): undefined => undefined;

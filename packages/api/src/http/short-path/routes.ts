@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { OperationName } from '@engram/engine/node';
+import type { Log } from '@engram/kernel';
 import { turnForShortWork } from '@engram/kernel/node';
 import { requestIdHeader } from '@engram/rpc/headers';
 import type { FastifyReply, RouteOptions } from 'fastify';
@@ -21,6 +22,7 @@ import { permissionOf } from '../resources.js';
 import type { RequestValidators, Validate } from '../validation.js';
 import { begunOf, type Begun, type ShortResponse, type ShortRoute } from './begun.js';
 import { takePlainRequests } from './connection.js';
+import { faultOfShortPath } from './probe.js';
 
 export interface ShortPathParts {
   readonly access: Access | undefined;
@@ -28,6 +30,7 @@ export interface ShortPathParts {
   readonly hosts: KnownHosts;
   readonly validators: RequestValidators;
   readonly bodyBytesMax: number;
+  readonly log: Pick<Log, 'warn'>;
   /** Throws while no client may be answered. */
   readonly admitClient: (() => void) | undefined;
   readonly idOf: (request: IncomingMessage) => string;
@@ -60,7 +63,7 @@ export function addShortPath(server: HttpServer, parts: ShortPathParts): void {
       return begunOf(request.raw)?.finishWith(reply) ?? handler.call(this, request, reply);
     };
   });
-  takePlainRequests(server.server, (request) => {
+  const routeOf = (request: IncomingMessage): ShortRoute | undefined => {
     const { method, url = '', httpVersionMajor, httpVersionMinor } = request;
     if (method !== 'POST' || httpVersionMajor !== 1 || httpVersionMinor !== 1) return undefined;
     const queryAt = url.indexOf('?');
@@ -78,6 +81,14 @@ export function addShortPath(server: HttpServer, parts: ShortPathParts): void {
       faultOfEmbedding(request) === undefined &&
       parts.hosts.accepts(headers.host);
     return isPlain ? route.begin : undefined;
+  };
+  server.addHook('onReady', async () => {
+    const reason = await faultOfShortPath();
+    if (reason === undefined) return takePlainRequests(server.server, routeOf);
+    parts.log.warn(
+      { reason, node_js: process.version },
+      'node:http of this Node.js does not allow the short path; stores and recalls take more CPU time',
+    );
   });
 }
 
