@@ -34,6 +34,7 @@ import { KeySums, sumsKey } from './keys/key-sums.js';
 import { areInOrder, readKeys } from './keys/key-walks.js';
 import { damaged } from './memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
+import { checkLmdbLayout } from './lmdb-layout.js';
 import { inspectDataFile } from './page-check.js';
 import { readTable } from './read-table.js';
 import { rebuildHint } from './rebuild-hint.js';
@@ -169,6 +170,7 @@ export class Database {
   static async #openLocked(directory: string, beforeCheck?: () => void): Promise<Database> {
     let root: RootDatabase | undefined;
     try {
+      checkLmdbLayout();
       await mkdir(directory, { recursive: true });
       // lmdb creates files that every user can read, and the directory may already exist with open permissions.
       await chmod(directory, 0o700);
