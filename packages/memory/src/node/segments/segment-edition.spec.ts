@@ -1,67 +1,103 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join, posix } from 'node:path';
 import { transformSync } from 'esbuild';
 import { expect, test } from 'vitest';
 
 /** Editions that a release gave another name, by the hash of their code. Its segments stay valid while the code does. */
-const releasedNames: Record<string, string> = { c0bf897af6396b0c: '5f75b77e6d5f7af8' };
+const releasedNames: Record<string, string> = { '27cd8038349b7189': '5f75b77e6d5f7af8' };
 
-/** What a file does, without its types, comments, formatting and import paths, and the files that it imports. */
-function compile(source: string): { code: string; imports: string[] } {
-  const { code } = transformSync(source, { loader: 'ts', minifyWhitespace: true, legalComments: 'none' });
-  const imports: string[] = [];
-  const bindings: string[] = [];
-  const body = code.replaceAll(/((?:import|export)\{[^}]*\})from"(\.[^"]+)\.js";/g, (_, names, path) => {
-    bindings.push(names);
-    imports.push(`${path}.ts`);
+/** The files that fill a segment. */
+const roots = [
+  'core/memory-table.ts',
+  'core/text/analysed-memory.ts',
+  'node/expiry-times.ts',
+  'node/segments/segment-codec.ts',
+];
+/** It decides where results are computed, never what they are. */
+const leftOut = 'web-assembly.ts';
+
+const source = join(import.meta.dirname, '../..');
+const readSource = (path: string): string => readFileSync(join(source, path), 'utf8').replaceAll('\r\n', '\n');
+const options = { loader: 'ts', format: 'esm', minifyWhitespace: true, legalComments: 'none' } as const;
+const importOf = /import\{([^}]*)\}from"(\.[^"]+)\.js";/g;
+
+/**
+ * What a file does for the given exports, or for all. That leaves out types, comments, formatting, import paths, and the
+ * declarations that only other exports need.
+ */
+function compile(text: string, used: ReadonlySet<string> | undefined) {
+  const isUsed = (binding: string) => used?.has(binding.split(' as ').at(-1)!) ?? true;
+  // The comments of WebAssembly are within strings.
+  const whole = transformSync(text.replaceAll(/^ *;;.*\n| +;;.*/gm, ''), options).code;
+  const kept = whole.replace(/export\{([^}]*)\};\n$/, (_, all) => `export{${all.split(',').filter(isUsed)}};`);
+  const imports: { path: string; names: string[] }[] = [];
+  const body = transformSync(kept, { ...options, treeShaking: true }).code.replaceAll(importOf, (_, names, path) => {
+    imports.push({ path: `${path}.ts`, names: names.split(',') });
     return '';
   });
-  return { code: bindings.toSorted().join('') + body, imports };
+  return { code: imports.flatMap(({ names }) => names).toSorted() + body, imports };
 }
 
-/** The code of the files and of all that they import from this package. */
-function codeOf(paths: readonly string[], found = new Map<string, string>()): Map<string, string> {
-  for (const path of paths) {
-    if (found.has(path)) continue;
-    const { code, imports } = compile(readFileSync(path, 'utf8').replaceAll('\r\n', '\n'));
-    found.set(path, code);
-    codeOf(
-      imports.map((name) => join(dirname(path), name)),
-      found,
-    );
+/** The hash of the roots, and of what they use from this package. */
+function hashOf(read: (path: string) => string): string {
+  const used = new Map<string, Set<string> | undefined>(roots.map((path) => [path, undefined]));
+  const code = new Map<string, string>();
+  const pending = new Set(roots);
+  for (const path of pending) {
+    pending.delete(path);
+    const compiled = compile(read(path), used.get(path));
+    code.set(path, compiled.code);
+    for (const { path: relative, names } of compiled.imports) {
+      const file = posix.join(posix.dirname(path), relative);
+      if (roots.includes(file) || file.endsWith(leftOut)) continue;
+      const known = used.get(file) ?? new Set();
+      const all = new Set([...known, ...names.map((name) => name.split(' as ')[0]!)]);
+      used.set(file, all);
+      if (all.size > known.size) pending.add(file);
+    }
   }
-  return found;
-}
-
-test('the edition of segments changes with the code that fills them', () => {
-  const here = (name: string) => join(import.meta.dirname, name);
-  const code = codeOf(['../../core/memory-table.ts', '../expiry-times.ts', 'segment-codec.ts'].map(here));
-  const hash = createHash('sha256')
+  for (const [path, text] of code)
+    expect(text, `${path} has an import that is not followed`).not.toMatch(/(?:from|import\(?)"\./);
+  return createHash('sha256')
     .update([...code.values()].toSorted().join(''))
     .digest('hex')
     .slice(0, 16);
-  const path = here('segment-edition.ts');
-  const edition = releasedNames[hash] ?? hash;
-  const current = readFileSync(path, 'utf8').replace(/sourceHash = '\w*'/, `sourceHash = '${edition}'`);
-  if (process.env['UPDATE']) writeFileSync(path, current);
+}
 
-  expect([...code.keys()]).toContain(here('../../core/text/stem.ts'));
-  expect(readFileSync(path, 'utf8'), 'run `UPDATE=1 npx vitest run segment-edition`').toBe(current);
+const hash = hashOf(readSource);
+
+test('the edition of segments changes with the code that fills them', () => {
+  const path = 'node/segments/segment-edition.ts';
+  const current = readSource(path).replace(/sourceHash = '\w*'/, `sourceHash = '${releasedNames[hash] ?? hash}'`);
+  if (process.env['UPDATE']) writeFileSync(join(source, path), current);
+
+  expect(readSource(path), 'run `UPDATE=1 npx vitest run segment-edition`').toBe(current);
 });
 
-test('comments, types, formatting and moved files keep the edition, and a changed value does not', () => {
-  const { code } = compile("import { a } from './a.js'; import { b } from './b.js'; export const c = [a, b, 1];");
-  const tidied = `
-    import { b } from '../b.js';
-    import { a, type A } from './text/a.js';
-    /** Three values. */
-    export const c: A[] = [
-      a, // the first
-      b,
-      1,
-    ];`;
+/** The hash of two small files that stand for the sources. */
+function hashWith(table: string, stem: string): string {
+  return hashOf((path) => (path === roots[0] ? table : path.endsWith('stem.ts') ? stem : ''));
+}
 
-  expect(compile(tidied).code).toBe(code);
-  expect(compile(tidied.replace('1', '2')).code).not.toBe(code);
+const table = "import { stem } from './stem.js'; export const kernel = `get 0\n`; export const term = stem('cats');";
+const stem =
+  "const ending = 's'; export const stem = (word) => word.replace(ending, ''); export const other = () => 1;";
+
+test.each([
+  ['a comment', table, `/** Stems. */\n${stem} // The end.`],
+  ['a comment in WebAssembly', table.replace('get 0', 'get 0 ;; the first'), stem],
+  ['a type and the formatting', table, stem.replace('(word)', '(\n  word: string,\n): string')],
+  ['a moved file', table.replace('./', './text/'), stem],
+  ['a function that no segment needs', table, stem.replace('=> 1', '=> 2')],
+])('%s keeps the edition', (_what, ...files) => {
+  expect(hashWith(...files)).toBe(hashWith(table, stem));
+});
+
+test.each([
+  ['the table', table.replace('get 0', 'get 1'), stem],
+  ['a function that it uses', table, stem.replace('replace', 'replaceAll')],
+  ['a value that this one uses', table, stem.replace("'s'", "'es'")],
+])('a change of %s changes the edition', (_what, ...files) => {
+  expect(hashWith(...files)).not.toBe(hashWith(table, stem));
 });
