@@ -99,6 +99,20 @@ test('of many refusals only some are written, and the next one says how many wer
   expect(latest.at(-1)).toMatchObject({ left_out: 995 });
 });
 
+test('floods of unknown keys and forbidden reads hide no refused administration', async () => {
+  const log = await AuditLog.open(directory, () => 60_000);
+  for (let at = 0; at < 100; at++) log.refused({ key: `k${at}`, what: 'authenticate', result: 'unknown' });
+  for (let at = 0; at < 100; at++) log.refused({ key: 'k1', what: 'read', result: 'forbidden' }, 'read');
+  for (let at = 0; at < 100; at++) log.refused({ key: 'k1', what: 'purge', result: 'forbidden' }, 'operate');
+  log.refused({ key: 'k2', what: 'deleteSpace', result: 'forbidden' }, 'manage');
+  await log.close();
+  const { latest } = await verifyAudit(directory);
+  const counts = ['authenticate', 'read', 'purge', 'deleteSpace'].map(
+    (name) => latest.filter(({ what }) => what === name).length,
+  );
+  expect(counts).toEqual([20, 5, 20, 1]);
+});
+
 test('an action whose entry cannot be written is refused', async () => {
   const log = await AuditLog.open(directory, now);
   rmSync(directory, { recursive: true });

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { EngramError, textStart } from '@engram/kernel';
 import { isDiskFull, nextTurn, removePath } from '@engram/kernel/node';
 import { createWhole, nodeFileSystem, writeFully, type LogFile } from '@engram/replication';
+import type { Permission } from './roles.js';
 
 /** One action of a client. It never contains memories, cues or secrets. */
 export interface AuditAction {
@@ -62,10 +63,15 @@ export const latestMax = 1_000;
 const fileBytesMax = 16 * 1024 * 1024;
 const filesMax = 16;
 /**
- * Refusals are written at most so often, and those of one key even less, because anybody can cause any number of them. So they
- * take months to push older entries out.
+ * How many refusals are written in a minute, in all and of one key, because a client can cause any number of them. So they take
+ * weeks to push older entries out. Each kind has its own count, so that a flood of one hides none of another.
  */
-const [refusalsPerMinute, refusalsOfKeyPerMinute] = [20, 5];
+const refusalsPerMinute = {
+  authentication: { all: 20, ofKey: 5 },
+  memories: { all: 20, ofKey: 5 },
+  administration: { all: 40, ofKey: 20 },
+} as const;
+const administrative: ReadonlySet<Permission> = new Set(['manage', 'operate', 'keys']);
 /** The most actions that wait for the disk. */
 const waitingMax = 1_000;
 /** A path or a name that a client has chosen is shortened to so many characters. */
@@ -87,8 +93,8 @@ export class AuditLog {
   /** Settles when what waits now is durable. */
   #writing: Promise<void> | undefined;
   #minute = 0;
-  #refusals = 0;
-  #refusalsOf = new Map<string, number>();
+  /** The keys of the refusals that were written in this minute, by kind. */
+  #refusals: Partial<Record<keyof typeof refusalsPerMinute, string[]>> = {};
   /** Number of the first entry that is kept, once this process has removed older ones. */
   #removedBefore: number | undefined;
   #first = 1;
@@ -163,17 +169,22 @@ export class AuditLog {
     this.record(action).catch(() => undefined);
   }
 
-  /** Records a refusal. Nobody waits for it, and of very many only some are written. */
-  refused(action: AuditAction): void {
+  /**
+   * Records a refusal. Nobody waits for it, and of very many only some are written.
+   *
+   * @param lacking Undefined if the request had no valid key.
+   */
+  refused(action: AuditAction, lacking?: Permission): void {
     const minute = Math.floor(this.#wallClockMs() / 60_000);
-    if (minute !== this.#minute) [this.#minute, this.#refusals, this.#refusalsOf] = [minute, 0, new Map()];
-    const ofKey = (this.#refusalsOf.get(action.key) ?? 0) + 1;
-    if (this.#refusals < refusalsPerMinute) this.#refusalsOf.set(action.key, ofKey);
-    if (this.#refusals >= refusalsPerMinute || ofKey > refusalsOfKeyPerMinute) {
+    if (minute !== this.#minute) [this.#minute, this.#refusals] = [minute, {}];
+    const kind = lacking === undefined ? 'authentication' : administrative.has(lacking) ? 'administration' : 'memories';
+    const keys = (this.#refusals[kind] ??= []);
+    const { all, ofKey } = refusalsPerMinute[kind];
+    if (keys.length >= all || keys.filter((key) => key === action.key).length >= ofKey) {
       this.#leftOut += 1;
       return;
     }
-    this.#refusals += 1;
+    keys.push(action.key);
     const leftOut = this.#leftOut;
     this.#leftOut = 0;
     this.follow({ ...action, ...(leftOut > 0 && { left_out: leftOut }) });

@@ -197,7 +197,7 @@ export class GuardedOperations implements MemoryOperations {
     if (this.#audit === undefined) return;
     const { log, requestId: request } = this.#audit;
     const { id: key, name } = this.#client;
-    log.refused({ key, name, what: permission, ...(space && { space }), result: 'forbidden', request });
+    log.refused({ key, name, what: permission, ...(space && { space }), result: 'forbidden', request }, permission);
   }
 
   #foreign(permission: Permission, space: SpaceId): EngramError {

@@ -40,7 +40,7 @@ export function authorize(server: HttpServer, access: Access | undefined): void 
       request.client.mustBeAllowed(permission);
       done();
     } catch (error) {
-      if (request.client) access.audit.refused({ ...actionOf(request), result: 'forbidden' });
+      if (request.client) access.audit.refused({ ...actionOf(request), result: 'forbidden' }, permission);
       done(error as Error);
     }
   });
