@@ -39,6 +39,9 @@ const time = text().describe('2026-05-01 or 2026-05-01T09:00:00Z');
 const filters = { after: time.optional(), before: time.optional(), written_by: text().optional() };
 const listed = memory.extend({ superseded: z.boolean().optional() });
 
+/** Only an upgrade changes the tools. Shared caches must not answer for a node that asks for a key. */
+const fixed = { ttlMs: 3_600_000, cacheScope: 'private' } as const;
+
 /**
  * Makes the server for one connection or one request.
  *
@@ -52,6 +55,7 @@ export function memoryTools(memories: ToolMemories, author?: string): McpServer 
     { name: 'engram', title: 'Engram', version },
     {
       capabilities: { tools: { listChanged: false } },
+      cacheHints: { 'tools/list': fixed, 'server/discover': fixed },
       instructions:
         'Memories that last beyond this conversation. Recall before you answer from habit; remember what will matter later.',
     },

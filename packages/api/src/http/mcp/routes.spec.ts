@@ -135,3 +135,34 @@ test('lists of wrong arguments and batches of messages are refused in few words'
     body: { error: { hint: expect.stringContaining('request of its own') } },
   });
 });
+
+/** The messages that answer a request in the revision 2026-07-28. */
+async function answersTo(method: string, params: object = {}): Promise<unknown[]> {
+  const _meta = {
+    'io.modelcontextprotocol/protocolVersion': '2026-07-28',
+    'io.modelcontextprotocol/clientInfo': { name: 'test-agent', version: '1' },
+    'io.modelcontextprotocol/clientCapabilities': {},
+  };
+  const response = await fetch(`${nodes.get('n1').url}/mcp`, {
+    method: 'POST',
+    headers: {
+      accept: 'application/json, text/event-stream',
+      'content-type': 'application/json',
+      'mcp-protocol-version': '2026-07-28',
+      'mcp-method': method,
+    },
+    body: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params: { ...params, _meta } }),
+  });
+  return (await response.text()).match(/{.*/g)!.map((json) => JSON.parse(json));
+}
+
+test('the tools never change: a subscription ends at once, and their list may be cached', async () => {
+  nodes = await RoutedNodes.start(['n1']);
+  const notifications = { toolsListChanged: true, resourcesListChanged: true, resourceSubscriptions: ['a:b'] };
+  expect(await answersTo('subscriptions/listen', { notifications })).toMatchObject([
+    { method: 'notifications/subscriptions/acknowledged' },
+    { id: 1, result: { resultType: 'complete' } },
+  ]);
+  for (const method of ['tools/list', 'server/discover'])
+    expect(await answersTo(method)).toMatchObject([{ result: { ttlMs: 3_600_000, cacheScope: 'private' } }]);
+});

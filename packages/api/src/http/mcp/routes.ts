@@ -102,21 +102,20 @@ async function handlers(context: RouteContext): Promise<(request: FastifyRequest
     import('../../mcp/memory-tools.js'),
     import('../../mcp/memories-of.js'),
   ]);
+  // The tools announce no changes, so the SDK ends a subscription at once, and each response can be read whole.
   return (request, signal) =>
-    createMcpHandler(
-      ({ authInfo }) =>
-        memoryTools(
-          memoriesOf(
-            context.memoryFor(request, signal),
-            (operation, work) => measured(context, operation, work),
-            spaceOfRequest({
-              header: request.headers['x-memory-space'],
-              query: (request.query as { readonly space?: string }).space,
-            }),
-          ),
-          authInfo?.clientId,
+    createMcpHandler(({ authInfo }) =>
+      memoryTools(
+        memoriesOf(
+          context.memoryFor(request, signal),
+          (operation, work) => measured(context, operation, work),
+          spaceOfRequest({
+            header: request.headers['x-memory-space'],
+            query: (request.query as { readonly space?: string }).space,
+          }),
         ),
-      { maxSubscriptions: 0 },
+        authInfo?.clientId,
+      ),
     );
 }
 
