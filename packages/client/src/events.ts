@@ -1,5 +1,6 @@
 import { EngramError, notNodeHint } from './engram-error.js';
 import type { ClusterEvent } from './memories.js';
+import { onAbort } from './on-abort.js';
 import { pause, type Requests } from './requests.js';
 
 /** How long to wait before another connection. */
@@ -16,9 +17,10 @@ export async function* readEvents(
 ): AsyncGenerator<ClusterEvent, void, undefined> {
   for (let lastId: string | undefined; ; await pause(retryMs, signal)) {
     const silence = new AbortController();
+    const stopListening = onAbort(signal, () => silence.abort(signal.reason));
     let timer = setTimeout(() => silence.abort(), silenceMs);
     try {
-      const chunks = await requests.stream('/api/v1/cluster/events', lastId, AbortSignal.any([signal, silence.signal]));
+      const chunks = await requests.stream('/api/v1/cluster/events', lastId, silence.signal);
       const decoder = new TextDecoder();
       let text = '';
       for (;;) {
@@ -47,6 +49,7 @@ export async function* readEvents(
       signal.throwIfAborted();
       if (error instanceof EngramError && !error.retryable) throw error;
     } finally {
+      stopListening();
       clearTimeout(timer);
       silence.abort();
     }

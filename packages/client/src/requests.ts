@@ -1,4 +1,5 @@
 import { checkTimeout, EngramError, fieldError, notNodeHint } from './engram-error.js';
+import { onAbort } from './on-abort.js';
 import { Primaries, primaryHeader } from './primaries.js';
 import { Session, sessionHeader } from './session.js';
 import { Turns } from './turns.js';
@@ -95,11 +96,11 @@ export class Requests {
     const { timeoutMs = this.#options.timeoutMs, signal } = call;
     checkTimeout(timeoutMs);
     const late = new AbortController();
-    const ended = signal === undefined ? late.signal : AbortSignal.any([late.signal, signal]);
+    const stopListening = onAbort(signal, () => late.abort(signal!.reason));
     const timer = abortAfter(late, timeoutMs);
     let last: EngramError | undefined;
     try {
-      return await this.persist(call, ended, (error) => {
+      return await this.persist(call, late.signal, (error) => {
         last = error;
         call.onFailure?.(error);
       });
@@ -108,6 +109,7 @@ export class Requests {
       if (error instanceof EngramError || !late.signal.aborted) throw error;
       throw tooLate(timeoutMs, last);
     } finally {
+      stopListening();
       clearTimeout(timer);
     }
   }

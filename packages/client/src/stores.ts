@@ -1,5 +1,6 @@
 import { EngramError } from './engram-error.js';
 import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
+import { onAbort } from './on-abort.js';
 import { isTransient, jsonOf, mayHaveArrived, tooLate, waitOf, type Requests } from './requests.js';
 import { errorIn, storedOf, type WireError, type WireStored } from './wire.js';
 
@@ -101,17 +102,14 @@ export class Stores {
           if (store.isEnded) return;
           store.isEnded = true;
           clearTimeout(timer);
-          own?.removeEventListener('abort', abort);
+          stopListening();
           store.waiting?.delete(store);
           store.onEnd?.();
           if (memory === undefined) reject(error as Error);
           else resolve(memory);
         },
       };
-      // Node.js warns when many calls listen to the same signal.
-      const own = signal && AbortSignal.any([signal]);
-      const abort = (): void => store.end(undefined, signal!.reason);
-      own?.addEventListener('abort', abort);
+      const stopListening = onAbort(signal, () => store.end(undefined, signal!.reason));
       const timer = setTimeout(() => store.end(undefined, lateError(store, timeoutMs)), timeoutMs);
       this.#enqueue(store);
     });

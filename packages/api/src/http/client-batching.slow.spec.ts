@@ -1,5 +1,5 @@
 /** How `@engram/client` batches concurrent stores and finds primaries, against real nodes on loopback. */
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { EngramClient, type EngramClientOptions, type EngramError, type Fetch } from '@engram/client';
@@ -90,6 +90,16 @@ describe('concurrent calls', () => {
     }
     stop.abort('enough');
     expect(await Promise.all(calls)).toEqual(times(6, () => 'enough'));
+  });
+
+  test('share one listener of a long-lived signal, and leave nothing in it', async () => {
+    const { signal } = new AbortController();
+    const { memory } = start({ space: 'signalled' });
+    await memory.remember('first');
+    const calls = times(12, () => [memory.remember('one', { signal }), memory.list({ signal })]);
+    expect(getEventListeners(signal, 'abort')).toHaveLength(1);
+    await Promise.all(calls.flat());
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
   test('leave no timeout behind that aborts their finished requests', async () => {

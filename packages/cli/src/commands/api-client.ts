@@ -6,6 +6,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
+import { withAnySignal } from '@engram/kernel/node';
 import { partialHeader, sessionHeader, SessionTracker } from '@engram/rpc/headers';
 import type { Wire } from '@engram/api/http/types';
 import { send, tlsFaultOf, trusted } from './tls-transport.js';
@@ -342,7 +343,6 @@ export class ApiClient {
     options: { body?: string | Buffer; headers?: Record<string, string> } = {},
   ): Promise<{ bytes: Buffer; text: string; link: string | undefined; partial: string | undefined }> {
     const timeout = AbortSignal.timeout(this.#timeoutMs);
-    const signal = this.#signal === undefined ? timeout : AbortSignal.any([timeout, this.#signal]);
     const { token } = this.#session;
     const sent = {
       ...options.headers,
@@ -350,13 +350,16 @@ export class ApiClient {
       ...(this.#key !== undefined && { authorization: `Bearer ${this.#key}` }),
     };
     try {
-      const request = { agent: this.#connections, method, path: this.#basePath + path, headers: sent, signal };
-      const answer = await send(this.#http.request(this.url, request), options.body);
+      const request = { agent: this.#connections, method, path: this.#basePath + path, headers: sent };
+      const [answer, bytes] = await withAnySignal([timeout, this.#signal], async (signal) => {
+        const begun = await send(this.#http.request(this.url, { ...request, signal }), options.body);
+        const session = begun.headers[sessionHeader];
+        this.#session.recordWrite(typeof session === 'string' ? session : undefined);
+        return [begun, await readBytes(begun)] as const;
+      });
       const { statusCode = 0, headers } = answer;
       const header = (name: string): string | undefined =>
         typeof headers[name] === 'string' ? headers[name] : undefined;
-      this.#session.recordWrite(header(sessionHeader));
-      const bytes = await readBytes(answer);
       const text = header('content-type') === 'application/octet-stream' ? '' : bytes.toString('utf8');
       if (statusCode >= 400) throw errorOf(statusCode, text, header('retry-after'), this.url);
       return { bytes, text, link: header('link'), partial: header(partialHeader) };

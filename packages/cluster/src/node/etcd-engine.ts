@@ -1,5 +1,6 @@
 import { EtcdClient, endOfPrefix, grantedLease, remainingTtl, type EtcdClientOptions } from '@engram/discovery';
 import { EngramError, isNodeId, OptionsError, type NodeId } from '@engram/kernel';
+import { withAnySignal } from '@engram/kernel/node';
 import type { ExternalAnswer, ExternalLease, ExternalRequest, ExternalView } from '../core/index.js';
 import { EtcdPatience } from './etcd-patience.js';
 import type { ExternalEngine } from './external-engine.js';
@@ -166,8 +167,9 @@ export class EtcdEngine implements ExternalEngine {
     read: (answer: unknown) => Result | undefined,
     timeoutMs = this.#patience.readMs,
   ): Promise<Result> {
-    const signal = AbortSignal.any([this.#closed.signal, AbortSignal.timeout(requestMsMax)]);
-    return this.#client.call(path, body, signal, noun, read, timeoutMs);
+    return withAnySignal([this.#closed.signal, AbortSignal.timeout(requestMsMax)], (signal) =>
+      this.#client.call(path, body, signal, noun, read, timeoutMs),
+    );
   }
 
   #isTag(tag: string | undefined): object {

@@ -1,6 +1,6 @@
 import { Transform, pipeline, type Readable } from 'node:stream';
 import { checkOptions, EngramError, OptionsError, textStart } from '@engram/kernel';
-import { unlessAborted } from '@engram/kernel/node';
+import { unlessAborted, withAnySignal } from '@engram/kernel/node';
 import { defaultPort } from '../core/endpoint.js';
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
 import { apiAddress } from './api-address.js';
@@ -108,7 +108,6 @@ class AwsSource implements DiscoverySource {
 
   async lookUp({ signal }: SourceCallOptions): Promise<SourceAnswer> {
     const limit = AbortSignal.timeout(this.timeoutMs);
-    const both = AbortSignal.any([signal, limit]);
     const late = (): EngramError =>
       this.#failure(
         limit.aborted && !signal.aborted
@@ -117,7 +116,7 @@ class AwsSource implements DiscoverySource {
         'Check that the EC2 API and the source of the credentials can be reached from here.',
       );
     // The SDK ignores the signal while it looks for credentials, so the wait is ended here.
-    return await unlessAborted(this.#describe(both), both, late);
+    return await withAnySignal([signal, limit], (both) => unlessAborted(this.#describe(both), both, late));
   }
 
   async close(): Promise<void> {

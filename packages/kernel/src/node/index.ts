@@ -6,6 +6,7 @@
  */
 
 export { backgroundClock, systemClock, systemRandom, wallClockMs } from './system-clock.js';
+export { withAnySignal } from './any-signal.js';
 export { abortAfter } from './abort-after.js';
 export { unlessAborted } from './unless-aborted.js';
 export { CloseStack, type Closable } from './close-stack.js';

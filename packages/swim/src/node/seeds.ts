@@ -1,4 +1,5 @@
 import { EngramError, OptionsError, describeValue, type Clock } from '@engram/kernel';
+import { withAnySignal } from '@engram/kernel/node';
 import type { Address } from '../core/index.js';
 import { addressOf, canonicalHost, familyOf, parseEndpoint, type Endpoint } from './endpoint.js';
 import { lookupWithin, type Lookup } from './lookup.js';
@@ -109,12 +110,8 @@ export class Seeds {
     if (isList(source)) return source;
     const asked = typeof source === 'function' ? Promise.resolve().then(source) : this.#latestOf(source);
     return checkedSet(
-      await lookupWithin(
-        () => asked,
-        'the seed source',
-        this.#options.limitMs,
-        anyOf(signal, this.#stopping.signal),
-        this.#options.clock,
+      await withAnySignal([signal, this.#stopping.signal], (any) =>
+        lookupWithin(() => asked, 'the seed source', this.#options.limitMs, any, this.#options.clock),
       ),
     );
   }
@@ -123,7 +120,9 @@ export class Seeds {
     const { lookup, limitMs, reaches } = this.#options;
     const literals =
       familyOf(host) === 0
-        ? await lookupWithin(lookup, host, limitMs, anyOf(signal, this.#stopping.signal), this.#options.clock)
+        ? await withAnySignal([signal, this.#stopping.signal], (any) =>
+            lookupWithin(lookup, host, limitMs, any, this.#options.clock),
+          )
         : [host];
     const reachable = literals.map(canonicalHost).filter((literal) => reaches(familyOf(literal) as 4 | 6));
     if (reachable.length > 0) return reachable.map((literal) => addressOf(literal, port));
@@ -167,8 +166,4 @@ function isList(source: SeedSource): source is readonly string[] {
 function checkedSet(seeds: unknown): readonly string[] {
   if (Array.isArray(seeds)) return seeds as readonly string[];
   throw new EngramError('invalid_argument', 'the seed source did not return a list of "host:port"');
-}
-
-function anyOf(signal: AbortSignal | undefined, other: AbortSignal): AbortSignal {
-  return signal ? AbortSignal.any([signal, other]) : other;
 }

@@ -1,5 +1,6 @@
 /** Recalls from spaces on several nodes at once. */
 import { EngramError, msBetween, type Clock, type Instant, type NodeId, type SpaceId } from '@engram/kernel';
+import { withAnySignal } from '@engram/kernel/node';
 import { byScore } from '@engram/memory';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import { createSearch, type Search, type SearchAnswer, type Shard } from '@engram/query';
@@ -77,14 +78,16 @@ export class RecallSearch {
       ]),
     );
     const began = this.#clock.now();
-    const signal = task.signal ? AbortSignal.any([task.signal, asking.failed.signal]) : asking.failed.signal;
-    const terms = { limit: request.limit, deadlineMs, signal };
     const answerOf = (found: SearchAnswer<RecalledMemory>): RecallAnswer =>
       this.#answerOf(found, task, groups, asking, msBetween(began, this.#clock.now()));
-    const searching =
-      onImproved === undefined
+    const search = (signal: AbortSignal): Promise<SearchAnswer<RecalledMemory>> => {
+      const terms = { limit: request.limit, deadlineMs, signal };
+      return onImproved === undefined
         ? this.#search(shards, terms)
         : lastOf(this.#search.stream(shards, terms), (better) => onImproved(answerOf(better)));
+    };
+    const { signal: failed } = asking.failed;
+    const searching = task.signal ? withAnySignal([task.signal, failed], search) : search(failed);
     const found = await searching.catch((error: unknown) => {
       throw nobodyAnswered(error, deadlineMs);
     });
