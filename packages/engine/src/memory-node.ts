@@ -181,7 +181,7 @@ export async function openMemoryNode(
   const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
   if (maxRamBytes !== undefined && !(typeof maxRamBytes === 'number' && maxRamBytes >= 2 ** 27))
     throw new OptionsError('maxRamBytes', 'must be at least 134217728 (128 MiB), or Infinity');
-  const host = { ...machineHost(), ram: maxRamBytes === undefined ? undefined : machineRam(maxRamBytes) };
+  const host = { ...machineHost(), ram: maxRamBytes === undefined ? undefined : machineRam(maxRamBytes, resolved.log) };
   return CloseStack.opening(async (stack) => {
     const node = await openNode(host, {
       engine: {

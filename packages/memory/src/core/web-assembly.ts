@@ -56,13 +56,17 @@ function instancesOf<Name extends string, Bytes>(
 ): (memory: number | WasmMemory) => Instance<Name, Bytes> | undefined {
   let compiled: object | undefined;
   return (given) => {
-    if (memories >= memoriesMax) return undefined;
+    if (memories >= memoriesMax) {
+      fallback ??= memoriesMax === 0 ? 'the address space is limited' : `${memoriesMax} memories are in use`;
+      return undefined;
+    }
     try {
       compiled ??= new WebAssembly.Module(assemble(definitions, shared));
       const memory = typeof given === 'number' ? newMemory(given, shared) : given;
       const { exports } = new WebAssembly.Instance(compiled, { engram: { memory } });
       return { ...(exports as Record<Name, Run>), memory: memory.buffer as Bytes, handle: memory };
-    } catch {
+    } catch (error) {
+      fallback ??= String(error);
       return undefined;
     }
   };
@@ -72,7 +76,9 @@ function newMemory(bytes: number, shared: boolean): WasmMemory {
   const pages = Math.ceil(bytes / wasmPageBytes);
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages, shared });
   memories++;
-  released.register(memory, undefined);
+  const counted = shared ? pages * wasmPageBytes : 0;
+  sharedBytes += counted;
+  released.register(memory, counted);
   return memory;
 }
 
@@ -81,8 +87,23 @@ const wasmPageBytes = 65_536;
 /** Each memory reserves 10 GiB of address space, whatever its size. A process has 128 TiB. */
 let memoriesMax = 4_096;
 let memories = 0;
+let sharedBytes = 0;
+let fallback: string | undefined;
 // oxlint-disable-next-line core/no-restricted-globals -- decides only where results are computed, never what they are
-const released = new FinalizationRegistry(() => memories--);
+const released = new FinalizationRegistry((bytes: number) => {
+  memories--;
+  sharedBytes -= bytes;
+});
+
+/**
+ * The size of the shared memories that this thread has made, which Node.js counts nowhere, and why a function has first had to
+ * run in JavaScript.
+ *
+ * @internal
+ */
+export function webAssemblyUse(): { readonly sharedBytes: number; readonly fallback: string | undefined } {
+  return { sharedBytes, fallback };
+}
 
 /** For a process with little address space: from now on, the same results are computed in JavaScript. @internal */
 export function avoidWebAssembly(): void {

@@ -4,7 +4,8 @@ import { totalmem } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { avoidWebAssembly } from '@engram/memory/core';
+import type { Log } from '@engram/kernel';
+import { avoidWebAssembly, webAssemblyUse } from '@engram/memory/core';
 import type { RamReading } from '../../core/ram/ram-budget.js';
 import type { RamHost } from './ram-guard.js';
 import {
@@ -31,9 +32,10 @@ const shrunkHeapBytesMax = 256 * MiB;
  * Measures this process against the least of its cgroup, its rlimits, the physical RAM and `configuredBytes`, and its heap
  * against the limit of V8.
  *
+ * @param log Hears once of each feature of V8 that the node has to do without.
  * @param read A test can pass its own files.
  */
-export function machineRam(configuredBytes = Infinity, read: ReadText = readText): RamHost {
+export function machineRam(configuredBytes = Infinity, log?: Pick<Log, 'warn'>, read: ReadText = readText): RamHost {
   let limits: ProcessLimits;
   let limitsAtMs = -Infinity;
   const readings = (): RamReading[] => {
@@ -45,11 +47,29 @@ export function machineRam(configuredBytes = Infinity, read: ReadText = readText
     return readingsOf(limits, processUsage(read) ?? estimatedUsage());
   };
   if (resourceLimits(read).address_rlimit < Infinity) avoidWebAssembly();
+  const logged = new Set<string>();
+  const fellBack = (line: string, reason: unknown): void => {
+    if (!logged.has(line)) log?.warn({ reason: String(reason), node_js: process.version }, line);
+    logged.add(line);
+  };
   return {
     limitBytes: Math.min(...readings().map(({ limitBytes }) => limitBytes)),
-    read: () => [...readings(), heapReading()],
-    collectGarbage,
-    shrink,
+    read() {
+      const { fallback } = webAssemblyUse();
+      if (fallback !== undefined) fellBack('WebAssembly cannot be used; indexing and recalls take longer', fallback);
+      return [...readings(), heapReading()];
+    },
+    collectGarbage() {
+      try {
+        collectGarbage();
+      } catch (error) {
+        fellBack('V8 cannot be asked to collect garbage; the node may refuse stores earlier', error);
+      }
+    },
+    shrink: () =>
+      shrink().catch((error: unknown) =>
+        fellBack('V8 cannot be asked to shrink its heap; the node keeps that RAM', error),
+      ),
   };
 }
 
@@ -62,10 +82,14 @@ function readText(path: string): string | undefined {
   }
 }
 
-/** The resident size includes the pages of the store that were read, which the system can take back. */
+/**
+ * The resident size includes the pages of the store that were read, which the system can take back. Ordinary buffers are in both
+ * `external` and `arrayBuffers`, but shared ones, such as the indexes that recall threads read, are only in the second.
+ */
 function estimatedUsage(): ProcessUsage {
-  const { rss, heapTotal, external } = process.memoryUsage();
-  const anonymous = Math.min(rss, heapTotal + external + outsideV8Bytes);
+  const { rss, heapTotal, external, arrayBuffers } = process.memoryUsage();
+  const buffers = Math.max(external, arrayBuffers) + webAssemblyUse().sharedBytes;
+  const anonymous = Math.min(rss, heapTotal + buffers + outsideV8Bytes);
   return { anonymous, data: anonymous, addressSpace: anonymous };
 }
 
@@ -82,14 +106,15 @@ function heapReading(): RamReading {
 /** Without a flag, only the inspector can ask V8 for that. A session within the process opens no port. */
 async function shrink(): Promise<void> {
   // The heap may belong to a program around the node.
-  if (!process.features.inspector || getHeapStatistics().used_heap_size > shrunkHeapBytesMax) return;
+  if (getHeapStatistics().used_heap_size > shrunkHeapBytesMax) return;
   const { Session } = await import('node:inspector');
   const session = new Session();
   session.connect();
-  await new Promise((resolve) => session.post('HeapProfiler.collectGarbage', resolve));
+  const error = await new Promise<Error | null>((resolve) => session.post('HeapProfiler.collectGarbage', resolve));
   // The session ends only after V8 has left its callback.
   await setImmediate();
   session.disconnect();
+  if (error) throw error;
 }
 
 type Collect = (options?: { readonly type: 'minor' }) => void;
@@ -102,8 +127,11 @@ function collectGarbage(): void {
   if (liveHeapBytes > collectedHeapBytesMax) return;
   if (collect === undefined) {
     setFlagsFromString('--expose-gc');
-    collect = runInNewContext('gc') as Collect;
-    setFlagsFromString('--no-expose-gc');
+    try {
+      collect = runInNewContext('gc') as Collect;
+    } finally {
+      setFlagsFromString('--no-expose-gc');
+    }
   }
   collect();
   // Array buffers are freed by another thread, for which the next collection waits.

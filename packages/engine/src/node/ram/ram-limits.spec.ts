@@ -44,7 +44,7 @@ test.each<[string, Record<string, string>, number]>([
 
 test('each limit is compared with what the system counts against it', () => {
   const files = { '/proc/self/status': status, '/proc/self/limits': rlimits(`${400 * MiB}`, `${1_100 * MiB}`) };
-  const ram = machineRam(350 * MiB, reader(files));
+  const ram = machineRam(350 * MiB, undefined, reader(files));
 
   expect(ram.read({ ramBytes: () => 0 })).toEqual([
     { kind: 'configured', limitBytes: 350 * MiB, usedBytes: 101 * MiB },
@@ -56,7 +56,7 @@ test('each limit is compared with what the system counts against it', () => {
 });
 
 test('without the files of Linux, the limit is that of the machine, and buffers count', () => {
-  const ram = machineRam(undefined, () => undefined);
+  const ram = machineRam(undefined, undefined, () => undefined);
   const usedBytes = (): number => ram.read({ ramBytes: () => 0 })[0]!.usedBytes;
   ram.collectGarbage();
   const before = usedBytes();
