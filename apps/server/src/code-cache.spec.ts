@@ -53,3 +53,9 @@ test('old entries are removed', () => {
   for (let variant = 0; variant < 30; variant += 1) run(`${variant}`);
   expect(entries()).toHaveLength(24);
 });
+
+test('a cache that cannot be written is reported once, and the script runs', () => {
+  const { script, save } = compileCached(file, join(file, 'below-a-file'), '');
+  expect(script.runInThisContext()).toBe(2);
+  expect([save(), save()]).toEqual([expect.stringContaining('cannot be kept in'), undefined]);
+});

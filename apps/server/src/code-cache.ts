@@ -18,8 +18,8 @@ import zlib from 'node:zlib';
 
 export interface CachedScript {
   readonly script: Script;
-  /** Stores the code of the functions that have run so far. Does nothing if the cache has code already, or cannot be written. */
-  readonly save: () => void;
+  /** Stores the code of the functions that have run so far, unless the cache has code. Returns a line for the log if it cannot. */
+  readonly save: () => string | undefined;
 }
 
 /** Every build, version of Node.js and variant has a file of some megabytes. */
@@ -44,8 +44,9 @@ export function compileCached(file: string, directory: string | undefined, varia
   const script = compile(code);
   let isSaved = code !== undefined && !script.cachedDataRejected;
   const save = () => {
-    if (!isSaved) write(directory, entry, script);
+    const fault = isSaved ? undefined : write(directory, entry, script);
     isSaved = true;
+    return fault && `compiled code cannot be kept in ${directory}, so each start takes longer: ${fault}`;
   };
   return { script, save };
 }
@@ -66,10 +67,11 @@ function read(directory: string, entry: string): Buffer | undefined {
   }
 }
 
-function write(directory: string, entry: string, script: Script): void {
+/** Returns what has failed. */
+function write(directory: string, entry: string, script: Script): string | undefined {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    if (!isOwn(statSync(directory))) return;
+    if (!isOwn(statSync(directory))) return 'another user can write to it';
     const newestFirst = readdirSync(directory)
       .map((name) => join(directory, name))
       .map((path) => ({ path, written: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
@@ -83,8 +85,9 @@ function write(directory: string, entry: string, script: Script): void {
     const partial = `${entry}.${process.pid}`;
     writeFileSync(partial, Buffer.concat([checksum, code]), { mode: 0o600 });
     renameSync(partial, entry);
-  } catch {
-    // The next process compiles again.
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
   }
 }
 

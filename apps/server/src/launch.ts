@@ -1,7 +1,7 @@
 /** Becomes `dist/main.js`. Runs `main.ts` from the bundle that `bundle-program.ts` makes, with cached code. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { headStart, lowerPriorityOfV8Threads } from '@engram/cli/head-start';
+import { headStart } from '@engram/cli/head-start';
 import { compileCached } from './code-cache.js';
 import type * as Main from './main.js';
 import { postponeMemoryReducer } from './steady-heap.js';
@@ -14,8 +14,7 @@ const caches = NODE_COMPILE_CACHE || XDG_CACHE_HOME || LOCALAPPDATA || (HOME && 
 const directory = caches && !process.env['NODE_DISABLE_COMPILE_CACHE'] ? join(caches, 'engram', 'code') : undefined;
 
 const argv = process.argv.slice(2);
-postponeMemoryReducer(argv);
-if (argv[0] === 'start') lowerPriorityOfV8Threads();
+const reducerFault = postponeMemoryReducer(argv);
 headStart(argv, new URL('check-worker.js', import.meta.url));
 // These two run far more code than the other commands. V8 rejects code that was compiled with other flags.
 const variant = [['start', 'mcp'].find((name) => name === argv[0]), NODE_OPTIONS, ...process.execArgv].join(' ');
@@ -25,7 +24,7 @@ const save = () => program.exports.withDefaultFlags?.(cached.save);
 
 // A run that fails or only prints help has compiled too little to be worth keeping.
 if (!argv.includes('--help') && !argv.includes('-h')) {
-  setTimeout(save, saveAfterMs).unref();
+  setTimeout(() => program.exports.logFallback?.(save()), saveAfterMs).unref();
   process.once('exit', (code) => code === 0 && save());
 }
 
@@ -35,4 +34,5 @@ const imported: Record<string, unknown> = { '@engram/kernel': kernel, '@engram/k
 const requireFile = createRequire(import.meta.url);
 const requireAny = Object.assign((name: string) => imported[name] ?? requireFile(name), requireFile);
 cached.script.runInThisContext()(program, requireAny, import.meta.dirname, import.meta, (name: string) => import(name));
+program.exports.logFallback?.(reducerFault);
 await program.exports.finished;

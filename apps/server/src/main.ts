@@ -1,11 +1,14 @@
 /** Entry point of the `engram` command: connects the command line to the process. */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Log } from '@engram/kernel';
 import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
 import { fileURLToPath } from 'node:url';
 import { exitCodes, Interrupted, runCli, type Cli } from '@engram/cli/commands';
-import { keepHeapSteady, type Ram } from './steady-heap.js';
+import { keepHeapSteady } from './steady-heap.js';
+import { lowerPriorityOfV8Threads } from './v8-threads.js';
+import { boundYoungGeneration } from './young-generation.js';
 
-export { withDefaultFlags } from './steady-heap.js';
+export { withDefaultFlags } from './v8-flags.js';
 
 // A reader that closes the pipe early, such as `head`, is not an error.
 for (const stream of [process.stdout, process.stderr]) {
@@ -15,7 +18,26 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
-const onServing = (ram: Ram) => argv[0] === 'start' && keepHeapSteady(argv, ram);
+let onLog: (log: Log) => void;
+const logOfNode = new Promise<Log>((resolve) => (onLog = resolve));
+
+/** For the launcher, which has no log. A command without a node stays silent. */
+export function logFallback(line: string | undefined): void {
+  if (line !== undefined) void logOfNode.then((log) => log.info({ node_js: process.version }, line));
+}
+
+const startServer: Cli['startServer'] = async (loaded, log) => {
+  // Most commands need no node, and loading one takes a second.
+  const server = await import('./server.js');
+  onLog(log);
+  return server.startServer(loaded, log, {
+    onOpening(ram) {
+      boundYoungGeneration(ram, log);
+      if (argv[0] === 'start') lowerPriorityOfV8Threads(ram.limitBytes, log);
+    },
+    onServing: (ram) => argv[0] === 'start' && keepHeapSteady(argv, ram, log),
+  });
+};
 const interruption = new AbortController();
 const cli: Cli = {
   stdin: process.stdin,
@@ -24,8 +46,7 @@ const cli: Cli = {
   env: process.env,
   // Found from both `src/` and `dist/`.
   programFile: fileURLToPath(new URL('../bin/engram.js', import.meta.url)),
-  // Most commands need no node, and loading one takes a second.
-  startServer: async (loaded, log) => (await import('./server.js')).startServer(loaded, log, { onServing }),
+  startServer,
   now: () => performance.now(),
   pause: (ms, signal) =>
     pause(ms, undefined, signal === undefined ? {} : { signal }).then(

@@ -25,6 +25,7 @@ export type { RunningServer };
 interface StartOptions {
   /** How often certificates and keys are read again. @default some seconds */
   readonly reloadEveryMs?: number;
+  readonly onOpening?: (ram: ReturnType<typeof machineRam>) => void;
   readonly onServing?: (ram: ReturnType<typeof machineRam>) => void;
 }
 
@@ -41,7 +42,7 @@ const lastSpansMs = 500;
 export function startServer(
   loaded: LoadedConfig,
   log: Logger,
-  { reloadEveryMs, onServing }: StartOptions = {},
+  { reloadEveryMs, onOpening, onServing }: StartOptions = {},
 ): Promise<RunningServer> {
   return CloseStack.opening(async (stack) => {
     // Configuration.
@@ -57,7 +58,8 @@ export function startServer(
     stack.use(keysFile);
 
     // Node.
-    const host = { ...machineHost(), ram: machineRam(config.node.ram_limit) };
+    const host = { ...machineHost(), ram: machineRam(config.node.ram_limit, log) };
+    onOpening?.(host.ram);
     const node = await openNode(
       host,
       nodeOptions(config, { host, metrics, log, keyring, tls: certificates.nodes, tracing }),

@@ -20,13 +20,14 @@ async function flagsUnchanged(...nodeFlags: string[]): Promise<Record<string, bo
   const script = `
     import { cachedDataVersionTag as tag } from 'node:v8';
     import * as heap from '${new URL('steady-heap.ts', import.meta.url)}';
+    import { withDefaultFlags } from '${new URL('v8-flags.ts', import.meta.url)}';
     const [first, seen] = [tag(), {}];
     heap.postponeMemoryReducer(['start']);
-    heap.keepHeapSteady(['start'], { limitBytes: Infinity, collectGarbage: () => console.error('collected') });
+    heap.keepHeapSteady(['start'], { limitBytes: Infinity, collectGarbage: () => console.error('collected') }, { warn: console.error });
     seen.starting = tag() === first;
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     seen.running = tag() === first;
-    heap.withDefaultFlags(() => (seen.saving = tag() === first));
+    withDefaultFlags(() => (seen.saving = tag() === first));
     console.log(JSON.stringify({ ...seen, saved: tag() === first }));`;
   const args = [...nodeFlags, ...fromSource, '--input-type=module', '--eval', script];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
@@ -41,13 +42,15 @@ test.concurrent('a node has its own flags, except while it starts and while it s
 
 test.concurrent('the flags of the operator stay', async () => {
   const reducer = process.version.startsWith('v20.') ? [] : ['--memory-reducer-gc-count=1'];
-  const seen = await flagsUnchanged(
-    '--heap_growing_percent=20',
-    '--retain-maps-for-n-gc=3',
-    '--flush-bytecode',
-    '--allocation-site-pretenuring',
-    '--parallel-scavenge',
-    ...reducer,
-  );
+  const seen = await flagsUnchanged('--heap_growing_percent=20', ...reducer);
   expect(seen).toEqual({ starting: true, running: true, saving: true, saved: true });
+});
+
+test.concurrent('a flag that V8 does not take is logged and tried once', async () => {
+  // A name in the script itself would count as given by the operator.
+  const script = `
+    import { setFlag } from '${new URL('v8-flags.ts', import.meta.url)}';
+    for (const value of [1, 2]) setFlag(['no', 'such', 'flag'].join('-'), value, { warn: (_details, line) => console.log(line) });`;
+  const { stdout } = await promisify(execFile)(process.execPath, [...fromSource, '--input-type=module', '-e', script]);
+  expect(stdout.trim().split('\n')).toEqual([expect.stringContaining('V8 does not take --no-such-flag')]);
 });

@@ -4,8 +4,6 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkAhead } from '@engram/memory/internal/check-ahead';
 
-export { lowerPriorityOfV8Threads } from './v8-threads.js';
-
 /**
  * Lets a spare core check the store of `engram start`. The configuration is not read yet, so a directory that only a file names is
  * checked later. A wrong guess costs nothing but the work.

@@ -2,27 +2,43 @@ import { execFile } from 'node:child_process';
 import { getPriority } from 'node:os';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { v8ThreadsOf } from './v8-threads.js';
 
 /** The places of the threads that have a lower priority than the main thread, in a process of its own. */
-async function lowered(...flags) {
+async function lowered(limitBytes, ...flags) {
   const script = `
     import { readdir } from 'node:fs/promises';
     import { getPriority } from 'node:os';
     import { lowerPriorityOfV8Threads } from '${new URL('v8-threads.ts', import.meta.url)}';
-    lowerPriorityOfV8Threads();
+    lowerPriorityOfV8Threads(${limitBytes}, { info: console.log });
     const ids = (await readdir('/proc/self/task')).map(Number).sort((a, b) => a - b);
     console.log(ids.flatMap((id, at) => (getPriority(id) > getPriority() ? [at] : [])).join());`;
-  const loader = `--import=${new URL('../../../../tools/workspace/typescript.mjs', import.meta.url)}`;
+  const loader = `--import=${new URL('../../../tools/workspace/typescript.mjs', import.meta.url)}`;
   const args = [...flags, loader, '--input-type=module', '--eval', script];
   return (await promisify(execFile)(process.execPath, args)).stdout.trim();
 }
 
 describe.runIf(process.platform === 'linux' && getPriority() < 19)('the priority', () => {
   test('is lower for the four threads of V8, but not for those that write files', async () => {
-    expect(await lowered()).toBe('2,3,4,5');
+    expect(await lowered(Infinity)).toBe('2,3,4,5');
+  });
+
+  test('stays under a small RAM limit', async () => {
+    expect(await lowered(256 * 2 ** 20)).toBe('');
   });
 
   test('stays if the operator has sized the pool', async () => {
-    expect(await lowered('--v8-pool-size=1')).toBe('');
+    expect(await lowered(Infinity, '--v8-pool-size=1')).toBe('');
   });
+});
+
+test.each([
+  ['v26.0.0', 1, 'main timer other node-V8Worker node-V8Worker io', [4, 5]],
+  ['v24.0.0', 3, 'V8Worker V8Worker main timer', [1, 2]],
+  ['v22.0.0', 1, 'node node node node node node node', [3, 4, 5, 6]],
+  ['v22.0.0', 3, 'node node node node node node node', []],
+  ['v28.0.0', 1, 'main timer pool pool pool pool io', []],
+])('in Node.js %s with the process id %i, the threads of V8 among "%s" are %j', (version, pid, names, ids) => {
+  const threads = names.split(' ').map((name, at) => ({ id: at + 1, name }));
+  expect(v8ThreadsOf(threads, { pid, version })).toEqual(ids);
 });
