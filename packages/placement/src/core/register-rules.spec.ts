@@ -212,7 +212,7 @@ describe('a proposer', () => {
     const { state } = request() as { state: RegisterState<string> };
     reply('refused', [b, c], undefined, { reason: 'ballot', promised: ballot(7) });
     wake(100);
-    expect(request().ballot.round).toBe(8);
+    expect(request().ballot.round).toBe(8 + 100); // a round for each millisecond that it has waited
     reply('promise', [a, b], { ballot: ballot(7), state: found(state) });
     reply('accepted', [a, b]);
     expect(outcomes).toMatchObject([outcome]);

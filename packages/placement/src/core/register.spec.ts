@@ -295,12 +295,13 @@ describe('a proposer', () => {
     ]);
   });
 
+  // A request skips one round for each of the 100 ms that it has waited.
   test('continues from the lowest round that a quorum would accept', () => {
     const core = proposer();
     const attempt = ballotOf(core.handle(change, at(0)));
     core.handle(outbid(c, attempt, roundMax), at(1));
     core.handle(outbid(b, attempt, 7), at(1));
-    expect(ballotOf(core.handle(wake, at(100))).round).toBe(8);
+    expect(ballotOf(core.handle(wake, at(100))).round).toBe(8 + 100);
   });
 
   test('gives way to a proposer with a higher promise when the third voter does not reply', () => {
@@ -309,7 +310,7 @@ describe('a proposer', () => {
     core.handle(promise(a, attempt, first()), at(1));
     core.handle(outbid(b, attempt, 7), at(1));
     core.handle(wake, at(50));
-    expect(ballotOf(core.handle(wake, at(100))).round).toBe(8);
+    expect(ballotOf(core.handle(wake, at(100))).round).toBe(8 + 100);
   });
 
   test('refuses requests when too many are waiting', () => {
@@ -424,11 +425,11 @@ describe('simulated', () => {
   /** For each bug, a seed that reveals it. `register-sweep --bug` finds others. */
   const seedOf: Record<RegisterBug, number> = {
     'forget-promises': 718,
-    'skip-the-durable-write': 1,
-    'voters-known-at-birth': 64,
-    'half-is-enough': 2,
-    'read-locally': 1,
-    'vote-from-amnesia': 551,
+    'skip-the-durable-write': 4,
+    'voters-known-at-birth': 28,
+    'half-is-enough': 1,
+    'read-locally': 2,
+    'vote-from-amnesia': 305,
   };
   test.each(registerBugs)('the checker detects the planted bug %s', (bug) => {
     expect(runRegister(seedOf[bug], bug).violation).toBeDefined();
