@@ -253,7 +253,8 @@ describe.concurrent('a cluster', () => {
   );
 });
 
-for (const { name, missing } of peerSourceKinds) if (missing !== undefined) console.log(`skipped: ${name}: ${missing}`);
+for (const { name, missing } of peerSourceKinds)
+  if (missing !== undefined) test(`three nodes that look in ${name}`, ({ skip }) => skip(missing));
 
 describe.concurrent.each(peerSourceKinds.filter(({ missing }) => missing === undefined))(
   'three nodes that look in $name',

@@ -38,9 +38,11 @@ test('a call scheduled in the past runs, but not before schedule has returned', 
 });
 
 test('beats are at the same times of day in every process', () => {
-  const timeOfDayMs = performance.timeOrigin + performance.now();
-  const offMs = (timeOfDayMs - systemClock.now() / 1_000 + beatMs / 2) % beatMs;
-  expect(Math.abs(offMs - beatMs / 2)).toBeLessThan(20);
+  const before = performance.now();
+  const nowMs = systemClock.now() / 1_000;
+  const readingMs = performance.now() - before;
+  const offMs = (performance.timeOrigin + before - nowMs + beatMs / 2) % beatMs;
+  expect(Math.abs(offMs - beatMs / 2)).toBeLessThan(20 + readingMs);
 });
 
 describe('with fake timers', () => {
