@@ -16,3 +16,8 @@ export function seeds(...fixed: number[]): number[] {
 export function cases(all: number): number {
   return process.env['TEST_TIER'] === 'quick' ? Math.min(all, Math.max(10, Math.ceil(all / 10))) : all;
 }
+
+/** The seeds or sizes with which a costly test is repeated. The quick tier takes only the first. */
+export function someOf<Each>(all: readonly Each[]): readonly Each[] {
+  return process.env['TEST_TIER'] === 'quick' ? all.slice(0, 1) : all;
+}

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
@@ -11,14 +11,18 @@ const folders = ['packages', 'apps']
 
 const tier = process.env['TEST_TIER'];
 
-/** The test files of the tier, or all without one. The slow tier also checks all cases of the costly properties. */
+/** The test files of the tier, or all without one. The slow tier also repeats those that the quick tier shortens. */
 function testsOf(folder: string): string[] {
   if (tier !== 'slow') return [`${folder}/**/*.{spec,laws}.ts`];
-  const source = folder === 'tools' ? [] : readdirSync(join(import.meta.dirname, folder, 'src'), { recursive: true });
-  const costly = source
-    .map((file) => `${folder}/src/${String(file).replaceAll('\\', '/')}`)
-    .filter((file) => file.endsWith('.laws.ts'))
-    .filter((file) => /\bcases\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
+  const costly = [`${folder}/src`, `${folder}/test`]
+    .filter((directory) => existsSync(join(import.meta.dirname, directory)))
+    .flatMap((directory) =>
+      readdirSync(join(import.meta.dirname, directory), { recursive: true }).map(
+        (file) => `${directory}/${String(file).replaceAll('\\', '/')}`,
+      ),
+    )
+    .filter((file) => /\.(spec|laws)\.ts$/.test(file))
+    .filter((file) => /\b(cases|someOf)\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
   return [`${folder}/**/*.slow.spec.ts`, ...costly];
 }
 
