@@ -199,3 +199,12 @@ test('a write that is handed over waits for a store of its id, and becomes a con
   await engine.decideConflict(notes, tea, { strategy: 'keep_both' });
   expect([ids(), replicas.calls.at(-1)]).toEqual([['tea', 'tea.2'], 'store,conflict at quorum']);
 });
+
+test('a node whose store has refused a durable entry takes no further write', async () => {
+  const { engine, parts, store } = await engineWithReplicas();
+  await store('tea');
+  const outOfOrder = { lsn: 9, hlc: 0n, partition: 0, epoch: 1, seq: 9, operation: undefined };
+  expect(() => parts.state.applyOperations([outOfOrder])).toThrow('log order');
+  await expect(store('cake')).rejects.toMatchObject({ code: 'log_failed' });
+  expect(engine.health().status).toBe('failed');
+});
