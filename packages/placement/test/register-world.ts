@@ -10,6 +10,7 @@ import {
 import {
   Acceptor,
   ballotZero,
+  compareBallots,
   decodeAcceptorState,
   decodeRegisterMessage,
   encodeAcceptorState,
@@ -22,11 +23,13 @@ import {
   type Accepted,
   type AcceptorEffect,
   type AcceptorState,
+  type Ballot,
   type ChangeRefusal,
   type VoterConfig,
   type KnownVoters,
   type ProposerEffect,
   type ProposerEvent,
+  type RegisterReply,
   type RegisterState,
   type ValueCodec,
   type Voter,
@@ -87,7 +90,7 @@ export function runRegister(seed: number, bug?: RegisterBug): RegisterRun {
   const answered = operations.filter(({ answer }) => answer !== undefined && answer.result !== 'unknown').length;
   const made = operations.filter(({ write, answer }) => write !== undefined && answer?.result === 'ok');
   return {
-    violation: registerViolation(operations, firstValue),
+    violation: registerViolation(operations, firstValue) ?? history.brokenPromise,
     operations,
     answered,
     changes: made.length,
@@ -170,7 +173,18 @@ function blinks(random: Random): FaultAction[] {
 class History {
   readonly operations: RegisterOperation[] = [];
   quietTick = Infinity;
+  /** Proposers take turns, so a broken promise hardly ever shows in what the clients see. */
+  brokenPromise: string | undefined;
+  /** The highest ballot that each disk has promised. */
+  readonly #promised = new Map<string, Ballot>();
   #tick = 0;
+
+  replied(reply: RegisterReply<string>): void {
+    if (reply.kind !== 'promise' && reply.kind !== 'accepted') return;
+    const promised = this.#promised.get(reply.storageId) ?? ballotZero;
+    if (compareBallots(reply.ballot, promised) >= 0) this.#promised.set(reply.storageId, reply.ballot);
+    else this.brokenPromise ??= `${reply.storageId} voted in round ${reply.ballot.round} after ${promised.round}`;
+  }
 
   tick(): number {
     return ++this.#tick;
@@ -281,8 +295,10 @@ class RegisterNode {
   }
 
   #performAcceptor(effect: AcceptorEffect<string>): void {
-    if (effect.kind === 'send')
+    if (effect.kind === 'send') {
+      this.#history.replied(effect.reply);
       return this.#send(effect.to, encodeRegisterMessage({ to: 'proposer', reply: effect.reply }, text));
+    }
     if (effect.kind === 'implausible')
       throw new Error(
         `${effect.from} sent an implausible value: ${effect.what} ${effect.claimed} after ${effect.known}`,
