@@ -65,3 +65,15 @@ test('patterns that are first computed during a hold lose what was forgotten, an
   const patterns = JSON.stringify(await store.patterns(space));
   expect([patterns.includes('"m0"'), patterns.includes('"fresh"')]).toEqual([false, true]);
 });
+
+test('a space that takes the name of a deleted one has none of its patterns', async () => {
+  const { store } = await opened();
+  const dated = (content: string, day: number): Operation => ({
+    kind: 'store',
+    memory: completeDraft({ space, content, tags: [], whenMs: day * 86_400_000 }, `m${day}` as MemoryId, 1),
+  });
+  store.merge(Array.from({ length: 100 }, (_, day) => dated(day < 4 ? 'ferry harbour' : `filler${day}`, day)));
+  expect(JSON.stringify(await store.patterns(space))).toContain('ferry');
+  store.merge([{ ...dated('tea', 200), generation: 1 }]);
+  expect(await store.patterns(space)).toEqual([]);
+});
