@@ -15,16 +15,18 @@ export {
   ClusterNode,
   type AppendOptions,
   type ClusterMember,
+  type ClusterNodeHandle,
   type ListsMembers,
   type ReplicaView,
   type RunningNode,
+  type RunningNodeHandle,
 } from './node/cluster-node.js';
 export { ClusterKeyring } from './node/cluster-keyring.js';
 export type { ClusterNodeEvents } from './node/node-events.js';
 export type { Durability } from './node/replicated-log.js';
-export type { ReplicatedValue, ValueOptions } from './node/replicated-value.js';
+export type { ReplicatedValue, ValueHandle, ValueOptions } from './node/replicated-value.js';
 export type { Entry, KeyRange, StateMachine } from './node/state-machine.js';
-export type { TakesTurns, Turn, TurnOptions } from './node/turn.js';
+export type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './node/turn.js';
 
 // The pure cores that decide: formation, the cluster map, replica maintenance and failover.
 export * from './core/index.js';

@@ -442,6 +442,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return this.#turns.has(name, token, now);
   }
 
+  /** Who has a name, as far as this node knows. @internal */
+  get turns(): Pick<Turns, 'leaderOf' | 'isBehind'> {
+    return this.#turns;
+  }
+
   /** Whether the map still has this process in the queue for any name. */
   get hasClaims(): boolean {
     return this.#turns.hasClaims;
@@ -510,11 +515,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'admin-command':
         return this.#commandReceived(event.request, event.verb, now);
       case 'slept':
+        this.#turns.slept();
         return this.#lease.handle({ kind: 'slept' }, now);
       case 'minority-mode-set':
         return this.#steppingDown.setMinorityMode(event.isOn, now);
       case 'turn-wanted':
-        return this.#turns.want(event.name, event.isWanted, event.generation, now);
+        return this.#turns.want(event.name, event.isWanted, event.generation, now, event.leaseMs);
       case 'turn-finished':
         return this.#turns.finished(event.name, event.token, now);
       case 'leave-planned':

@@ -28,6 +28,8 @@ export interface SeenNode {
   readonly card?: NodeInfo;
   /** The newest format of a cluster that it reads. Absent until membership has received it. */
   readonly newestFormat?: number;
+  /** Whether it takes turns, and cannot read a queue in which one has a lease of its own. @default false */
+  readonly lacksTurnLeases?: boolean;
   /** Rises with each start of its process. */
   readonly generation?: number;
   /** Absent while it has room, and for a release that does not announce it. */
@@ -70,7 +72,13 @@ export type ClusterEvent =
   /** The node must stop. It hands over its partitions, then requests no more leases. */
   | { readonly kind: 'leave' }
   /** This node wants a turn with a name, or no longer. `generation` is that of this process in membership. */
-  | { readonly kind: 'turn-wanted'; readonly name: string; readonly isWanted: boolean; readonly generation: number }
+  | {
+      readonly kind: 'turn-wanted';
+      readonly name: string;
+      readonly isWanted: boolean;
+      readonly generation: number;
+      readonly leaseMs?: number | undefined;
+    }
   /** The work of a turn is over, so the next node may begin. Must follow each `turn-began`. */
   | { readonly kind: 'turn-finished'; readonly name: string; readonly token: number }
   | DeprecatedClusterEvent;

@@ -52,6 +52,10 @@ export class NodeDirectory {
   newestFormatOf(id: NodeId): number | undefined {
     return this.#seen.get(id)?.newestFormat;
   }
+  /** Whether a live node cannot read a queue in which a turn has a lease of its own. @internal */
+  get lacksTurnLeases(): boolean {
+    return [...this.#seen.values()].some(({ alive, lacksTurnLeases }) => alive && lacksTurnLeases === true);
+  }
   /** The generation of another node, while it is alive. */
   generationOf(id: NodeId): number | undefined {
     const seen = this.#seen.get(id);

@@ -43,6 +43,10 @@ export class NodeLease {
   isHeld(now: Instant): boolean {
     return this.#holder.holdsLease(now);
   }
+  /** When the lease ends unless it is renewed. @internal */
+  get expiresAt(): Instant | undefined {
+    return this.#holder.expiresAt;
+  }
   hearsMajority(now: Instant): boolean {
     return this.#holder.hearsMajority(now);
   }

@@ -150,6 +150,7 @@ export class ClusterMembership {
           ...(state === 'left' && { hasLeft: true }),
           ...(card && { card }),
           ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),
+          ...(metadata?.version === '1' && { lacksTurnLeases: true }),
           ...(metadata?.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),
         };
       }),

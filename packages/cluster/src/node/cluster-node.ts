@@ -4,7 +4,8 @@ import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { Durability } from './replicated-log.js';
-import type { ReplicatedValue } from './replicated-value.js';
+import type { ReplicatedValue, ValueHandle, ValueOptions } from './replicated-value.js';
+import type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './turn.js';
 
 /** How durable an entry must be when `append` resolves, and how long to try. */
 export interface AppendOptions {
@@ -98,6 +99,39 @@ export interface ClusterNode extends RunningNode {
   waitFor(token: SessionToken, timeoutMs?: number): Promise<boolean>;
   /** Returns which node takes writes for a key, and how complete the replica on this node is. */
   replica(key: string): ReplicaView;
+}
+
+/** What every running node has, whatever it replicates. Later releases may add members, so do not implement it. */
+export interface RunningNodeHandle extends RunningNode, ListsMembers, TakesTurns {
+  /**
+   * Like `lock`, but does not wait in line: if another call has or awaits the name, `work` does not run.
+   *
+   * @param options `timeoutMs` limits the wait for a majority. It is 10000 by default.
+   */
+  tryLock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: TurnOptions,
+  ): Promise<LockAttempt<Result>>;
+  /**
+   * Asks a majority which node leads or holds a name. Undefined if none does. A failed holder is named until its lease has
+   * expired, so use the answer to route or to display, and the token to fence.
+   */
+  leaderOf(name: string, options?: ValueOptions): Promise<Leader | undefined>;
+  value<Value>(name: string): ValueHandle<Value>;
+}
+
+/** What `startClusterNode` returns. Later releases may add members, so do not implement it. */
+export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
+  /**
+   * Returns what `readKey` of the state machine returns on the primary of the key. The read is linearizable: it reflects
+   * every append that a quorum had acknowledged when it began. It works on any node, and retries through a failover.
+   *
+   * @throws EngramError `unavailable` or `deadline_exceeded` without a quorum; `precondition_failed` if `readKey` is
+   *   missing or fails
+   */
+  read(key: string, options?: ValueOptions): Promise<Uint8Array>;
+  value<Value>(name: string): ValueHandle<Value>;
 }
 
 /** @deprecated As a value, this is the class `ClusterNode` of `@engram/cluster/core`. Use `ClusterCore`. */

@@ -11,6 +11,9 @@ export interface NodeServices {
   readonly version: string;
 }
 
+/** The `version` of a node of a library. Those of version 1 cannot read a queue in which a turn has a lease of its own. */
+export const libraryVersion = '2';
+
 /** What a node publishes about itself through SWIM. */
 export interface MemberMetadata extends NodeServices {
   /** The cluster that the node belongs to. Absent if it belongs to none. */

@@ -1,4 +1,5 @@
-import { OptionsError, type NodeId } from '@engram/kernel';
+import { AsyncResource } from 'node:async_hooks';
+import { describeValue, OptionsError, type NodeId } from '@engram/kernel';
 import type { SwimMember } from '@engram/swim';
 
 /** What a node reports while it runs. */
@@ -19,7 +20,9 @@ export const clusterNodeEventNames = [
 ] as const satisfies readonly (keyof ClusterNodeEvents)[];
 
 export class NodeEvents {
-  readonly #listeners = new Map<keyof ClusterNodeEvents, Set<(about: never) => void>>();
+  readonly #listeners = new Map<keyof ClusterNodeEvents, Map<unknown, (about: never) => void>>();
+  /** Called with each map that this node learns. @internal */
+  onMapChanged: (() => void) | undefined;
   readonly #waiting = new Set<() => void>();
   readonly #alive = new Set<NodeId>();
   readonly #onThrown: (name: string, error: unknown) => void;
@@ -32,13 +35,15 @@ export class NodeEvents {
   on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void {
     if (!clusterNodeEventNames.includes(name))
       throw new OptionsError(name, `is not an event; the events are ${clusterNodeEventNames.join(', ')}`);
-    const listeners = this.#listeners.get(name) ?? new Set();
-    this.#listeners.set(name, listeners.add(listener));
+    if (typeof listener !== 'function')
+      throw new OptionsError('listener', `must be a function, not ${describeValue(listener)}`);
+    const listeners = this.#listeners.get(name) ?? new Map<unknown, (about: never) => void>();
+    this.#listeners.set(name, listeners.set(listener, AsyncResource.bind(listener)));
     return () => void listeners.delete(listener);
   }
 
   emit<Name extends keyof ClusterNodeEvents>(name: Name, about: ClusterNodeEvents[Name]): void {
-    for (const listener of this.#listeners.get(name) ?? []) {
+    for (const listener of this.#listeners.get(name)?.values() ?? []) {
       try {
         (listener as (about: ClusterNodeEvents[Name]) => void)(about);
       } catch (error) {

@@ -1,12 +1,12 @@
 import { EngramError, type NodeId } from '@engram/kernel';
-import type { ClusterMember, ListsMembers, RunningNode } from './cluster-node.js';
+import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
 import type { ClusterNodeEvents } from './node-events.js';
-import type { ReplicatedValue } from './replicated-value.js';
+import type { ValueHandle, ValueOptions } from './replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
-import type { TakesTurns, Turn, TurnOptions } from './turn.js';
+import type { Leader, LockAttempt, Turn, TurnOptions } from './turn.js';
 
 /** What every running node offers. Subclasses add what they replicate, and close it. */
-export abstract class NodeHandle implements RunningNode, ListsMembers, TakesTurns {
+export abstract class NodeHandle implements RunningNodeHandle {
   /** Membership and replication of the node. */
   protected readonly node: ReplicatingNode;
   /** Whether `leave` drops absent nodes without a replica from the roster. A purge must know every disk that had data. */
@@ -41,7 +41,7 @@ export abstract class NodeHandle implements RunningNode, ListsMembers, TakesTurn
     return this.node.members();
   }
 
-  value<Value>(name: string): ReplicatedValue<Value> {
+  value<Value>(name: string): ValueHandle<Value> {
     return this.node.value(name);
   }
 
@@ -55,6 +55,18 @@ export abstract class NodeHandle implements RunningNode, ListsMembers, TakesTurn
     options?: TurnOptions,
   ): Promise<Result> {
     return this.node.turns.lock(name, work, options);
+  }
+
+  tryLock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: TurnOptions,
+  ): Promise<LockAttempt<Result>> {
+    return this.node.turns.tryLock(name, work, options);
+  }
+
+  leaderOf(name: string, options?: ValueOptions): Promise<Leader | undefined> {
+    return this.node.leaderOf(name, options);
   }
 
   on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void {

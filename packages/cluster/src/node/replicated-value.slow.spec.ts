@@ -100,7 +100,7 @@ test('a closed node refuses reads and changes, also those in progress', async ()
 test('names and values that are too long are refused', async () => {
   const cluster = await start(7);
   const { node } = cluster.nodes[0]!;
-  expect(() => node!.value('')).toThrow('1 to 64 characters');
+  expect(() => node!.value('')).toThrow('1 to 256 bytes');
   await expect(cluster.settle(node!.value('note').change(() => 'x'.repeat(2_000)))).rejects.toMatchObject({
     code: 'payload_too_large',
   });

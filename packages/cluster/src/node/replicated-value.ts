@@ -1,12 +1,23 @@
-import { describeValue, EngramError, nowMs, OptionsError, type Clock, type Random } from '@engram/kernel';
+import { AsyncResource } from 'node:async_hooks';
+import {
+  checkOptions,
+  describeValue,
+  EngramError,
+  nowMs,
+  OptionsError,
+  type Clock,
+  type Log,
+  type Random,
+} from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { labelLengthMax } from '@engram/placement';
 import { queuePrefix } from '../core/turns/turn-queue.js';
 import type { ClusterDriver } from './cluster-driver.js';
 import { markIndeterminate } from './indeterminate.js';
+import { keyOfName } from './map-keys.js';
 import { checkTimeout, type OpenCalls } from './open-calls.js';
 
-/** How long a read or a change of a value may take. */
+/** How long a read, or a change of a value, may take. */
 export interface ValueOptions {
   /** Milliseconds for all attempts together. @default 10000 */
   readonly timeoutMs?: number;
@@ -28,6 +39,22 @@ export interface ReplicatedValue<Value> {
    * @throws EngramError `details.indeterminate` is true if the change may have been made all the same.
    */
   change(next: (present: Value | undefined) => Value | undefined, options?: ValueOptions): Promise<Value | undefined>;
+}
+
+/** What `value` returns. Later releases may add members, so do not implement it. */
+export interface ValueHandle<Value> extends ReplicatedValue<Value> {
+  /**
+   * Calls the listener with the value as this node knows it, and again whenever the node learns of a change. Values arrive
+   * in their order, but some may be skipped. Returns a function that ends the watch.
+   */
+  watch(listener: (value: Value | undefined) => unknown): () => void;
+}
+
+interface Watch {
+  readonly key: string;
+  /** The stored text that was reported last. Null before the first report. */
+  text: string | undefined | null;
+  readonly report: (text: string | undefined) => void;
 }
 
 const timeoutMsDefault = 10_000;
@@ -69,8 +96,17 @@ export class ReplicatedValues {
   #turn: Promise<void> = Promise.resolve();
   #waiting = 0;
   #restsUntilMs = 0;
+  readonly #watches = new Set<Watch>();
+  readonly #log: Pick<Log, 'error'> | undefined;
 
-  constructor(driver: Pick<ClusterDriver, 'execute' | 'map'>, clock: Clock, calls: OpenCalls, random: Random) {
+  constructor(
+    driver: Pick<ClusterDriver, 'execute' | 'map'>,
+    clock: Clock,
+    calls: OpenCalls,
+    random: Random,
+    log?: Pick<Log, 'error'>,
+  ) {
+    this.#log = log;
     this.#driver = driver;
     this.#clock = clock;
     this.#calls = calls;
@@ -78,25 +114,57 @@ export class ReplicatedValues {
   }
 
   /** @throws OptionsError for a name that is too long */
-  named<Value>(name: string): ReplicatedValue<Value> {
-    if (typeof name !== 'string' || name === '' || name.length > labelLengthMax)
-      throw new OptionsError('name', `must be a text of 1 to ${labelLengthMax} characters, not ${describeValue(name)}`);
+  named<Value>(name: string): ValueHandle<Value> {
+    const key = keyOfName(name, labelLengthMax);
     if (name.startsWith(queuePrefix)) throw new OptionsError('name', 'must not begin with the character U+0000');
     return {
-      read: (options) => this.#within(options, false, async () => (await this.#read<Value>(name)).value),
+      read: (options) => this.#within(options, false, async () => (await this.#read<Value>(key)).value),
+      watch: (listener) => this.#watch(name, key, listener),
       change: (next, options) => {
         if (typeof next !== 'function')
           throw new OptionsError('next', `must be a function, not ${describeValue(next)}`);
         return this.#within(options, true, (isLate) =>
-          this.#inTurn(async () => (isLate() ? undefined : this.#change(name, next, isLate))),
+          this.#inTurn(async () => (isLate() ? undefined : this.#change(key, next, isLate))),
         );
       },
     };
   }
 
+  /** Resolves when this node knows every change of the map that was made before the call. */
+  async readMap(options: ValueOptions = {}): Promise<void> {
+    checkOptions('leaderOf', options, { timeoutMs: true });
+    await this.#within(options, false, () => this.#driver.execute({ kind: 'read-map' }));
+  }
+
+  /** Tells the watches whose value has changed. */
+  mapChanged(): void {
+    for (const watch of this.#watches) this.#review(watch);
+  }
+
+  #watch<Value>(name: string, key: string, listener: (value: Value | undefined) => unknown): () => void {
+    if (typeof listener !== 'function')
+      throw new OptionsError('listener', `must be a function, not ${describeValue(listener)}`);
+    // The listener runs outside of the event of the core, in the context of this call.
+    const report = AsyncResource.bind((text: string | undefined): void => {
+      Promise.resolve()
+        .then(() => this.#watches.has(watch) && listener(text && JSON.parse(text)[0]))
+        .catch((error: unknown) => this.#log?.error({ err: error, name }, 'a listener of a value has thrown'));
+    });
+    const watch: Watch = { key, text: null, report };
+    this.#watches.add(watch);
+    this.#review(watch);
+    return () => void this.#watches.delete(watch);
+  }
+
+  #review(watch: Watch): void {
+    const map = this.#driver.map();
+    const text = storedIn(map?.values, watch.key);
+    if (map !== undefined && text !== watch.text) watch.report((watch.text = text));
+  }
+
   async #read<Value>(name: string): Promise<Stored<Value>> {
     await this.#driver.execute({ kind: 'read-map' });
-    const text = this.#driver.map()?.values?.[name];
+    const text = storedIn(this.#driver.map()?.values, name);
     const [value, ...changes] = text === undefined ? [] : (JSON.parse(text) as [Value, ...string[]]);
     return { text, value, changes };
   }
@@ -168,6 +236,10 @@ export class ReplicatedValues {
       { timeoutMs, late: `A majority of the voters did not agree within ${timeoutMs} ms.`, isWrite },
     );
   }
+}
+
+function storedIn(values: Readonly<Record<string, string>> = {}, key: string): string | undefined {
+  return Object.hasOwn(values, key) ? values[key] : undefined;
 }
 
 function checkValue(name: string, value: unknown): void {

@@ -20,15 +20,17 @@ import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
 import type { Host } from './host.js';
 import { NodeMembership } from './membership/node-membership.js';
+import { libraryVersion } from './member-metadata.js';
 import { settingsOfOptions, type NodeSettings } from './node-settings.js';
 import type { NodeTuning } from './node-tuning.js';
 import { NodeEvents, type ClusterNodeEvents } from './node-events.js';
 import { OpenCalls } from './open-calls.js';
 import { Readiness } from './readiness.js';
 import type { ReplicatedState } from './replicated-state.js';
-import { ReplicatedValues, type ReplicatedValue } from './replicated-value.js';
+import { ReplicatedValues, type ValueHandle, type ValueOptions } from './replicated-value.js';
 import type { ReplicatedParts } from './replication-performer.js';
-import { TurnCalls } from './turn-calls.js';
+import type { Leader } from './turn.js';
+import { keyOfTurn, TurnCalls } from './turn-calls.js';
 
 /** What a node replicates: its log, the state behind it, and the directory with the votes and the cluster id. */
 export interface ReplicatingNodeParts {
@@ -130,6 +132,7 @@ export class ReplicatingNode {
       onMapChanged: (map, changes) => {
         observer.onMapChanged?.(map, changes);
         for (const change of changes) if (change.kind === 'primary-changed') events.emit('primary-changed', change);
+        events.onMapChanged?.();
         events.changed();
       },
       onLeaseChanged: (isHeld) => {
@@ -170,7 +173,8 @@ export class ReplicatingNode {
     this.#host = host;
     this.#settings = settings;
     this.#events = events;
-    this.#values = new ReplicatedValues(driver, host.clock, this.calls, host.random.fork('values'));
+    this.#values = new ReplicatedValues(driver, host.clock, this.calls, host.random.fork('values'), settings.log);
+    events.onMapChanged = () => this.#values.mapChanged();
     this.turns = new TurnCalls({
       channel: driver.turns,
       clock: host.clock,
@@ -225,7 +229,10 @@ export class ReplicatingNode {
       });
     this.#stopListening = close;
     const { address } = this;
-    await this.peers.announce({ grpc: `${address.slice(0, address.lastIndexOf(':'))}:${port}`, version: '1' });
+    await this.peers.announce({
+      grpc: `${address.slice(0, address.lastIndexOf(':'))}:${port}`,
+      version: libraryVersion,
+    });
     // Seeds that do not answer are contacted again and again, so a start does not wait for them.
     void this.peers
       .contactSeeds()
@@ -287,8 +294,15 @@ export class ReplicatingNode {
   }
 
   /** A small value that a majority of the cluster agrees on. */
-  value<Value>(name: string): ReplicatedValue<Value> {
+  value<Value>(name: string): ValueHandle<Value> {
     return this.#values.named(name);
+  }
+
+  /** Asks a majority which node leads or holds a name. */
+  async leaderOf(name: string, options?: ValueOptions): Promise<Leader | undefined> {
+    const key = keyOfTurn(name);
+    await this.#values.readMap(options);
+    return this.driver.core?.turns.leaderOf(key);
   }
 
   /**

@@ -1,27 +1,37 @@
-import { checkOptions, describeValue, EngramError, every, HybridClock, nowMs, OptionsError } from '@engram/kernel';
+import {
+  checkOptions,
+  describeValue,
+  EngramError,
+  every,
+  HybridClock,
+  nowMs,
+  OptionsError,
+  type NodeId,
+} from '@engram/kernel';
 import { CloseStack } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/rpc';
 import { appendMethod, decodeAppend, encodeAppend } from './append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
-import type { AppendOptions, ClusterNode, ListsMembers, ReplicaView } from './cluster-node.js';
+import type { AppendOptions, ClusterNodeHandle, ReplicaView } from './cluster-node.js';
 import {
   resolveClusterNodeOptions,
   type ClusterNodeOptions,
   type ResolvedClusterNodeOptions,
 } from './cluster-node-options.js';
+import { checkReadable, decodeRead, encodeRead, readAsPrimary, readMethod } from './current-reads.js';
 import { machineHost, type Host } from './host.js';
 import { markIndeterminate } from './indeterminate.js';
 import type { Durability } from './replicated-log.js';
 import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './open-calls.js';
+import type { ValueOptions } from './replicated-value.js';
 import { ReplicatingNode } from './replicating-node.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
 import { RequestStreams } from './transport/request-streams.js';
-import type { TakesTurns } from './turn.js';
 
 /**
  * Starts a node that replicates a state machine with the other nodes of its cluster.
@@ -30,10 +40,7 @@ import type { TakesTurns } from './turn.js';
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export function startClusterNode(
-  options: ClusterNodeOptions,
-  state: StateMachine,
-): Promise<ClusterNode & ListsMembers & TakesTurns> {
+export function startClusterNode(options: ClusterNodeOptions, state: StateMachine): Promise<ClusterNodeHandle> {
   return startClusterNodeOn(machineHost(), options, state);
 }
 
@@ -43,7 +50,7 @@ export async function startClusterNodeOn(
   options: ClusterNodeOptions,
   state: StateMachine,
   tuning: NodeTuning = {},
-): Promise<ClusterNode & ListsMembers & TakesTurns & { readonly driver: ClusterDriver }> {
+): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
   const resolved = resolveClusterNodeOptions(options);
   checkStateMachineMethods(state);
   const directory = await host.openDirectory(options.dataDirectory, resolved.id, tuning.formats);
@@ -67,13 +74,14 @@ const checkpointEveryMs = 5_000;
 
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
 
-class StateMachineNode extends NodeHandle implements ClusterNode {
+class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   protected override readonly forgetsAbsentNodes = true;
   readonly #options: ResolvedClusterNodeOptions;
   readonly #host: Host;
   readonly #directory: Directory;
   readonly #log: WriteAheadLog;
   readonly #state: CheckpointedState;
+  readonly #machine: StateMachine;
   readonly #clock: HybridClock;
   readonly #streams: RequestStreams;
   readonly #stopCheckpoints: () => void;
@@ -100,7 +108,7 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
     });
     const replicating = await ReplicatingNode.open(host, options, { log, state, directory: directory.path, tuning });
     opened.use(replicating);
-    const node = new StateMachineNode(host, options, directory, log, state, replicating, clock, tuning);
+    const node = new StateMachineNode(host, options, directory, log, state, machine, replicating, clock, tuning);
     opened.defer(() => node.#stopCheckpoints());
     await replicating.listen((method, request) => node.#answer(method, request));
     return node;
@@ -112,6 +120,7 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
     directory: Directory,
     log: WriteAheadLog,
     state: CheckpointedState,
+    machine: StateMachine,
     node: ReplicatingNode,
     clock: HybridClock,
     tuning: NodeTuning,
@@ -122,6 +131,7 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
     this.#directory = directory;
     this.#log = log;
     this.#state = state;
+    this.#machine = machine;
     this.#clock = clock;
     this.#streams = new RequestStreams({
       dialer: node.driver.links.dialer,
@@ -154,26 +164,46 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}`);
     checkTimeout(timeoutMs);
     this.checkOpen();
-    return this.node.calls.settle(this.#append(this.#options.partitionOf(key), payload, ack, timeoutMs), {
+    const partition = this.#options.partitionOf(key);
+    const appended = this.#repeat(timeoutMs, (leftMs) => this.#appendOnce(partition, payload, ack, leftMs));
+    return this.node.calls.settle(appended, {
       timeoutMs,
       late: `The entry did not reach enough replicas within ${timeoutMs} ms.`,
       isWrite: true,
     });
   }
 
-  async #append(
-    partition: number,
-    payload: Uint8Array,
-    ack: AckLevel | undefined,
-    timeoutMs: number,
-  ): Promise<Durability> {
+  async read(key: string, options: ValueOptions = {}): Promise<Uint8Array> {
+    checkOptions('read', options, { timeoutMs: true });
+    const { timeoutMs = 10_000 } = options;
+    if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);
+    checkTimeout(timeoutMs);
+    checkReadable(this.#machine);
+    this.checkOpen();
+    const read = this.#repeat(timeoutMs, (leftMs) => this.#readOnce(key, leftMs));
+    return this.node.calls.settle(read, {
+      timeoutMs,
+      late: `A quorum did not confirm the read within ${timeoutMs} ms.`,
+      isWrite: false,
+    });
+  }
+
+  async #readOnce(key: string, timeoutMs: number): Promise<Uint8Array> {
+    const partition = this.#options.partitionOf(key);
+    const primary = this.driver.map()?.table[partition]?.primary;
+    if (primary === undefined || primary === this.id) return readAsPrimary(this.driver, this.#machine, key, partition);
+    return this.#forward(primary, readMethod, encodeRead(key), timeoutMs);
+  }
+
+  /** Makes attempts until one succeeds, or the time is over. */
+  async #repeat<Result>(timeoutMs: number, attempt: (leftMs: number) => Promise<Result>): Promise<Result> {
     const endsAtMs = nowMs(this.#host.clock) + timeoutMs;
     const leftMs = (): number => endsAtMs - nowMs(this.#host.clock);
     let indeterminate = false;
     for (let pauseMs = 20; ; pauseMs = Math.min(2 * pauseMs, 500)) {
       try {
         this.checkOpen();
-        return await this.#appendOnce(partition, payload, ack, Math.max(1, leftMs()));
+        return await attempt(Math.max(1, leftMs()));
       } catch (error) {
         if (!(error instanceof EngramError)) throw error;
         indeterminate ||= error.details['indeterminate'] === true;
@@ -206,18 +236,22 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
   ): Promise<Durability> {
     const primary = this.node.driver.map()?.table[partition]?.primary;
     if (primary === undefined || primary === this.id) return this.#write(partition, payload, ack);
+    const response = await this.#forward(primary, appendMethod, encodeAppend(partition, ack, payload), timeoutMs);
+    return JSON.parse(response.toString()) as Durability;
+  }
+
+  async #forward(primary: NodeId, method: string, request: Buffer, timeoutMs: number): Promise<Buffer> {
     const sender = this.#streams.to(primary);
     if (sender === undefined) throw new EngramError('unavailable', `The address of node ${primary} is not known.`);
-    const request = encodeAppend(partition, ack, payload);
-    const outcome = await sender.call({ method: appendMethod, request, metadata: new Map(), timeoutMs });
+    const outcome = await sender.call({ method, request, metadata: new Map(), timeoutMs });
     switch (outcome.kind) {
       case 'answered':
-        return JSON.parse(Buffer.from(outcome.response).toString()) as Durability;
+        return Buffer.from(outcome.response);
       case 'refused':
         throw outcome.error;
       default:
         throw new EngramError('unavailable', `Node ${primary}, the primary, did not respond: ${outcome.kind}.`, {
-          details: { node: primary, indeterminate: outcome.written },
+          details: { node: primary, ...(method === appendMethod && { indeterminate: outcome.written }) },
         });
     }
   }
@@ -243,6 +277,11 @@ class StateMachineNode extends NodeHandle implements ClusterNode {
   /** Answers requests of other nodes. */
   async #answer(method: string, request: Buffer): Promise<CallResult> {
     try {
+      if (method === readMethod) {
+        const key = decodeRead(request);
+        const response = await readAsPrimary(this.driver, this.#machine, key, this.#options.partitionOf(key));
+        return { outcome: 'answered', response, metadata: undefined };
+      }
       if (method !== appendMethod)
         throw new EngramError(
           'invalid_argument',

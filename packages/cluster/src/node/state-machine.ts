@@ -26,6 +26,11 @@ export interface StateMachine {
    * @default it stays in memory until the next start
    */
   remove?(range: KeyRange): void;
+  /**
+   * Returns the state of one key, for `read` on any node. Runs on the primary of the key. Must change nothing, and must
+   * not be async. @default `read` fails
+   */
+  readKey?(key: string, partition: number): Uint8Array;
 }
 
 /** An appended payload, with the partition of its key. */

@@ -201,10 +201,10 @@ test('wrong arguments are refused by name', async () => {
   const cluster = await start(13, 1);
   const [node] = cluster.nodes as [Node];
   const work = (): void => undefined;
-  for (const name of ['', 'x'.repeat(64), '\ud800', 7 as never])
-    await expect(cluster.settle(node.lock(name, work))).rejects.toThrow(/name must be a text of 1 to 63/);
+  for (const name of ['', 'x'.repeat(257), '\ud800', 7 as never])
+    await expect(cluster.settle(node.lock(name, work))).rejects.toThrow(/name must be a text of 1 to 256/);
   await expect(cluster.settle(node.lead('jobs', undefined as never))).rejects.toThrow(/work must be a function/);
-  for (const options of [{ timeoutMs: 0 }, { signal: {} }, { timeout: 5 }])
+  for (const options of [{ timeoutMs: 0 }, { signal: {} }, { timeout: 5 }, { leaseMs: -1 }])
     await expect(cluster.settle(node.lock('jobs', work, options as never))).rejects.toThrow(Object.keys(options)[0]);
   expect(() => node.node!.value('\u0000jobs')).toThrow(/U\+0000/);
 });

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import {
   after,
   beatMs,
@@ -5,14 +6,16 @@ import {
   describeValue,
   EngramError,
   nextStep,
+  nowMs,
   OptionsError,
   type Clock,
   type Log,
 } from '@engram/kernel';
 import { turnNameLengthMax } from '../core/turns/turn-queue.js';
 import { checkedController } from './checked-signal.js';
+import { keyOfName } from './map-keys.js';
 import { checkTimeout } from './open-calls.js';
-import type { TakesTurns, Turn, TurnOptions } from './turn.js';
+import type { LockAttempt, TakesTurns, Turn, TurnOptions } from './turn.js';
 import type { TurnChannel } from './turn-channel.js';
 
 /** How long a function may take to settle after its signal has aborted. Then the name goes to the next node. */
@@ -21,6 +24,14 @@ export const settleMs = 3_000;
 const releaseMs = 1_500;
 /** Maximum number of calls that wait or run on one node. */
 const callsMax = 10_000;
+const leaseMsMax = 600_000;
+/** How long `tryLock` waits for a majority by default. */
+const tryMs = 10_000;
+/** The least and the most time that `tryLock` gives a holder that has just finished to release the name. */
+const [releasingMsMin, releasingMsMax] = [20, 1_000];
+
+/** The key of a name in the queues of the map. @throws OptionsError for an invalid name */
+export const keyOfTurn = (name: string): string => keyOfName(name, turnNameLengthMax);
 
 interface TurnCallsPorts {
   readonly channel: TurnChannel;
@@ -37,6 +48,9 @@ interface Call {
   readonly kind: 'lead' | 'lock';
   readonly work: (turn: Turn) => unknown;
   readonly signal: AbortSignal | undefined;
+  readonly leaseMs: number;
+  /** The asynchronous context of the caller, in which its function and the listeners of its signal run. */
+  readonly scope: AsyncResource;
   readonly cancelTimeout: () => void;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
@@ -54,11 +68,14 @@ interface Running {
 
 /** The calls of this process for one name. */
 interface Line {
+  /** The key in the map. */
   readonly name: string;
+  /** The name as the callers gave it. */
+  readonly givenName: string;
   readonly waiting: Set<Call>;
   running: Running | undefined;
-  /** What the core was told last: the generation with which the name is wanted. Undefined if it is not wanted. */
-  wantedAs: number | undefined;
+  /** What the core was told last: the generation, and the lease with which the name is wanted. */
+  told: string | undefined;
 }
 
 type Outcome = { readonly result: unknown } | { readonly error: unknown };
@@ -94,6 +111,44 @@ export class TurnCalls implements TakesTurns {
     return this.#call('lock', name, work, options) as Promise<Result>;
   }
 
+  async tryLock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options: TurnOptions = {},
+  ): Promise<LockAttempt<Result>> {
+    checkCall('tryLock', work, options);
+    const key = keyOfTurn(name);
+    options.signal?.throwIfAborted();
+    if (this.#stopped) throw this.#stopped;
+    if (this.#lines.has(key)) return { acquired: false };
+    const taken = Symbol('taken');
+    const terms = { ...options, timeoutMs: options.timeoutMs ?? tryMs };
+    try {
+      const result = await this.#call('lock', name, work, terms, async (isWaiting, giveUp) => {
+        if (await this.#staysTaken(key, isWaiting)) giveUp(taken);
+      });
+      return { acquired: true, result: result as Result };
+    } catch (error) {
+      if (error === taken) return { acquired: false };
+      throw error;
+    }
+  }
+
+  /** A call of `lock` returns before its release is in the map. That takes up to three times as long as it takes to queue. */
+  async #staysTaken(name: string, isWaiting: () => boolean): Promise<boolean> {
+    const { channel, clock } = this.#ports;
+    const startedAtMs = nowMs(clock);
+    let untilMs = Infinity;
+    while (isWaiting()) {
+      const atMs = nowMs(clock);
+      if (!channel.isBehind(name)) untilMs = Infinity;
+      else if (atMs >= untilMs) return true;
+      else untilMs = Math.min(untilMs, atMs + Math.min(releasingMsMax, releasingMsMin + 3 * (atMs - startedAtMs)));
+      await this.#ports.mapChanged(Math.min(100, Math.ceil(untilMs - atMs)));
+    }
+    return false;
+  }
+
   /** Ends all calls, and hands their names over. Undefined if there is nothing to wait for. */
   close(): Promise<void> | undefined {
     const isIdle = this.#lines.size === 0 && !this.#ports.channel.hasClaims;
@@ -110,14 +165,22 @@ export class TurnCalls implements TakesTurns {
     cancel();
   }
 
-  async #call(kind: Call['kind'], name: string, work: Call['work'], options: TurnOptions = {}): Promise<unknown> {
-    checkCall(kind, name, work, options);
-    const { signal, timeoutMs } = options;
+  /** @param watch Runs beside the wait, and may end it. */
+  async #call(
+    kind: Call['kind'],
+    givenName: string,
+    work: Call['work'],
+    options: TurnOptions = {},
+    watch?: (isWaiting: () => boolean, giveUp: (reason: unknown) => void) => Promise<void>,
+  ): Promise<unknown> {
+    const name = keyOfTurn(givenName);
+    checkCall(kind, work, options);
+    const { signal, timeoutMs, leaseMs = 0 } = options;
     signal?.throwIfAborted();
     if (this.#stopped) throw this.#stopped;
     if (this.#calls >= callsMax)
       throw new EngramError('overloaded', `${callsMax} calls of lead and lock are open on this node already.`);
-    const line = this.#lines.get(name) ?? { name, waiting: new Set(), running: undefined, wantedAs: undefined };
+    const line = this.#lines.get(name) ?? { name, givenName, waiting: new Set(), running: undefined, told: undefined };
     this.#lines.set(name, line);
     let call!: Call;
     const giveUp = (reason: unknown): void => {
@@ -128,7 +191,10 @@ export class TurnCalls implements TakesTurns {
     };
     const late = (): void =>
       giveUp(
-        new EngramError('deadline_exceeded', `This node did not get ${describeValue(name)} within ${timeoutMs} ms.`),
+        new EngramError(
+          'deadline_exceeded',
+          `This node did not get ${describeValue(givenName)} within ${timeoutMs} ms.`,
+        ),
       );
     const cancelTimeout =
       timeoutMs === undefined || timeoutMs === Infinity ? () => undefined : after(this.#ports.clock, timeoutMs, late);
@@ -137,10 +203,12 @@ export class TurnCalls implements TakesTurns {
     this.#calls += 1;
     try {
       return await new Promise((resolve, reject) => {
-        call = { kind, work, signal, cancelTimeout, resolve, reject };
+        call = { kind, work, signal, leaseMs, scope: new AsyncResource('EngramTurn'), cancelTimeout, resolve, reject };
         line.waiting.add(call);
         this.#tell(line);
         this.#keepBeat();
+        const isWaiting = (): boolean => line.waiting.has(call);
+        void watch?.(isWaiting, (reason) => isWaiting() && giveUp(reason));
       });
     } finally {
       this.#calls -= 1;
@@ -155,10 +223,11 @@ export class TurnCalls implements TakesTurns {
     if (this.#lines.get(name) !== line) return;
     if (!running && waiting.size === 0) this.#forget(line);
     const generation = this.#ports.generation();
-    const wantedAs = !running && waiting.size > 0 ? generation : undefined;
-    if (wantedAs === line.wantedAs || !this.#ports.channel.isOpen) return;
-    line.wantedAs = wantedAs;
-    this.#ports.channel.want(name, wantedAs !== undefined, generation);
+    const [next] = running ? [] : waiting;
+    const told = `${generation} ${next?.leaseMs}`;
+    if (told === line.told || !this.#ports.channel.isOpen) return;
+    line.told = told;
+    this.#ports.channel.want(name, next !== undefined, generation, next?.leaseMs);
   }
 
   #forget({ name }: Line): void {
@@ -180,7 +249,9 @@ export class TurnCalls implements TakesTurns {
     const running: Running = { call, token, controller, cancelDeadline: undefined, isOverdue: false };
     line.running = running;
     this.#tell(line);
-    void new Promise((resolve) => resolve(call.work({ signal: controller.signal, token }))).then(
+    void new Promise((resolve) =>
+      resolve(call.scope.runInAsyncScope(() => call.work({ signal: controller.signal, token }))),
+    ).then(
       (result) => this.#settled(line, running, { result }),
       (error: unknown) => this.#settled(line, running, { error }),
     );
@@ -192,7 +263,7 @@ export class TurnCalls implements TakesTurns {
 
   #check(line: Line | undefined): void {
     if (line?.running && !line.running.cancelDeadline && !this.#has(line.name, line.running.token))
-      this.#abort(line, lost(line.name));
+      this.#abort(line, lost(line.givenName));
   }
 
   #abort(line: Line, reason: unknown): void {
@@ -200,11 +271,14 @@ export class TurnCalls implements TakesTurns {
     if (!running || running.cancelDeadline) return;
     running.cancelDeadline = after(this.#ports.clock, settleMs, () => {
       running.isOverdue = true;
-      this.#ports.log.warn({ name, token: running.token }, `a function of ${running.call.kind} ignores its signal`);
+      this.#ports.log.warn(
+        { name: line.givenName, token: running.token },
+        `a function of ${running.call.kind} ignores its signal`,
+      );
       this.#ports.channel.finish(name, running.token);
       if (this.#stopped) this.#forget(line);
     });
-    running.controller.abort(reason);
+    running.call.scope.runInAsyncScope(() => running.controller.abort(reason));
   }
 
   #settled(line: Line, running: Running, outcome: Outcome): void {
@@ -214,15 +288,20 @@ export class TurnCalls implements TakesTurns {
     running.cancelDeadline?.();
     line.running = undefined;
     if (!wasAborted)
-      controller.abort(new EngramError('precondition_failed', 'The function of this turn has returned.'));
+      call.scope.runInAsyncScope(() =>
+        controller.abort(new EngramError('precondition_failed', 'The function of this turn has returned.')),
+      );
     if (call.kind === 'lead' && wasAborted) {
       if ('error' in outcome && !isAbort(outcome.error, controller.signal))
-        this.#ports.log.warn({ name: line.name, err: outcome.error }, 'a function of lead has thrown after its turn');
+        this.#ports.log.warn(
+          { name: line.givenName, err: outcome.error },
+          'a function of lead has thrown after its turn',
+        );
       if (call.signal?.aborted) call.reject(call.signal.reason);
       else if (this.#stopped) endEarly(call, this.#stopped);
       else line.waiting.add(call);
     } else if ('error' in outcome) call.reject(outcome.error);
-    else if (call.kind === 'lock' && !isKept) call.reject(lost(line.name));
+    else if (call.kind === 'lock' && !isKept) call.reject(lost(line.givenName));
     else if (wasAborted && call.signal?.aborted) call.reject(call.signal.reason);
     else call.resolve(outcome.result);
     this.#tell(line);
@@ -276,15 +355,13 @@ function isAbort(error: unknown, signal: AbortSignal): boolean {
   return error === signal.reason || (error instanceof Error && error.name === 'AbortError');
 }
 
-function checkCall(kind: Call['kind'], name: unknown, work: unknown, options: TurnOptions): void {
-  // A lone surrogate would come back from the map as another character.
-  if (typeof name !== 'string' || name === '' || name.length > turnNameLengthMax || /\p{Surrogate}/u.test(name))
-    throw new OptionsError(
-      'name',
-      `must be a text of 1 to ${turnNameLengthMax} characters, not ${describeValue(name)}`,
-    );
+function checkCall(kind: string, work: unknown, options: TurnOptions): void {
   if (typeof work !== 'function') throw new OptionsError('work', `must be a function, not ${describeValue(work)}`);
-  checkOptions(kind, options, { signal: true, timeoutMs: true });
+  checkOptions(kind, options, { signal: true, timeoutMs: true, leaseMs: true });
+  const { leaseMs = 0 } = options;
+  if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > leaseMsMax)
+    throw new OptionsError('leaseMs', `must be a whole number from 0 to ${leaseMsMax}, not ${describeValue(leaseMs)}`);
+  if (options.timeoutMs === 0) throw new OptionsError('timeoutMs', 'must be a positive number; tryLock does not wait');
   if (options.timeoutMs !== undefined) checkTimeout(options.timeoutMs);
   if (options.signal !== undefined && !(options.signal instanceof AbortSignal))
     throw new OptionsError('signal', `must be an AbortSignal, not ${describeValue(options.signal)}`);

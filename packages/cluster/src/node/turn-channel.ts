@@ -3,7 +3,7 @@ import type { ClusterCore, ClusterEffect, ClusterEvent } from '../core/index.js'
 
 export type TurnEffect = Extract<ClusterEffect, { kind: 'turn-began' | 'turn-ended' }>;
 
-/** How long a reading of the clocks is compared with. No lease lasts longer. */
+/** How long a reading of the clocks is compared with. No lease of a node lasts longer. */
 const readingMs = 2_000;
 
 interface TurnChannelPorts {
@@ -20,6 +20,9 @@ export class TurnChannel {
   #listener: (effect: TurnEffect) => void = () => undefined;
   /** How far the wall clock was ahead of the monotonic one: lately, and at least `readingMs` ago. */
   #readings: { readonly atMs: number; readonly aheadMs: number; readonly earlierAheadMs: number } | undefined;
+
+  /** The longest lease that a call has asked for. Sleep counts for that much longer. */
+  #leaseMsMax = 0;
 
   constructor(ports: TurnChannelPorts) {
     this.#ports = ports;
@@ -43,9 +46,15 @@ export class TurnChannel {
     this.#listener(effect);
   }
 
-  want(name: string, isWanted: boolean, generation: number): void {
+  want(name: string, isWanted: boolean, generation: number, leaseMs = 0): void {
+    this.#leaseMsMax = Math.max(this.#leaseMsMax, leaseMs);
     this.#sleptMs(nowMs(this.#ports.clock));
-    this.#ports.dispatch({ kind: 'turn-wanted', name, isWanted, generation });
+    this.#ports.dispatch({ kind: 'turn-wanted', name, isWanted, generation, leaseMs });
+  }
+
+  /** Whether this node has tried to queue for the name, and found another one ahead. */
+  isBehind(name: string): boolean {
+    return this.#ports.core()?.turns.isBehind(name) === true;
   }
 
   finish(name: string, token: number): void {
@@ -68,7 +77,8 @@ export class TurnChannel {
   #sleptMs(atMs: number): number {
     const aheadMs = this.#ports.wallClockMs() - atMs;
     const before = this.#readings ?? { atMs, aheadMs, earlierAheadMs: aheadMs };
-    this.#readings = atMs - before.atMs < readingMs ? before : { atMs, aheadMs, earlierAheadMs: before.aheadMs };
+    this.#readings =
+      atMs - before.atMs < readingMs + this.#leaseMsMax ? before : { atMs, aheadMs, earlierAheadMs: before.aheadMs };
     return Math.max(0, aheadMs - Math.min(this.#readings.aheadMs, this.#readings.earlierAheadMs));
   }
 }

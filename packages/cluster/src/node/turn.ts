@@ -1,3 +1,5 @@
+import type { NodeId } from '@engram/kernel';
+
 /** What `lead` and `lock` pass to their function. */
 export interface Turn {
   /**
@@ -12,12 +14,28 @@ export interface Turn {
   readonly token: number;
 }
 
-/** When a call of `lead` or `lock` gives up. */
+/** The result of `tryLock`. */
+export type LockAttempt<Result> =
+  { readonly acquired: true; readonly result: Result } | { readonly acquired: false; readonly result?: undefined };
+
+/** The node that leads or holds a name, and the fencing token of its turn. */
+export interface Leader {
+  readonly node: NodeId;
+  readonly token: number;
+}
+
+/** When a call of `lead` or `lock` gives up, and how long its turn outlasts a stall. */
 export interface TurnOptions {
   /** Ends the wait, and aborts the signal of a function that runs. The call rejects with the reason. */
   readonly signal?: AbortSignal | undefined;
   /** The longest wait for the first turn, in milliseconds. It does not limit the function. @default no limit */
   readonly timeoutMs?: number | undefined;
+  /**
+   * How long the turn outlasts the lease of its node, in milliseconds, up to 600 000. A stall or an outage that is
+   * shorter loses nothing, and after a crash the next holder waits that much longer. It is renewed while the node runs.
+   * @default 0
+   */
+  readonly leaseMs?: number | undefined;
 }
 
 /** Every running node has this too. It stands apart, so that a program's own implementations of a node need not. */
@@ -32,7 +50,7 @@ export interface TakesTurns {
    * });
    * ```
    *
-   * @param name 1 to 63 characters. `lead` and `lock` share their names.
+   * @param name 1 to 256 bytes. `lead` and `lock` share their names.
    * @throws What `work` throws while it leads. EngramError `deadline_exceeded`, `overloaded`, `not_ready` if the node has failed.
    */
   lead(name: string, work: (turn: Turn) => unknown, options?: TurnOptions): Promise<void>;

@@ -8,9 +8,11 @@ export {
   simulateCluster,
   type SimulateClusterOptions,
   type SimulatedCluster,
+  type SimulatedClusterHandle,
   type SimulatedClusterWithTurns,
   type SimulatedEvent,
   type SimulatedNode,
+  type SimulatedNodeHandle,
 } from './simulate-cluster.js';
 export { checkStateMachine, type CheckStateMachineOptions } from './check-state-machine.js';
 export {

@@ -2,12 +2,13 @@ import { checkOptions, EngramError, OptionsError, type Instant } from '@engram/k
 import type { KillKind, LifeEvent, LinkOptions, SimEnv, SimWorld } from '@engram/kernel/sim';
 import type { ClusterNodeOptions } from '../node/cluster-node-options.js';
 import type { Durability } from '../node/replicated-log.js';
-import type { AppendOptions, ClusterNode } from '../node/cluster-node.js';
+import type { AppendOptions, ClusterNode, ClusterNodeHandle } from '../node/cluster-node.js';
 import type { ClusterNodeEvents } from '../node/node-events.js';
 import type { NodeTuning } from '../node/node-tuning.js';
+import type { ValueOptions } from '../node/replicated-value.js';
 import { startClusterNodeOn } from '../node/start-cluster-node.js';
 import type { StateMachine } from '../node/state-machine.js';
-import type { TakesTurns, Turn, TurnOptions } from '../node/turn.js';
+import type { LockAttempt, TakesTurns, Turn, TurnOptions } from '../node/turn.js';
 import { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
 import { withSignalIn, workIn, type TurnProcess } from './simulated-turns.js';
 import { Simulation } from './simulation.js';
@@ -39,7 +40,22 @@ export type SimulatedEvent = { readonly atMs: number; readonly node: string } & 
     }[keyof ClusterNodeEvents]
 );
 
-/** What `simulateCluster` returns: its nodes have `lead` and `lock` too. */
+/** A node of `simulateCluster`. Later releases may add members, so do not implement it. */
+export interface SimulatedNodeHandle<State extends StateMachine>
+  extends SimulatedNode<State>,
+    TakesTurns,
+    Pick<ClusterNodeHandle, 'read' | 'tryLock'> {
+  readonly node: ClusterNodeHandle | undefined;
+}
+
+/** What `simulateCluster` returns. Later releases may add members, so do not implement it. */
+export interface SimulatedClusterHandle<State extends StateMachine> extends SimulatedClusterWithTurns<State> {
+  readonly nodes: readonly SimulatedNodeHandle<State>[];
+  addNode(): SimulatedNodeHandle<State>;
+  primaryOf(key: string): SimulatedNodeHandle<State> | undefined;
+}
+
+/** A simulated cluster whose nodes have `lead` and `lock` too. */
 export interface SimulatedClusterWithTurns<State extends StateMachine> extends SimulatedCluster<State> {
   readonly nodes: readonly (SimulatedNode<State> & TakesTurns)[];
   addNode(): SimulatedNode<State> & TakesTurns;
@@ -124,7 +140,7 @@ export interface SimulatedNode<State extends StateMachine> {
  */
 export async function simulateCluster<State extends StateMachine>(
   options: SimulateClusterOptions<State>,
-): Promise<SimulatedClusterWithTurns<State>> {
+): Promise<SimulatedClusterHandle<State>> {
   checkOptions('simulateCluster', options, {
     seed: true,
     nodes: true,
@@ -226,7 +242,7 @@ interface Process<State> {
 /** The node behind a `SimulatedNode`. */
 export class Machine<State extends StateMachine>
   extends SimulatedMachine<Process<State>>
-  implements SimulatedNode<State>, TakesTurns
+  implements SimulatedNodeHandle<State>
 {
   readonly #stateMachine: () => State;
   readonly #settings: Partial<ClusterNodeOptions>;
@@ -280,9 +296,21 @@ export class Machine<State extends StateMachine>
     return this.#callIn(options, (node, process, own) => node.lock(name, workIn(process, work), own));
   }
 
+  tryLock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: TurnOptions,
+  ): Promise<LockAttempt<Result>> {
+    return this.#callIn(options, (node, process, own) => node.tryLock(name, workIn(process, work), own));
+  }
+
+  read(key: string, options?: ValueOptions): Promise<Uint8Array> {
+    return this.within((node) => node.read(key, options));
+  }
+
   #callIn<Result>(
     options: TurnOptions | undefined,
-    call: (node: TakesTurns, process: TurnProcess, options: TurnOptions | undefined) => Promise<Result>,
+    call: (node: ClusterNodeHandle, process: TurnProcess, options: TurnOptions | undefined) => Promise<Result>,
   ): Promise<Result> {
     return this.within((node) => {
       const latest = this.latest as Process<State>;

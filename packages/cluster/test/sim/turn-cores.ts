@@ -64,8 +64,9 @@ export function runTurnCores(seed: number): Pick<SweptRun, 'hash' | 'violations'
       };
       this.core = new ClusterCore(random.fork(`${id} ${this.generation}`), crc32, start, { founding });
       this.#wakeAt = undefined;
+      const leaseMs = seed % 3 === 0 ? random.pick([0, 300, 1_500]) : 0;
       this.handle({ kind: 'cluster-joined', clusterId: map.clusterId, bootstraps: false });
-      this.handle({ kind: 'turn-wanted', name: 'jobs', isWanted: true, generation: this.generation });
+      this.handle({ kind: 'turn-wanted', name: 'jobs', isWanted: true, generation: this.generation, leaseMs });
       for (const machine of machines) machine.#meet();
     }
 

@@ -75,15 +75,19 @@ export async function runTurnTrial({ seed, isExternal = false, transcript = 0 }:
     };
     const { node } = machine;
     const { signal } = over;
+    const leaseMs = (): number => (seed % 3 === 0 ? random.pick([0, 300, 1_500]) : 0);
     const ignore = (): void => undefined;
     // The first node leads nothing, though it is the controller.
     for (const name of machine === cluster.nodes[0] ? [] : ['jobs', 'reports'])
-      machine.lead(name, (turn) => work(name, turn, 1e6), { signal }).catch(ignore);
+      machine.lead(name, (turn) => work(name, turn, 1e6), { signal, leaseMs: leaseMs() }).catch(ignore);
     void (async () => {
       while (!signal.aborted && machine.node === node) {
-        await machine
-          .lock('lock', (turn) => work('lock', turn, random.below(1_500)), { signal, timeoutMs: 8_000 })
-          .then(() => lockedAtMs.set(machine.id, cluster.nowMs), ignore);
+        const call = seed % 3 === 0 && random.chance(0.3) ? 'tryLock' : 'lock';
+        const options = { signal, timeoutMs: 8_000, leaseMs: leaseMs() };
+        await machine[call]('lock', (turn) => work('lock', turn, random.below(1_500)), options).then(
+          () => call === 'lock' && lockedAtMs.set(machine.id, cluster.nowMs),
+          ignore,
+        );
         await pause(random.below(1_000));
       }
     })();

@@ -1,6 +1,7 @@
 /**
  * The queue of the nodes that want a name, for `lead` and `lock`. It is an ordinary value of the cluster map, so releases
- * without turns carry it along. It is removed with its last claim.
+ * without turns carry it along. It is removed with its last claim. Release 0.2.0 cannot read a claim with a lease, so it
+ * neither takes nor changes that name.
  */
 import type { NodeId } from '@engram/kernel';
 import { labelLengthMax, valueLengthMax, valuesLengthMax, valuesMax } from '@engram/placement/core';
@@ -19,6 +20,10 @@ export interface Claim {
   readonly generation: number;
   /** Drawn by each process, because two copies of a data directory have the same generation. */
   readonly run: string;
+  /** How long the turn outlasts the lease of the node. Absent for 0. */
+  readonly leaseMs?: number | undefined;
+  /** The version of the map in which another node challenged this lease. Its holder answers by removing the mark. */
+  readonly challenged?: number | undefined;
 }
 
 /** Nodes that were removed from the head of a queue by others. They may still be at work until their leases expire. */
@@ -36,11 +41,14 @@ export interface TurnQueue {
 }
 
 const deposedMax = 3;
+const challengeLengthMax = 1 + String(Number.MAX_SAFE_INTEGER).length;
 
 /** Undefined for a queue that need not be stored. */
 export function encodeQueue({ claims, deposed }: TurnQueue): string | undefined {
   if (claims.length === 0 && deposed === undefined) return undefined;
-  const rows = claims.map(({ token, node, generation, run }) => [token, node, generation, run]);
+  const rows = claims.map(({ token, node, generation, run, leaseMs, challenged }) =>
+    [token, node, generation, run, leaseMs, challenged].filter((each) => each !== undefined),
+  );
   return JSON.stringify(deposed ? [rows, deposed.since, ...deposed.nodes] : [rows]);
 }
 
@@ -56,17 +64,24 @@ export function decodeQueue(text: string): TurnQueue | undefined {
   const [rows, since, ...nodes] = parsed as unknown[];
   if (!Array.isArray(rows) || !rows.every(isClaimRow) || !nodes.every((node) => typeof node === 'string'))
     return undefined;
-  const claims = rows.map(([token, node, generation, run]) => ({ token, node, generation, run }));
+  const claims = rows.map(([token, node, generation, run, leaseMs, challenged]) => ({
+    token,
+    node,
+    generation,
+    run,
+    ...(leaseMs !== undefined && { leaseMs }),
+    ...(challenged !== undefined && { challenged }),
+  }));
   if (since === undefined) return { claims };
   return Number.isSafeInteger(since)
     ? { claims, deposed: { since: since as number, nodes: nodes as NodeId[] } }
     : undefined;
 }
 
-function isClaimRow(row: unknown): row is [number, NodeId, number, string] {
+function isClaimRow(row: unknown): row is [number, NodeId, number, string, number?, number?] {
   return (
     Array.isArray(row) &&
-    row.map((each) => typeof each).join() === 'number,string,number,string' &&
+    /^number,string,number,string(,number){0,2}$/.test(row.map((each) => typeof each).join()) &&
     Number.isSafeInteger(row[0])
   );
 }
@@ -112,7 +127,9 @@ export class QueueValues {
     const length = text.length - (before?.length ?? -key.length);
     const fits = (used: { count: number; length: number }, share: number): boolean =>
       used.count + count <= valuesMax * share && used.length + length <= valuesLengthMax * share;
-    if (text.length > valueLengthMax || !fits(this.#all, 1) || !fits(this.#queues, 0.5)) return false;
+    // A challenge must still fit.
+    const spare = queue.claims.some(({ leaseMs }) => leaseMs !== undefined) ? challengeLengthMax : 0;
+    if (text.length + spare > valueLengthMax || !fits(this.#all, 1) || !fits(this.#queues, 0.5)) return false;
     this.#set(key, text);
     return true;
   }

@@ -93,3 +93,11 @@ test('deposed nodes add up, and one that is unknown makes all unknown', () => {
   expect(withDeposed(one, node('b'), 2)).toEqual({ since: 2, nodes: ['a', 'b'] });
   expect([withDeposed(one, undefined, 2).nodes, withDeposed(unknown, node('b'), 2).nodes]).toEqual([[], []]);
 });
+
+test('a claim that is being withdrawn begins no turn, because its successor would not wait', () => {
+  const { turns, map, hasTurn } = queuedIn({ claims: [] });
+  turns.want('job', false, 1, at(0));
+  turns.propose(map, at(0));
+  turns.want('job', true, 1, at(0));
+  expect(hasTurn(0)).toBe(false);
+});

@@ -33,8 +33,8 @@ const restMsMax = 500;
 interface TurnsPorts {
   readonly id: NodeId;
   readonly coordinator: Pick<Coordinator, 'askLease' | 'lastUntil' | 'withoutLeaseForMs'>;
-  readonly lease: Pick<NodeLease, 'isHeld' | 'haveExpired'>;
-  readonly neighbours: Pick<NodeDirectory, 'isLost' | 'isSuspect' | 'generationOf' | 'isInRoster'>;
+  readonly lease: Pick<NodeLease, 'isHeld' | 'haveExpired' | 'expiresAt'>;
+  readonly neighbours: Pick<NodeDirectory, 'isLost' | 'isSuspect' | 'generationOf' | 'isInRoster' | 'lacksTurnLeases'>;
   readonly writer: Pick<MapWriter, 'isReady' | 'change'>;
   readonly outbox: Outbox;
   readonly ticks: Pick<Ticks, 'dueAt' | 'next'>;
@@ -48,23 +48,35 @@ interface TurnsPorts {
  *
  * A node that has finished removes its own claim, and the next one begins at once. The claim of a failed node is removed
  * by another, which records it as deposed: nobody begins until its lease has certainly expired.
+ *
+ * A turn with a lease of its own outlasts that of its node. Another node does not remove such a claim, but challenges it.
+ * The holder extends its turn only under maps without a challenge, so the claim may be removed `leaseMs` after the node's
+ * leases under those maps have expired. A holder that comes back in time removes the challenge.
  */
 export class Turns {
   readonly #ports: TurnsPorts;
   readonly #run: string;
   readonly #longestLeaseMs: number;
+  readonly #stretch: number;
   readonly #lapses: LapseWatch;
   #generation = 0;
   #map: ClusterMap | undefined;
   #queues: ReadonlyMap<string, { readonly text: string; readonly queue: TurnQueue | undefined }> = new Map();
-  /** When this node learned of each deposition that the map still has, by its version. */
+  /** When this node learned of each deposition and challenge that the map still has, by its version. */
   #deposedAt: ReadonlyMap<number, Instant> = new Map();
-  readonly #wanted = new Set<string>();
+  /** Since when the node of a challenged claim has certainly had no lease under an earlier map, by name. */
+  readonly #unrenewed = new Map<string, { readonly challenged: number; readonly since: Instant }>();
+  /** The wanted names, each with the lease that its next call asks for. */
+  readonly #wanted = new Map<string, number>();
+  /** The turns in force that have a lease of their own, and when it ends. */
+  readonly #leases = new Map<string, { readonly leaseMs: number; until: Instant }>();
+  /** Wanted names that found no room in the last proposal. */
+  readonly #leftOut = new Set<string>();
   /** Wanted names whose queue this node heads with an unused claim. */
   readonly #due = new Set<string>();
   /** The tokens of the turns in force. */
   readonly #current = new Map<string, number>();
-  /** Claims that have had their turn and are still in the map. One stays there until its work has finished. */
+  /** Claims that have had their turn, or are being withdrawn, and are still in the map. One stays there until its work has finished. */
   readonly #used = new Map<string, { readonly token: number; isFinished: boolean }>();
   #restsUntil: Instant | undefined;
   #hasReportedFull = false;
@@ -74,6 +86,7 @@ export class Turns {
     this.#ports = ports;
     this.#run = random.below(36 ** 6).toString(36);
     this.#longestLeaseMs = durationMs * stretch;
+    this.#stretch = stretch;
     this.#lapses = new LapseWatch({
       coordinator: ports.coordinator,
       voters: () => this.#map?.voters ?? [],
@@ -82,7 +95,9 @@ export class Turns {
   }
 
   get nextWake(): Instant | undefined {
-    return this.#lapses.nextWake;
+    let next = this.#lapses.nextWake;
+    for (const { until } of this.#leases.values()) if (next === undefined || until < next) next = until;
+    return next;
   }
 
   /** Whether a claim of this process is in the map. */
@@ -91,13 +106,33 @@ export class Turns {
   }
 
   has(name: string, token: number, now: Instant): boolean {
-    return this.#current.get(name) === token && this.#ports.lease.isHeld(now);
+    return this.#current.get(name) === token && this.#isCovered(name, now);
   }
 
-  want(name: string, isWanted: boolean, generation: number, now: Instant): void {
+  /** The first in line, unless that is a finished turn of this process. */
+  leaderOf(name: string): { readonly node: NodeId; readonly token: number } | undefined {
+    const used = this.#used.get(name);
+    const claim = this.#queues.get(name)?.queue?.claims.find(({ token }) => !used?.isFinished || token !== used.token);
+    return claim && { node: claim.node, token: claim.token };
+  }
+
+  /** Whether this process has tried to queue for the name, and another one is ahead. */
+  isBehind(name: string): boolean {
+    const [head, ...others] = this.#queues.get(name)?.queue?.claims ?? [];
+    if (head === undefined || this.#isMine(head)) return false;
+    return this.#leftOut.has(name) || others.some((claim) => this.#isMine(claim) && this.#isNeeded(name, claim));
+  }
+
+  /** The machine was suspended for an unknown time, so no lease counts any more. */
+  slept(): void {
+    this.#leases.clear();
+  }
+
+  want(name: string, isWanted: boolean, generation: number, now: Instant, leaseMs = 0): void {
     this.#generation = generation;
-    if (isWanted) this.#wanted.add(name);
+    if (isWanted) this.#wanted.set(name, leaseMs);
     else this.#wanted.delete(name);
+    this.#leftOut.delete(name);
     this.#updateDue(name);
     this.#changeSoon(now);
   }
@@ -107,6 +142,7 @@ export class Turns {
     if (used?.token !== token) return;
     used.isFinished = true;
     this.#current.delete(name);
+    this.#leases.delete(name);
     this.#changeSoon(now);
   }
 
@@ -124,15 +160,24 @@ export class Turns {
     );
     this.#deposedAt = new Map(
       [...this.#queues.values()].flatMap(({ queue }) =>
-        queue?.deposed ? [[queue.deposed.since, this.#deposedAt.get(queue.deposed.since) ?? now]] : [],
+        [queue?.deposed?.since, queue?.claims[0]?.challenged].flatMap((since) =>
+          since === undefined ? [] : [[since, this.#deposedAt.get(since) ?? now] as const],
+        ),
       ),
     );
+    for (const [name, { challenged }] of this.#unrenewed)
+      if (this.#headOf(name)?.challenged !== challenged) this.#unrenewed.delete(name);
+    // A renewal under this map tells the voters that the earlier leases of this node have ended.
+    for (const [name, lease] of this.#leases) {
+      const latest = plusMs(now, lease.leaseMs);
+      if (this.#headOf(name)?.challenged !== undefined && latest < lease.until) lease.until = latest;
+    }
     for (const [name, { token }] of this.#used) {
       if (this.#headOf(name)?.token === token) continue;
       this.#end(name);
       this.#used.delete(name);
     }
-    for (const name of this.#wanted) this.#updateDue(name);
+    for (const name of this.#wanted.keys()) this.#updateDue(name);
     this.#lapses.watch(this.#nodesToWatch(map), now);
     if (this.#wanted.size > 0 || this.hasClaims) this.#changeSoon(now);
   }
@@ -149,18 +194,33 @@ export class Turns {
   review(now: Instant): void {
     if (this.#current.size + this.#due.size === 0) return;
     if (!this.#ports.lease.isHeld(now)) {
-      for (const name of this.#current.keys()) this.#end(name);
+      for (const name of this.#current.keys()) if (!this.#isCovered(name, now)) this.#end(name);
       return;
+    }
+    for (const [name, lease] of this.#leases) {
+      if (this.#headOf(name)?.challenged === undefined) lease.until = this.#leaseEnd(lease.leaseMs, now);
+      else if (lease.until <= now) this.#end(name);
     }
     for (const name of this.#due) {
       const { claims, deposed } = this.#queues.get(name)?.queue as TurnQueue;
       if (deposed && !this.haveStopped(deposed, now)) continue;
-      const { token } = claims[0] as Claim;
+      const { token, leaseMs, challenged } = claims[0] as Claim;
+      if (challenged !== undefined) continue;
+      if (leaseMs !== undefined) this.#leases.set(name, { leaseMs, until: this.#leaseEnd(leaseMs, now) });
       this.#due.delete(name);
       this.#used.set(name, { token, isFinished: false });
       this.#current.set(name, token);
       this.#ports.outbox.push({ kind: 'turn-began', name, token });
     }
+  }
+
+  #isCovered(name: string, now: Instant): boolean {
+    const own = this.#leases.get(name);
+    return own ? now < own.until : this.#ports.lease.isHeld(now);
+  }
+
+  #leaseEnd(leaseMs: number, now: Instant): Instant {
+    return plusMs(this.#ports.lease.expiresAt ?? now, leaseMs);
   }
 
   /** Proposes everything that this node has to change in the queues, as one change of the map. Needs a lease. */
@@ -197,12 +257,14 @@ export class Turns {
       if (next && next !== queue) values.put(name, next);
     }
     const claim = { token: version, node: id, generation: this.#generation, run: this.#run };
-    let leftOut = 0;
-    for (const name of this.#wanted) {
+    this.#leftOut.clear();
+    for (const name of this.#wanted.keys()) {
       const queue = queues.has(name) ? queues.get(name) : { claims: [] };
       if (queue === undefined || queue.claims.some((each) => this.#isMine(each))) continue;
-      if (!values.grow(name, { ...queue, claims: [...queue.claims, claim] })) leftOut += 1;
+      if (!values.grow(name, { ...queue, claims: [...queue.claims, { ...claim, leaseMs: this.#leaseFor(name) }] }))
+        this.#leftOut.add(name);
     }
+    const leftOut = this.#leftOut.size;
     if (leftOut > 0 && !this.#hasReportedFull)
       outbox.report('warn', 'calls of lead or lock wait for room in the cluster map', { names: leftOut });
     this.#hasReportedFull = leftOut > 0 || (this.#hasReportedFull && this.#wanted.size > 0);
@@ -212,23 +274,69 @@ export class Turns {
   /** The queue without the claims that this node may remove. The same object if there is nothing to change. */
   #withoutEnded(name: string, queue: TurnQueue, version: number, tidies: boolean, now: Instant): TurnQueue {
     const isInvolved = tidies || this.#wanted.has(name);
-    const claims = queue.claims.filter((claim) => {
-      if (this.#isMine(claim)) return this.#isNeeded(name, claim);
-      if (claim.node === this.#ports.id) return false;
-      return !this.#lapses.hasLapsed(claim.node, now) && !(isInvolved && this.#hasRestarted(claim));
+    const [head] = queue.claims;
+    const claims = queue.claims.flatMap((claim) => {
+      if (this.#isMine(claim)) return this.#ownNext(name, claim) ?? [];
+      if (claim.challenged !== undefined) return isInvolved && this.#hasExpired(name, claim, now) ? [] : claim;
+      const hasFailed =
+        claim.node === this.#ports.id ||
+        this.#lapses.hasLapsed(claim.node, now) ||
+        (isInvolved && this.#hasRestarted(claim));
+      if (!hasFailed) return claim;
+      return claim === head && claim.leaseMs !== undefined ? { ...claim, challenged: version } : [];
     });
-    const isUnchanged = claims.length === queue.claims.length;
+    const isUnchanged = claims.length === queue.claims.length && claims[0] === head;
     if (isUnchanged && !(tidies && claims.length === 0)) return queue;
     const earlier = queue.deposed && !this.haveStopped(queue.deposed, now) ? queue.deposed : undefined;
-    const [head] = queue.claims;
-    if (head === undefined || head === claims[0] || this.#isMine(head)) return { claims, deposed: earlier };
+    if (head === undefined || head === claims[0] || this.#isMine(head) || head.leaseMs !== undefined)
+      return { claims, deposed: earlier };
     const isReplaced = head.node === this.#ports.id || this.#hasRestarted(head);
     return { claims, deposed: withDeposed(earlier, isReplaced ? undefined : head.node, version) };
   }
 
-  #isNeeded(name: string, { token }: Claim): boolean {
+  /** What becomes of a claim of this process. It stops relying on what it gives up, because the change may be chosen unseen. */
+  #ownNext(name: string, claim: Claim): Claim | undefined {
+    if (!this.#isNeeded(name, claim)) {
+      this.#used.set(name, { token: claim.token, isFinished: true });
+      this.#due.delete(name);
+      return undefined;
+    }
+    if (claim.leaseMs === undefined) return claim;
+    if (this.#ports.neighbours.lacksTurnLeases) {
+      this.#leases.delete(name);
+      return { ...claim, leaseMs: undefined, challenged: undefined };
+    }
+    return claim.challenged === undefined && (this.#leases.has(name) || !this.#current.has(name))
+      ? claim
+      : { ...claim, generation: this.#generation, challenged: undefined, leaseMs: this.#leaseKept(name, claim) };
+  }
+
+  /** A turn in force that has given up its lease never gets it back. */
+  #leaseKept(name: string, { leaseMs }: Claim): number | undefined {
+    return this.#current.has(name) && !this.#leases.has(name) ? undefined : leaseMs;
+  }
+
+  /** Whether the holder of a challenged claim can no longer be at work. */
+  #hasExpired(name: string, claim: Claim, now: Instant): boolean {
+    const { node, leaseMs = 0, challenged = 0 } = claim;
+    const known = this.#unrenewed.get(name);
+    if (!known && !this.haveStopped({ since: challenged, nodes: this.#hasRestarted(claim) ? [] : [node] }, now))
+      return false;
+    const since = known?.since ?? now;
+    this.#unrenewed.set(name, { challenged, since });
+    return msBetween(since, now) >= leaseMs * this.#stretch;
+  }
+
+  /** The lease of a new claim. A node of an earlier release could not use the name while a claim has one. */
+  #leaseFor(name: string): number | undefined {
+    const leaseMs = this.#wanted.get(name);
+    return !leaseMs || this.#ports.neighbours.lacksTurnLeases ? undefined : leaseMs;
+  }
+
+  /** An unused claim with another lease than the next call asks for is replaced. */
+  #isNeeded(name: string, { token, leaseMs }: Claim): boolean {
     const used = this.#used.get(name);
-    return used?.token === token ? !used.isFinished : this.#wanted.has(name);
+    return used?.token === token ? !used.isFinished : this.#wanted.has(name) && leaseMs === this.#leaseFor(name);
   }
 
   #isMine({ node, run }: Claim): boolean {
@@ -246,7 +354,7 @@ export class Turns {
 
   #updateDue(name: string): void {
     const head = this.#headOf(name);
-    if (head && this.#isMine(head) && this.#wanted.has(name) && !this.#used.has(name)) this.#due.add(name);
+    if (head && this.#isMine(head) && !this.#used.has(name) && this.#isNeeded(name, head)) this.#due.add(name);
     else this.#due.delete(name);
   }
 
@@ -254,6 +362,7 @@ export class Turns {
     const token = this.#current.get(name);
     if (token === undefined) return;
     this.#current.delete(name);
+    this.#leases.delete(name);
     this.#ports.outbox.push({ kind: 'turn-ended', name, token });
   }
 

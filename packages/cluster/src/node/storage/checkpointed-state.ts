@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError, type Hlc, type NodeId } from '@engram/kernel';
@@ -34,6 +35,8 @@ export class CheckpointedState implements ReplicatedState {
   readonly #changed = new Set<number>();
   /** The log position of each checkpoint. */
   readonly #checkpoints = new Map<number, number>();
+  /** The state machine serves many calls at once, so it runs in the context of the start, and in that of no caller. */
+  readonly #scope = new AsyncResource('EngramStateMachine');
   #applied = 0;
   #durable = 0;
   #last: Promise<unknown> = Promise.resolve();
@@ -80,7 +83,7 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   check(operation: Uint8Array): void {
-    this.#state.check?.(operation);
+    this.#scope.runInAsyncScope(() => this.#state.check?.(operation));
   }
 
   openSnapshot(partition: number): StateSnapshot {
@@ -110,7 +113,8 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   merge(partition: number, bytes: Uint8Array): void {
-    for (const part of split32(bytes, 'a part of a snapshot')) this.#state.merge(part, this.#rangeOf(partition));
+    for (const part of split32(bytes, 'a part of a snapshot'))
+      this.#scope.runInAsyncScope(() => this.#state.merge(part, this.#rangeOf(partition)));
     this.#changed.add(partition);
   }
 
@@ -119,7 +123,7 @@ export class CheckpointedState implements ReplicatedState {
       if (!this.#changed.has(partition) && !this.#checkpoints.has(partition)) return false;
       this.#changed.delete(partition);
       await this.#write(partition, []);
-      this.#state.remove?.(this.#rangeOf(partition));
+      this.#scope.runInAsyncScope(() => this.#state.remove?.(this.#rangeOf(partition)));
       return true;
     });
   }
@@ -204,7 +208,7 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   #applyNow(entries: readonly Entry[]): void {
-    const result: unknown = this.#state.apply(entries);
+    const result: unknown = this.#scope.runInAsyncScope(() => this.#state.apply(entries));
     if (result instanceof Promise) {
       // Nobody waits for it, so its failure must not end the process in another place.
       result.catch(() => undefined);
@@ -213,10 +217,10 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   #partsOf(partition: number): readonly Uint8Array[] {
-    const parts: unknown = this.#state.snapshot(this.#rangeOf(partition));
+    const parts: unknown = this.#scope.runInAsyncScope(() => this.#state.snapshot(this.#rangeOf(partition)));
     if (typeof (parts as Iterable<Uint8Array> | undefined)?.[Symbol.iterator] !== 'function')
       throw new TypeError('snapshot must return an iterable of byte arrays');
-    return [...(parts as Iterable<Uint8Array>)];
+    return this.#scope.runInAsyncScope(() => [...(parts as Iterable<Uint8Array>)]);
   }
 
   #rangeOf(partition: number): KeyRange {
