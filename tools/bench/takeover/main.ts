@@ -1,20 +1,15 @@
 /** The time from `kill -9` of a leader until the next one, beside etcd: `npm run bench:takeover -- [--rounds 5]`. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { missing } from '../../e2e/harness/local-servers.js';
 import { BenchContext, quickSizes } from '../bench-context.js';
 import { complaintAboutBuild } from '../build-check.js';
 import { createCorpus } from '../corpus.js';
-import { openNetwork } from '../membership/network.js';
 import { etcdSystem } from '../peers/etcd-system.js';
 import { longestOutage } from '../peers/outage.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
 import { median } from '../ratio.js';
+import { runIsolated } from '../run-isolated.js';
 import { electionTakeover } from './etcd-election.js';
 import { LeadingNodes } from './leading-nodes.js';
 
@@ -37,24 +32,6 @@ if (complaint !== undefined) {
   console.error(complaint);
   process.exitCode = 2;
 } else await (values.isolated ? compare() : runIsolated());
-
-/** Runs this program again in a network namespace, with an empty home and no settings from the environment. */
-async function runIsolated(): Promise<void> {
-  const network = await openNetwork();
-  if (network.uncounted !== undefined) console.error(`uses the loopback of this machine: ${network.uncounted}`);
-  const home = mkdtempSync(join(tmpdir(), 'engram-takeover-'));
-  const [command, ...args] = network.inside([
-    process.execPath,
-    ...process.execArgv,
-    ...process.argv.slice(1),
-    '--isolated',
-  ]);
-  const child = spawn(command!, args, { stdio: 'inherit', env: { HOME: home, PATH: process.env['PATH'] } });
-  const [code] = (await once(child, 'exit')) as [number | null];
-  network.close();
-  rmSync(home, { recursive: true, force: true });
-  process.exitCode = code ?? 1;
-}
 
 async function compare(): Promise<void> {
   const world = new BenchContext(quickSizes, createCorpus(1, '1'), () => undefined);
