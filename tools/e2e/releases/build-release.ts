@@ -32,7 +32,12 @@ export function buildRelease(commit: string): string {
     const env = Object.fromEntries(
       Object.entries(process.env).filter(([name]) => !/^(NX_|npm_config_local_prefix$)/i.test(name)),
     );
-    execSync('npm run build', { cwd: own, env: { ...env, NX_DAEMON: 'false' }, stdio: 'inherit' });
+    // Nothing reads the declarations, which would take most of the time.
+    execSync('npm run build -- -- --no-dts', {
+      cwd: own,
+      env: { ...env, NX_DAEMON: 'false', npm_config_prefer_offline: 'true' },
+      stdio: 'inherit',
+    });
     if (!isBuilt()) {
       rmSync(checkout, { recursive: true, force: true });
       renameSync(own, checkout);
