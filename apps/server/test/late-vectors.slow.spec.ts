@@ -15,7 +15,7 @@ const cacheDirectory = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.c
 const hasModel = await openEmbedder({ cacheDirectory }).then(
   (embedder) => embedder.close().then(() => true),
   (error: Error) => {
-    if (!error.message.includes('cannot be fetched')) throw error;
+    if (!error.message.match(/cannot be fetched(?!.*checksum)/)) throw error;
     return false;
   },
 );

@@ -60,7 +60,7 @@ describe('with a model that is replaced by a rule', () => {
 
 const cacheDirectory = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'engram-tests');
 const embedder = await openEmbedder({ cacheDirectory }).catch((error: Error) => {
-  if (!error.message.includes('cannot be fetched')) throw error;
+  if (!error.message.match(/cannot be fetched(?!.*checksum)/)) throw error;
   console.warn(`cannot open the real model: ${error.message}`);
   return undefined;
 });

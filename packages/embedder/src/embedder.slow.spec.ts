@@ -18,7 +18,7 @@ try {
   embedder = await openEmbedder({ cacheDirectory });
 } catch (error) {
   missing = (error as Error).message;
-  if (!missing.includes('cannot be fetched')) throw error;
+  if (!missing.match(/cannot be fetched(?!.*checksum)/)) throw error;
   console.warn(`cannot open the real model: ${missing}`);
 }
 
@@ -110,7 +110,7 @@ describe.runIf(embedder !== undefined)(
 );
 
 const e5 = await openEmbedder({ model: 'e5', cacheDirectory }).catch((error: Error) => {
-  if (!error.message.includes('cannot be fetched')) throw error;
+  if (!error.message.match(/cannot be fetched(?!.*checksum)/)) throw error;
   console.warn(`cannot open the model e5: ${error.message}`);
   return undefined;
 });

@@ -7,7 +7,7 @@ import { openReranker } from './reranker.js';
 /** Kept between runs. */
 const cacheDirectory = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'engram-tests');
 const reranker = await openReranker({ cacheDirectory }).catch((error: Error) => {
-  if (!error.message.includes('cannot be fetched')) throw error;
+  if (!error.message.match(/cannot be fetched(?!.*checksum)/)) throw error;
   console.warn(`cannot open the real reranker: ${error.message}`);
   return undefined;
 });
