@@ -12,6 +12,8 @@ let copies: ReplicatedSpace;
 
 beforeAll(async () => {
   copies = await ReplicatedSpace.start('copied');
+  // A space has a primary once it exists.
+  await copies.store(copies.nodes, 'the first one');
 });
 afterAll(() => copies?.close());
 /** Whatever the previous test left behind. */
