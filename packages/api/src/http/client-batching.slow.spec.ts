@@ -207,11 +207,21 @@ describe('concurrent calls', () => {
     onTestFinished(() => own.end());
     own.place('orphan', 'n2');
     own.markDown('n2');
-    const { memory } = start({ url: own.get('n1').url });
+    const answers: Promise<Response>[] = [];
+    const { memory } = start({
+      url: own.get('n1').url,
+      fetch(url, init) {
+        const answer = fetch(url, { ...init, signal: null });
+        answers.push(answer);
+        return Promise.race([answer, hang(url, init)]);
+      },
+    });
     await memory.remember('first');
     const patient = memory.remember('patient', { space: 'orphan' });
     const hasty = memory.remember('hasty', { space: 'orphan', timeoutMs: 300 });
     await Promise.all([memory.remember('well'), expect(hasty).rejects.toMatchObject({ code: 'deadline_exceeded' })]);
+    // An attempt that is under way at its deadline may still be stored.
+    await Promise.all(answers);
     own.place('orphan', 'n1');
     await patient;
     expect(await contents(memory, 'orphan')).toEqual(['patient']);
