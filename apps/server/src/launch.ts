@@ -2,9 +2,9 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { headStart } from '@engram/cli/head-start';
+import { postponeMemoryReducer } from '@engram/cli/v8';
 import { compileCached } from './code-cache.js';
 import type * as Main from './main.js';
-import { postponeMemoryReducer } from './steady-heap.js';
 
 /** A node has started by then, and V8 has not yet discarded the code that only the start needs. */
 const saveAfterMs = 10_000;

@@ -4,11 +4,9 @@ import type { Log } from '@engram/kernel';
 import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
 import { fileURLToPath } from 'node:url';
 import { exitCodes, Interrupted, runCli, type Cli } from '@engram/cli/commands';
-import { keepHeapSteady } from './steady-heap.js';
-import { lowerPriorityOfV8Threads } from './v8-threads.js';
-import { boundYoungGeneration } from './young-generation.js';
+import { boundYoungGeneration, keepHeapSteady, lowerPriorityOfV8Threads } from '@engram/cli/v8';
 
-export { withDefaultFlags } from './v8-flags.js';
+export { withDefaultFlags } from '@engram/cli/v8';
 
 // A reader that closes the pipe early, such as `head`, is not an error.
 for (const stream of [process.stdout, process.stderr]) {

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { fromSource } from '../test/source-program.js';
+import { fromSource } from '../../../../apps/server/test/source-program.js';
 import { semiSpaceBytes } from './young-generation.js';
 
 const MiB = 2 ** 20;
@@ -23,7 +23,7 @@ async function sizeAfterLoad(firstTurn: number, ...flags: string[]): Promise<num
   const script = `
     import { setImmediate } from 'node:timers/promises';
     import { getHeapSpaceStatistics } from 'node:v8';
-    import { machineRam } from '${new URL('../../../packages/engine/src/node/ram/machine-ram.ts', import.meta.url)}';
+    import { machineRam } from '${new URL('../../../engine/src/node/ram/machine-ram.ts', import.meta.url)}';
     import { boundYoungGeneration } from '${new URL('young-generation.ts', import.meta.url)}';
     const ram = machineRam(${64 * MiB}, { warn: console.log });
     let [shrinking, made] = [undefined, 0];
