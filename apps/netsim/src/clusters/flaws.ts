@@ -1,4 +1,4 @@
-import { allOf, ignoreLease } from '@engram/cluster/internal/simulation';
+import { allOf, ignoreLease, type FaultKind } from '@engram/cluster/internal/simulation';
 import { patched } from '@engram/cluster/testing';
 import { LeaseGranter, LeaseHolder } from '@engram/placement';
 import { ReplicationCore, WriteAheadLogCore, type LogEffect, type ReplicationEffect } from '@engram/replication/core';
@@ -15,6 +15,8 @@ export interface ClusterFlaw {
   readonly caughtBy: string;
   /** The habits of clients that it needs to show in whole nodes. @default those of the scenario */
   readonly habits?: readonly Habit[];
+  /** The kinds of faults that it needs to show in whole nodes. @default those of the scenario */
+  readonly faults?: readonly FaultKind[];
   /** Changes the code of all nodes in this process. Returns a function that restores it. */
   plant(): () => void;
 }

@@ -47,15 +47,16 @@ const nodesMost = 6;
 
 /** Throws `invalid_argument` for an unknown flaw, or a number of nodes that the scenario does not support. */
 export function clusterPlanOf(scenario: ClusterScenario, choices: ClusterChoices): ClusterPlan {
-  const { seed, flaw, faults } = choices;
+  const { seed, flaw } = choices;
   const random = Random.fromSeed(seed);
   const drawn = scenario.memories?.(random.fork('settings'));
-  const needed = flaw === undefined ? undefined : clusterFlawNamed(flaw).habits;
+  const needed = flaw === undefined ? undefined : clusterFlawNamed(flaw);
+  const faults = choices.faults ?? needed?.faults;
   const memories = drawn && {
     partitions: drawn.partitions,
     clients: drawn.clients,
     pauseMsMax: drawn.pauseMsMax,
-    habits: choices.habits ?? needed ?? drawn.habits,
+    habits: choices.habits ?? needed?.habits ?? drawn.habits,
     ...(faults && { faults }),
   };
   const nodes = choices.nodes ?? drawn?.nodes ?? 3;

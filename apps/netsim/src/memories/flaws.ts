@@ -17,8 +17,11 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
     name: 'early-answers',
     summary: 'The log answers before its sync.',
     caughtBy: 'nothing-lost',
-    seed: 12,
+    seed: 1,
     shows: /its write was acknowledged/,
+    habits: ['reads'],
+    // Unless a majority loses power at once, another replica has the write.
+    faults: ['blackout'],
     plant: answerBeforeSync,
   },
   {
