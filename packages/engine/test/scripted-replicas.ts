@@ -62,7 +62,8 @@ export class ScriptedReplicas implements CommitLog {
     );
   }
 
-  confirm(_partition: number, level: AckLevel): Promise<Durability> {
+  async confirm(partition: number, level: AckLevel): Promise<Durability> {
+    await this.#local.confirm(partition, 'local');
     return this.#replicate('confirm', level);
   }
 

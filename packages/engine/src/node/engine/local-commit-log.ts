@@ -13,6 +13,8 @@ export class LocalCommitLog implements CommitLog {
   readonly defaultLevel = 'local';
   readonly isReplicated = false;
   readonly #parts: CommitLogContext;
+  /** The last append. The log answers in order. */
+  #appending: Promise<unknown> | undefined;
   readonly #sequences: PartitionSequences;
   readonly #format: SingleNodeFormat | undefined;
 
@@ -38,16 +40,19 @@ export class LocalCommitLog implements CommitLog {
     const entries = this.#sequences.number(
       writes.map(({ partition, hlc, payload }) => ({ partition, epoch: FIRST_EPOCH, hlc, origin: nodeId, payload })),
     );
-    const { first } = await log.append(entries).catch((error: unknown) => {
+    const appending = log.append(entries).catch((error: unknown) => {
       this.#sequences.refused(entries);
       throw error;
     });
+    this.#appending = appending;
+    const { first } = await appending;
     this.#sequences.accepted(entries);
     state.applyOperations(entries.map((entry, index) => appliedEntry(first + index, entry, writes[index]!.operation)));
     return reached(level);
   }
 
   async confirm(_partition: number, level: AckLevel): Promise<Durability> {
+    await this.#appending?.catch(() => undefined);
     return reached(level);
   }
 

@@ -123,7 +123,7 @@ describe('deleting a space', () => {
     });
     await expect(store('tagged', { tags: ['private'] }, { idempotencyKey: 'key' })).rejects.toThrow('deleted');
     clock.advance(5_000);
-    await expect(store('kept', {}, { retryAgeMs: () => 4_500 })).rejects.toThrow('deleted');
+    await expect(store('kept', {}, { retryAgeMs: () => 5_500 })).rejects.toThrow('deleted');
     await store('recent', {}, { retryAgeMs: () => 100 });
     expect(ids()).toEqual(['new', 'recent']);
   });
@@ -140,7 +140,16 @@ describe('forgetting by a filter', () => {
     replicas.defaultLevel = 'all';
     for (const matched of [1, 0])
       expect(await engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true })).toMatchObject({ matched });
-    expect([ids(), replicas.calls]).toEqual([['kept'], ['forget at all', 'confirm at all']]);
+    expect(ids()).toEqual(['kept']);
+    expect(replicas.calls).toEqual(['confirm at local', 'forget at all', 'confirm at local', 'confirm at all']);
+  });
+
+  test('takes a store that still waits for the disk', async () => {
+    const { engine, store, ids } = await filled();
+    const storing = store('slow', { tags: ['private'] });
+    expect(await engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true })).toMatchObject({ matched: 2 });
+    await storing;
+    expect(ids()).toEqual(['kept']);
   });
 
   test('takes the stores that readers do not see yet, and waits for those that may have been acknowledged', async () => {
@@ -202,6 +211,6 @@ test('after a restart, the time of day tells whether a retry began before a dele
   await node.engine.erasure.deleteSpace(notes);
   await node.restart();
   node.clock.advance(5_000);
-  await expect(node.store('kept', {}, { retryAgeMs: () => 4_500 })).rejects.toThrow('deleted');
+  await expect(node.store('kept', {}, { retryAgeMs: () => 5_500 })).rejects.toThrow('deleted');
   expect((await node.store('kept', {}, { retryAgeMs: () => 100 })).outcome).toBe('stored');
 });

@@ -56,6 +56,8 @@ export class Erasure implements ErasureOperations {
     const { confirm, cursor, ...filter } = request;
     checkForgetFilter(filter);
     this.#checkWritable(space);
+    // A store that still waits for the disk is in no list, and its client may have given up long ago.
+    if (confirm === true) await commit(space, [], 'local');
     if (this.#parts.hasDoubts(space)) throw inDoubt(space);
     if (store.space(space) === undefined) throw spaceNotFound(space);
     const { ids, next } = nextMatching(store, space, {

@@ -7,8 +7,6 @@ export interface RecentDeletionsParts {
   readonly wallClockMs: () => number;
 }
 
-/** The age of a retry leaves out the time that the retry itself is on its way. */
-const transitMs = 1_000;
 const rememberedMax = 10_000;
 
 /**
@@ -45,7 +43,7 @@ export class RecentDeletions {
     if (deletion === undefined) return false;
     const agoMs =
       seen?.generation === deletion.generation ? nowMs(clock) - seen.atMs : Math.abs(wallClockMs() - deletion.atMs);
-    return agoMs <= ageMs + transitMs;
+    return agoMs <= ageMs;
   }
 
   #generationOf(space: SpaceId): number {

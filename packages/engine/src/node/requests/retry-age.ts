@@ -4,11 +4,17 @@ import type { Caller, MemoryOperations } from '../routing/operations.js';
 /** Marks a store as the retry of an attempt that may have succeeded. The value is the milliseconds since the first such attempt. */
 export const retryAgeHeader = 'x-engram-retry-age';
 
+/**
+ * The header leaves out the time that the retry is on its way. For a client, which may have seen its first attempt fail, this much is
+ * added. A node retries within one request, so a deletion in that short time is concurrent with the store.
+ */
+const clientTransitMs = 1_000;
+
 /** Undefined unless the request is a retry. @throws EngramError `invalid_argument` */
-export function retryAgeOf(caller: Pick<Caller, 'header'>): number | undefined {
+export function retryAgeOf(caller: Pick<Caller, 'header'>, isOfClient = true): number | undefined {
   const value = caller.header(retryAgeHeader);
   if (value === undefined) return undefined;
-  if (/^\d{1,12}$/.test(value)) return Number(value);
+  if (/^\d{1,12}$/.test(value)) return Number(value) + (isOfClient ? clientTransitMs : 0);
   throw new EngramError(
     'invalid_argument',
     `${retryAgeHeader} is ${describeValue(value)}; it must be a whole number of milliseconds.`,

@@ -42,7 +42,7 @@ export function store(
 
 /** The options of a request that its sender may have marked as a retry. */
 function withRetryAge(context: RequestContext, options: WriteOptions): WriteOptions {
-  const ageMs = retryAgeOf(context.caller);
+  const ageMs = retryAgeOf(context.caller, context.isOfClient);
   return ageMs === undefined ? options : asRetry(context, options, context.parts.router.nowMs() - ageMs);
 }
 
