@@ -35,6 +35,14 @@ describe('voters', () => {
     expect(nextVoters(map, without('a', 'b'))).toBeUndefined();
   });
 
+  test('stay three while the replacement of a decommissioned one is away', () => {
+    const map = mapOf(['a', 'b', 'c', 'd'], [abc]);
+    const roster = map.roster.map((each) => (each.id === 'b' ? { ...each, state: 'decommissioning' as const } : each));
+    expect(nextVoters({ ...map, roster }, without('d'))).toBeUndefined();
+    expect(nextVoters({ ...map, roster }, without('b', 'd'))).toBeUndefined();
+    expect(nextVoters({ ...map, roster }, everybody)).toEqual(['a', 'b', 'c', 'd'].map((name) => voter(name)));
+  });
+
   test('are then added one at a time, the lowest live node first', () => {
     const map = mapOf(['a', 'b', 'c', 'd', 'e'], [abc]);
     expect(nextVoters(map, everybody)).toEqual([voter('a'), voter('b'), voter('c'), voter('d')]);

@@ -78,6 +78,8 @@ export function nextVoters(
     if (newcomers.length >= missing)
       return [...voters, ...newcomers.slice(0, missing).map(({ id, storageId }) => ({ id, storageId }))];
   }
+  // The replacement is away. With two voters, one lost disk would stop the cluster for good.
+  if (voters.filter(stays).length < Math.min(3, wanted)) return undefined;
   const leaver = voters.find((voter) => !stays(voter) && canGo(voter));
   if (leaver) return without(leaver);
   // A surplus voter only makes the majority larger. Any voter can be removed.
