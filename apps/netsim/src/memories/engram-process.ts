@@ -123,7 +123,9 @@ export class EngramProcess {
   copyOf(space: SpaceId, id: MemoryId): Copy {
     try {
       const { engine } = this.#serving!.node;
-      if (engine.unconfirmed.hides(space, id)) return { kind: 'unknown' };
+      // A provisional write covers what the log has under its id.
+      if (engine.unconfirmed.hides(space, id) || engine.withoutPrimary?.isWaiting(space) === true)
+        return { kind: 'unknown' };
       return { kind: 'content', content: engine.get(space, id).content };
     } catch (error) {
       const { code } = error as EngramError;

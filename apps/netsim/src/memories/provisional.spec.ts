@@ -157,6 +157,23 @@ test('a node that was removed while it was cut off still hands over its writes',
   expect(contentsOf(cluster.holders(travel)[0]!)).toContain('late');
 });
 
+test('a decommissioned node takes no provisional writes, and is not removed while it restarts', async () => {
+  const cluster = await formed(62, 4);
+  const [other, leaver] = [cluster.running[0]!, cluster.running[3]!];
+  const { nodeId } = leaver.node!.engine;
+  const stateOf = (node: EngramProcess) => node.node!.replicated!.map()!.roster.find(({ id }) => id === nodeId)?.state;
+  await cluster.settle(other.node!.replicated!.execute({ kind: 'decommission', node: nodeId, force: false }));
+  await cluster.run(300);
+  expect(stateOf(leaver)).toBe('decommissioning');
+  cluster.world.network.partition([[leaver.id], cluster.running.slice(0, 3).map(({ id }) => id)]);
+  await cluster.run(8_000);
+  await expect(store(cluster, leaver, 'late')).rejects.toMatchObject({ code: 'deadline_exceeded' });
+  await cluster.run(30_000);
+  expect(stateOf(other)).toBe('decommissioning');
+  cluster.world.network.heal();
+  expect(await cluster.run(60_000, () => stateOf(other) === undefined)).toBe(true);
+});
+
 test('a forget that the primary has done says that it may have happened, although its answer was lost', async () => {
   const cluster = await formed(71);
   const isPrimary = ({ node }: EngramProcess): boolean =>

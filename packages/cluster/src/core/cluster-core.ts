@@ -104,6 +104,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #state: RegisterState<MapContent> | undefined;
   #map: ClusterMap | undefined;
   readonly #ticks: Ticks;
+  readonly #hasUnsent: (() => boolean) | undefined;
   readonly #steppingDown: SteppingDown;
   readonly #standIns: StandIns;
   readonly #assignments: Assignments;
@@ -224,6 +225,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       fence: (partition, epoch, nodes) =>
         this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes }, this.#now),
     });
+    this.#hasUnsent = start.hasUnsent;
     this.#steppingDown = new SteppingDown(start.minorityMode === true, {
       lease: this.#lease,
       reconciler: this.#reconciler,
@@ -656,7 +658,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const removal = withoutDecommissioned(map, (id) => id === this.#id);
     const offers =
       removal && this.#replication?.status(now).partitions.some(({ entriesSetAside }) => entriesSetAside > 0);
-    return offers ? undefined : removal;
+    return offers || (removal && this.#hasUnsent?.()) ? undefined : removal;
   }
 
   /** Has the primary of a partition hand it over, whether that is this node or another. */
@@ -851,6 +853,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const message = decodeControl(bytes);
     if (!message) return this.#refused.add(from, controlProblem(bytes), now);
     if (this.#clusterId === undefined) return;
+    this.#neighbours.heardFrom(from);
     if (!isRoutineMessage(message, this.#map?.version)) this.#ticks.stir(now);
     switch (message.kind) {
       case 'register':

@@ -19,6 +19,8 @@ export interface ClusterCoreStart {
   readonly replication: ReplicationStart;
   /** Whether the minority mode is on. @default false */
   readonly minorityMode?: boolean;
+  /** Whether this node has acknowledged writes that are in no log yet. @default it has none */
+  readonly hasUnsent?: () => boolean;
 }
 
 /** Timing of a cluster node, and the policies of a new cluster. */

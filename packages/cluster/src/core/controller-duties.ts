@@ -64,8 +64,10 @@ export class ControllerDuties {
     if (voters) return writer.change(contentOf(map), voters, now);
     const failed = failedPrimaries(map, (id) => signs.has(id) || neighbours.isLost(id, now));
     failovers.startFor(failed, map, now);
-    // A live node removes itself, once no entry exists only on it.
-    const removal = withoutDecommissioned(map, (id) => neighbours.isLost(id, now));
+    // A live node removes itself, once no write exists only on it. One that went away in the meantime may only be restarting.
+    const removal = withoutDecommissioned(map, (id) =>
+      neighbours.isSilentLeaver(id) ? neighbours.isLost(id, now) : isLost(id),
+    );
     if (removal) return writer.change(removal, undefined, now);
     this.#planMoves(map, isLost, now);
   }

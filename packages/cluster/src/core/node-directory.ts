@@ -20,6 +20,8 @@ export class NodeDirectory {
   readonly #otherDisks = new Map<NodeId, Instant>();
   /** Failed nodes of the roster, and since when. */
   readonly #gone = new Map<NodeId, Instant>();
+  /** Nodes that have given no sign of life since this node saw them decommissioned. */
+  readonly #silentLeavers = new Set<NodeId>();
   #since: Instant;
   /** When membership last changed. Undefined while `skipStabilization` is in effect. */
   #calmSince: Instant | undefined;
@@ -90,6 +92,7 @@ export class NodeDirectory {
     const before = this.#seen;
     this.#seen = new Map(nodes.map((node) => [node.id, node]));
     if (nodes.some(({ id, alive }) => before.get(id)?.alive !== alive)) this.#calmSince = now;
+    for (const { id, alive } of nodes) if (alive && before.get(id)?.alive !== true) this.heardFrom(id);
     return nodes.some(
       ({ id, alive, suspect }) => before.get(id)?.alive !== alive || before.get(id)?.suspect !== suspect,
     );
@@ -97,7 +100,14 @@ export class NodeDirectory {
 
   updateMap(map: ClusterMap): void {
     this.#storages = storagesOf(map);
+    const staying = map.roster.filter(({ id }) => this.#roster.has(id) && !this.isLeavingForGood(id));
     this.#roster = new Map(map.roster.map((node) => [node.id, node]));
+    for (const { id } of staying) this.#silentLeavers.add(id);
+    for (const id of this.#silentLeavers) if (!this.isLeavingForGood(id)) this.#silentLeavers.delete(id);
+  }
+
+  heardFrom(id: NodeId): void {
+    this.#silentLeavers.delete(id);
   }
 
   /** Updates how long nodes have been failed or shown another disk. Must be called regularly. */
@@ -147,6 +157,11 @@ export class NodeDirectory {
   /** Whether the node takes replicas and primaries: it is neither draining nor decommissioning. */
   isActive(id: NodeId): boolean {
     return this.#roster.get(id)?.state === 'active';
+  }
+
+  /** Whether the node is known to have given no sign of life since it was decommissioned. */
+  isSilentLeaver(id: NodeId): boolean {
+    return this.#silentLeavers.has(id);
   }
 
   isLeavingForGood(id: NodeId): boolean {

@@ -53,6 +53,7 @@ import {
 import { adminError } from './admin-error.js';
 import type { CoordinatorStatus } from './external-engine.js';
 import { ExternalRequests } from './external-requests.js';
+import { refusedWhileLeaving } from './leaving-refusal.js';
 import { ReplicaComparer, type ComparisonReport } from './replica-comparer.js';
 import type { CallProblem } from './transport/control-link.js';
 import { PeerLinks, type ForwardedCalls } from './transport/peer-links.js';
@@ -233,13 +234,15 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         merge: (partition, part) => parts.state.merge(partition, part),
         map: () => this.map(),
         leads: (partition) => this.leads(partition),
-        refusal: () => (this.#isInMinorityMode ? refusedInMinorityMode(id) : undefined),
+        refusal: () =>
+          this.#isInMinorityMode ? refusedInMinorityMode(id) : refusedWhileLeaving(this.map(), this.#card),
         isAlive: (node) => this.isAlive(node),
         position: (partition) => this.position(partition),
         logEnd: () => parts.log.status().nextLsn,
         hasApplied: (token) => this.hasApplied(token),
         awaitPosition: (token, waitMs) => this.awaitPosition(token, waitMs),
         isStoreAhead: (partition, node) => this.core?.isStoreAhead(partition, node) === true,
+        isOwnStoreAhead: (partition) => this.progress(partition)?.isStoreAhead === true,
         onEqual: (partition, epoch) => {
           if (this.progress(partition)?.hasDiverged === true)
             this.#replicate({ kind: 'stores-equal', partition, epoch });
@@ -437,6 +440,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         fresh: this.#state.isNew,
         replication: start,
         minorityMode: this.#isInMinorityMode,
+        hasUnsent: () => state.contents?.hasUnsent?.() === true,
       },
       {
         founding,

@@ -4,7 +4,7 @@ import { mapOf, node, placed } from '../../test/maps.js';
 import { ReplicaComparer, type ComparerParts } from './replica-comparer.js';
 
 /** The primary `a` and its follower `b`, each with a set of keys at entry 5. `c` has no replica. */
-function replicas(ofPrimary: string[], ofFollower: string[]) {
+function replicas(ofPrimary: string[], ofFollower: string[], ofMoved?: string[]) {
   const clock = new ManualClock();
   const map = mapOf(['a', 'b', 'c'], [placed('a', ['b'])]);
   const state = { followerSeq: 5, leads: true };
@@ -12,15 +12,18 @@ function replicas(ofPrimary: string[], ofFollower: string[]) {
   const comparers = new Map<NodeId, ReplicaComparer>();
   const ask = async (from: string, to: string, method: string, request: Buffer) =>
     comparers.get(node(to))!.answering(undefined as never)(method, request, { getPeer: () => from } as never);
-  for (const [name, keys] of Object.entries({ a: ofPrimary, b: ofFollower })) {
+  for (const [name, keys] of Object.entries({ a: ofPrimary, b: ofFollower, ...(ofMoved && { c: ofMoved }) })) {
     const seqOf = (): number => (name === 'a' ? 5 : state.followerSeq);
     const parts = {
       self: node(name),
       contents: {
         digest: () => keys.join().length,
         marks: () => [],
-        fingerprints: (_: number, after = '') =>
-          keys.filter((key) => key > after).map((key) => ({ key, fingerprint: 1, isTombstone: false })),
+        fingerprints: (_: number, after = '', limit = Infinity) =>
+          keys
+            .filter((key) => key > after)
+            .slice(0, limit)
+            .map((key) => ({ key, fingerprint: 1, isTombstone: false })),
         read: (_: number, wanted: string[]) => Buffer.from(wanted.join()),
         append: async (_: number, part: Uint8Array) => void done.push(`${name} appends ${part}`),
         isMutable: (key: string) => key === 'policy',
@@ -33,6 +36,7 @@ function replicas(ofPrimary: string[], ofFollower: string[]) {
       logEnd: seqOf,
       hasApplied: () => true,
       awaitPosition: async ({ seq }: { seq: number }) => seq <= seqOf(),
+      isOwnStoreAhead: () => name === 'c',
       onEqual: () => void done.push(`${name} is equal`),
       senderTo: (to: string) => ({
         async call({ method, request }: { method: string; request: Buffer }) {
@@ -68,6 +72,14 @@ test('replicas are compared only at the same position', async () => {
   expect([await round(), await round()]).toEqual([[], []]);
   state.followerSeq = 5;
   expect(await round()).toEqual(['a is equal', 'b is equal']);
+});
+
+test('a replica that has moved away hands over its store if that is ahead, and is only done once the primary has it', async () => {
+  const { round, state } = replicas([], [], ['1', '2', '3', '4', '5']);
+  state.leads = false;
+  expect(await round()).toEqual([]);
+  state.leads = true;
+  expect(await round()).toEqual(['a appends 1,2,3,4', 'a appends 5', 'a is equal', 'b is equal', 'c is equal']);
 });
 
 test('records are merged only from the primary, and appended only by it, for a node of the cluster', async () => {

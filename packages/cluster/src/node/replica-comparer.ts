@@ -4,7 +4,7 @@ import { replicasOf, type ClusterMap } from '@engram/placement';
 import type { Position, SessionToken } from '@engram/replication/core';
 import type { CallHandler, CallResult, CallSender } from '@engram/rpc';
 import type { PeerLog } from './transport/peer-links.js';
-import type { DigestAt, Primaries, ReplicaContents } from './replica-contents.js';
+import type { DigestAt, KeyFingerprint, Primaries, ReplicaContents } from './replica-contents.js';
 
 /** What a `ReplicaComparer` needs of its node. */
 export interface ComparerParts {
@@ -28,7 +28,9 @@ export interface ComparerParts {
   awaitPosition(token: SessionToken, waitMs: number): Promise<boolean>;
   /** Whether a follower has committed records that this node lacks, because it was promoted without a majority. @default none has */
   readonly isStoreAhead?: (partition: number, node: NodeId) => boolean;
-  /** Hears that the local replica equals another one in this epoch. */
+  /** The same for the local replica and its primary. @default it has none */
+  readonly isOwnStoreAhead?: (partition: number) => boolean;
+  /** Hears that the local replica equals another one in this epoch, or that the primary has all its records. */
   readonly onEqual?: (partition: number, epoch: number) => void;
   /** The stream for requests to a node. Undefined if it cannot be reached. */
   senderTo(node: NodeId): CallSender | undefined;
@@ -187,6 +189,27 @@ export class ReplicaComparer implements Primaries {
     await contents.append(partition, part);
   }
 
+  /** No primary compares a replica that has moved away. If only its store has some committed records, it hands over all of them. */
+  async #handOverMoved(): Promise<void> {
+    const { self, map, contents, isOwnStoreAhead, onEqual } = this.#parts;
+    for (const [partition, placement] of (map()?.table ?? []).entries()) {
+      if (replicasOf(placement).includes(self) || isOwnStoreAhead?.(partition) !== true) continue;
+      try {
+        for (let keys = contents.fingerprints(partition, '', recordsAtOnce).map(keyOf); keys.length > 0; ) {
+          await this.append(partition, contents.read(partition, keys));
+          keys = contents.fingerprints(partition, keys.at(-1)!, recordsAtOnce).map(keyOf);
+        }
+        onEqual?.(partition, map()!.table[partition]!.epoch);
+      } catch (error) {
+        if (this.#closed) return;
+        this.#parts.log.info(
+          { partition, err: error },
+          'the records of a moved replica could not be handed over; retrying',
+        );
+      }
+    }
+  }
+
   #reported(again: boolean): ComparisonReport {
     if (again) {
       this.#verifying ??= this.#parts.contents.verify?.().finally(() => (this.#verifying = undefined));
@@ -237,6 +260,7 @@ export class ReplicaComparer implements Primaries {
   }
 
   async #compareAll(): Promise<void> {
+    await this.#handOverMoved();
     const { self, clock } = this.#parts;
     const [map, logEnd] = [this.#parts.map(), this.#parts.logEnd()];
     const before = this.#atRest;
@@ -470,6 +494,8 @@ function digestsOf(
   if (end === undefined || !hasApplied({ partition, epoch: end.epoch, seq: end.seq })) return [];
   return [{ epoch: end.epoch, seq: end.seq, digest: contents.digest(partition) }];
 }
+
+const keyOf = ({ key }: KeyFingerprint): string => key;
 
 function inParts(keys: readonly string[]): readonly (readonly string[])[] {
   return Array.from({ length: Math.ceil(keys.length / recordsAtOnce) }, (_, part) =>

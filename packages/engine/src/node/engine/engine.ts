@@ -226,6 +226,7 @@ export class Engine {
     });
     this.#state = new MemoryState({
       verify: () => this.scrub.now(),
+      hasUnsent: () => (this.withoutPrimary?.waiting ?? 0) > 0,
       disk: this.disk,
       unconfirmed: this.unconfirmed,
       spacesOf: (partition) => this.spaceDirectory.spacesOf(partition),

@@ -54,6 +54,8 @@ export interface MemoryStateParts {
   append(operations: readonly Operation[], mayBeCommitted?: boolean): Promise<void>;
   /** Reads all memories from the disk, to find those that are damaged. */
   readonly verify?: () => Promise<void>;
+  /** Whether provisional writes wait for their primary. @internal */
+  readonly hasUnsent?: () => boolean;
   /** Writes that may still vanish. A replica that got one outside the log would show it. @internal */
   readonly unconfirmed?: Pick<UnconfirmedWrites, 'hides' | 'statesAt'> & Partial<Pick<UnconfirmedWrites, 'pendingIn'>>;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */
@@ -93,6 +95,7 @@ export class MemoryState implements ReplicatedState {
       read: (partition, keys) => encodeChunk(this.#recordsOf(partition, keys)),
       append: (partition, part, areLater) => parts.append(this.#decode(partition, part), areLater),
       isMutable: (key) => key.endsWith(' !policy'),
+      ...(parts.hasUnsent && { hasUnsent: parts.hasUnsent }),
       ...(parts.verify && { verify: parts.verify }),
     };
   }

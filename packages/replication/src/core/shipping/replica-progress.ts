@@ -14,6 +14,8 @@ export interface ReplicaProgress {
   readonly reached: Readonly<Record<Exclude<AckLevel, 'local'>, number>>;
   /** Whether entries were applied that the primary does not have yet. */
   readonly hasDiverged: boolean;
+  /** Whether the log has released some of those, so that only the store has them. */
+  readonly isStoreAhead?: boolean;
   /** Whether the primary may lack committed entries, because it was promoted without a majority. */
   readonly isProvisional?: boolean;
   /** Whether the log has this entry at this position. */
@@ -37,6 +39,7 @@ export function progressOf(copy: PartitionReplica): ReplicaProgress {
     primaryIn: reign?.epoch,
     reached: { replica: reachedAt('replica'), quorum: Math.min(copy.confirmed, durable), all: reachedAt('all') },
     hasDiverged: copy.diverged.ranges.length > 0,
+    isStoreAhead: copy.diverged.ranges.some(({ lsn }) => lsn === 0),
     isProvisional: copy.provisional !== undefined,
     has: (position) => lineage.has(position),
     seqOf: (position) => seqOf(copy, position),

@@ -426,7 +426,8 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     let mustKeep: Lsn = this.#nextLsn;
     const lower = (a: Lsn, b: Lsn | undefined): Lsn => (b === undefined || a < b ? a : b);
     for (const copy of this.#shared.replicas.values()) {
-      mustKeep = lower(mustKeep, copy.diverged.lsn);
+      // 0 stands for entries that the log has released, and later ones may be anywhere in it.
+      mustKeep = lower(mustKeep, copy.diverged.lsn === 0 ? lsn(1) : copy.diverged.lsn);
       // Entries without a quorum may still diverge. Only the log has them in a form that can be offered to the
       // primary.
       if (copy.committed < copy.durable) mustKeep = lower(mustKeep, copy.logIndex.from(copy.committed + 1));
