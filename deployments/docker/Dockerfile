@@ -1,22 +1,16 @@
 # One Engram node. Build from the root of the clone:
 #   docker build -f deployments/docker/Dockerfile -t localhost/engram:latest .
-FROM node:22-bookworm-slim AS build
+FROM node:24-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 # Everything is what the lock file says, and no package runs a script of its own.
-RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build
-# Then only what the server needs. What Node never reads is more than half of that: TypeScript, source maps, and the runtime of
-# the models for browsers.
-RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --workspace @engram/server \
- && find apps packages node_modules -type f \( -name '*.ts' -o -name '*.[cm]ts' -o -name '*.tsx' -o -name '*.map' \) -delete \
- && find node_modules/onnxruntime-web/dist -type f ! -name ort.node.min.mjs ! -name ort-wasm-simd-threaded.mjs ! -name ort-wasm-simd-threaded.wasm -delete
+# The result, in dist/, is what an install from git gets: the built server and the packages that it loads.
+RUN node tools/workspace/prepare.mjs --copy
 
-FROM node:22-bookworm-slim
+FROM node:24-bookworm-slim
 ENV NODE_ENV=production
-COPY --from=build /src/node_modules /app/node_modules
-COPY --from=build /src/packages /app/packages
-COPY --from=build /src/apps/server /app/apps/server
-RUN ln -s /app/apps/server/bin/engram.js /usr/local/bin/engram \
+COPY --from=build /src/dist /app
+RUN ln -s /app/node_modules/@engram/server/bin/engram.js /usr/local/bin/engram \
  && mkdir /data && chown node:node /data
 USER node
 # The root may be read-only, and commands such as `engram diagnostics` write where they stand.

@@ -2,6 +2,7 @@
  * The `prepare` script of the root package. When npm packs the root, as it does for an install from git, this builds the server
  * and copies it to `dist/` with all its dependencies. So the installed package has the versions of the lock file and the add-ons
  * of this machine, runs no install script, and asks no registry for an `@engram` name. After `npm ci` it does nothing.
+ * The container image runs it with `--copy`.
  */
 import { execSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, unlinkSync } from 'node:fs';
@@ -11,7 +12,7 @@ import { pathToFileURL } from 'node:url';
 const root = resolve(import.meta.dirname, '../..');
 
 // Only when it packs a directory does npm put a plain path into this variable.
-if (isAbsolute(process.env.npm_package_resolved ?? '')) {
+if (isAbsolute(process.env.npm_package_resolved ?? '') || process.argv[2] === '--copy') {
   undoGlobalLink();
   if (!existsSync(join(root, 'node_modules/.package-lock.json')))
     npm('ci --include=dev --include=optional --ignore-scripts --no-audit --no-fund');
