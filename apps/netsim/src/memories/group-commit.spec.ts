@@ -1,28 +1,12 @@
-/** Many writers at once, so that nodes pause between the groups of their logs. */
-import { patched } from '@engram/cluster/testing';
+/** Many writers at once, so that their entries share the syncs of the logs. */
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { ReplicationCore } from '@engram/replication/core';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { MemoryCluster } from './cluster.js';
 
-test('writes that were acknowledged between pauses of the logs survive a power cut of all nodes', async () => {
-  let afterPauses = 0;
-  onTestFinished(
-    patched(
-      ReplicationCore.prototype,
-      'handle',
-      (handle) =>
-        function (this: ReplicationCore, event, now) {
-          const effects = handle.call(this, event, now);
-          if (event.kind === 'wake' && effects.some(({ kind }) => kind === 'append-log')) afterPauses++;
-          return effects;
-        },
-    ),
-  );
+test('writes that were acknowledged in groups survive a power cut of all nodes', async () => {
   const cluster = new MemoryCluster({ seed: 1, nodes: 3, partitions: 6 });
   expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
   await cluster.run(1_000);
-  afterPauses = 0;
 
   const acknowledged: { readonly space: SpaceId; readonly id: MemoryId }[] = [];
   let isOver = false;
@@ -40,7 +24,7 @@ test('writes that were acknowledged between pauses of the logs survive a power c
     }
   };
   for (let writer = 0; writer < 12; writer++) void write(writer).catch(() => undefined);
-  expect(await cluster.run(10_000, () => acknowledged.length >= 100 && afterPauses >= 5)).toBe(true);
+  expect(await cluster.run(10_000, () => acknowledged.length >= 100)).toBe(true);
   isOver = true;
   for (const machine of cluster.machines) machine.kill('power');
   for (const machine of cluster.machines) machine.restart();

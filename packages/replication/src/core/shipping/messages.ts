@@ -98,7 +98,7 @@ export type CurrentEvent =
       readonly kind: 'log-appended';
       readonly id: number;
       readonly first: Lsn;
-      /** The share of its time that this node has been at work lately. A busy node makes larger groups. @default 0 */
+      /** @deprecated It has no effect. */
       readonly busy?: number;
     }
   /**

@@ -19,7 +19,6 @@ import { DriverDialect, isLegacyEvent } from './deprecated-messages.js';
 import { EntryChecksum } from './entry-checksum.js';
 import { EpochChecks } from './epoch-checks.js';
 import { Follower } from './follower.js';
-import { GroupPace } from './group-pace.js';
 import { lagOf, watchLag, type PeerLag } from './lag.js';
 import { PrimaryRole } from './primary-role.js';
 import type { Position } from './epoch-history.js';
@@ -119,7 +118,6 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   readonly #offers: DivergedEntryOffers;
   readonly #waiters: PositionWaiters;
   readonly #epochChecks: EpochChecks;
-  readonly #pace = new GroupPace();
   #lastId = 0;
   #nextLsn: Lsn;
   #heartbeatAt: Instant | undefined;
@@ -289,7 +287,6 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       earliest(this.#waiters.nextDeadline(), this.#peers.nextRetry()),
     );
     for (const peer of this.#peers.all) next = earliest(next, this.#shipper.nextWake(peer));
-    if (this.#shared.writer.entries > 0) next = earliest(next, this.#pace.pausesUntil);
     return earliest(next, this.#epochChecks.nextDeadline());
   }
 
@@ -495,8 +492,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
    * The entries are durable on this node. They are applied to the store. A primary ships them to its followers, and a
    * follower acknowledges them.
    */
-  #appended({ id, first, busy = 0 }: EventOf<'log-appended'>, now: Instant): void {
-    this.#pace.ended(this.#shared.writer.entries, busy, now);
+  #appended({ id, first }: EventOf<'log-appended'>, now: Instant): void {
     const entries = this.#shared.writer.done(id);
     assert(first >= this.#nextLsn, 'the log gives out rising positions', { first, expected: this.#nextLsn });
     const applied: AppliedEntry[] = [];
@@ -720,10 +716,8 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   #flush(now: Instant): void {
     for (const peer of this.#peers.all) this.#shipper.pump(peer, now);
     const { appendEntries, appendBytes } = this.#shared.options;
-    const { writer } = this.#shared;
-    const append = this.#pace.allows(writer, now) ? writer.next(appendEntries, appendBytes) : undefined;
+    const append = this.#shared.writer.next(appendEntries, appendBytes);
     if (append === undefined) return;
-    this.#pace.began(now);
     this.#shared.effects.push({ kind: 'append-log', id: append.id, entries: append.entries });
   }
 }
