@@ -1,3 +1,5 @@
+import { OptionsError } from '@engram/kernel';
+
 /** How hits are sorted, and which of them are the same. */
 export interface HitOrder<Hit> {
   /** Below 0 if `a` comes before `b`. Hits that compare as 0 are sorted by their keys, so the order is total. */
@@ -19,7 +21,11 @@ export function mergeHits<Hit>(
   const merged: Hit[] = [];
   for (const { hit, key: name } of sorted) {
     if (merged.length === limit) break;
-    if (seen.has(name)) continue;
+    if (seen.has(name)) {
+      if (name === undefined || name === null)
+        throw new OptionsError('key', `must return the key of a hit, but returned ${String(name)} for several hits`);
+      continue;
+    }
     seen.add(name);
     merged.push(hit);
   }

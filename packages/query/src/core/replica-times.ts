@@ -8,6 +8,8 @@ const unknownMs = 20;
 const lostMax = 3;
 /** Once in this time, a replica that is asked last gets a question all the same. */
 const probeEveryMs = 1_000;
+/** A replica is silent when it has sent nothing for this multiple of its usual time, and for at least `unknownMs`. */
+const silenceFactor = 1.5;
 
 /** What is known about one replica of a shard. */
 interface Known {
@@ -15,6 +17,12 @@ interface Known {
   next: number;
   lost: number;
   probeAt: Instant;
+  /** When it last sent hits, to any search. */
+  heardAt: Instant;
+  /** Whether, since then, another replica has answered a question that this one got earlier. */
+  isOvertaken: boolean;
+  /** When its silence last allowed a question beyond the budget. */
+  doubtedAt: Instant;
 }
 
 /**
@@ -57,7 +65,34 @@ export class ReplicaTimes {
     return true;
   }
 
-  /** A replica has answered completely. */
+  /**
+   * Whether a question that has waited since `askedAt` may go elsewhere without the budget, which only answers refill.
+   * A silent replica loses one question at a time. If another replica answers that one, the silent one hangs and loses all.
+   * So a pause of this process, or of all replicas, does not double the load.
+   */
+  takeFailover(replica: string, askedAt: Instant, now: Instant): boolean {
+    const known = this.#of(replica);
+    const silenceMs = Math.max(unknownMs, silenceFactor * this.expectedMs(replica));
+    if (msBetween(known.heardAt, now) < silenceMs) return false;
+    if (known.isOvertaken) return true;
+    if (msBetween(askedAt, now) < silenceMs || msBetween(known.doubtedAt, now) < silenceMs) return false;
+    known.doubtedAt = now;
+    return true;
+  }
+
+  /** A replica has sent some or all of its hits. */
+  heard(replica: string, now: Instant): void {
+    const known = this.#of(replica);
+    known.heardAt = now;
+    known.isOvertaken = false;
+  }
+
+  /** Another replica was asked later, and answered first. */
+  overtaken(replica: string): void {
+    this.#of(replica).isOvertaken = true;
+  }
+
+  /** A replica has sent all hits that were needed. */
   answered(replica: string, ms: number): void {
     const known = this.#of(replica);
     known.answers[known.next] = ms;
@@ -83,7 +118,15 @@ export class ReplicaTimes {
     if (known) return known;
     // Shards that are chosen for each query may have any number of names.
     if (this.#known.size === replicasMax) this.#known.clear();
-    const unknown: Known = { answers: [], next: 0, lost: 0, probeAt: instant(0) };
+    const unknown: Known = {
+      answers: [],
+      next: 0,
+      lost: 0,
+      probeAt: instant(0),
+      heardAt: instant(0),
+      isOvertaken: false,
+      doubtedAt: instant(0),
+    };
     this.#known.set(replica, unknown);
     return unknown;
   }

@@ -94,6 +94,10 @@ interface Shard<Hit> {
   cause: unknown;
 }
 
+/** A hedge that the budget refuses is considered again after this share of the time waited, and at least `recheckMsMin`. */
+const recheckShare = 0.25;
+const recheckMsMin = 10;
+
 /**
  * One search: asks a replica of every shard, asks another one where the first fails or is slow, and merges what comes until the
  * deadline.
@@ -169,17 +173,17 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     }
     for (const shard of this.#shards) {
       if (shard.hedgeAt === undefined || shard.hedgeAt > now) continue;
-      shard.hedgeAt = undefined;
-      if (this.#mayAskElsewhere(shard)) this.#askNext(shard, now, effects);
+      const question = shard.questions.at(-1)!;
+      if (this.#mayAskElsewhere(question, now)) this.#askNext(shard, now, effects);
+      else shard.hedgeAt = plusMs(now, Math.max(recheckMsMin, recheckShare * msBetween(question.askedAt, now)));
     }
   }
 
-  /** A machine that hangs costs one of the further questions, whatever number of shards it has. */
-  #mayAskElsewhere({ questions }: Shard<Hit>): boolean {
-    const { machine } = questions.at(-1)!;
-    if (!this.#slow.has(machine) && !this.#times.takeExtra()) return false;
-    this.#slow.add(machine);
-    return true;
+  /** A slow machine costs one of the further questions, whatever number of shards it has. */
+  #mayAskElsewhere({ machine, askedAt }: Question<Hit>, now: Instant): boolean {
+    const may = this.#slow.has(machine) || this.#times.takeFailover(machine, askedAt, now) || this.#times.takeExtra();
+    if (may) this.#slow.add(machine);
+    return may;
   }
 
   #heard(question: Question<Hit>, event: SearchEvent<Hit>, now: Instant, effects: SearchEffect<Hit>[]): void {
@@ -187,21 +191,26 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     switch (event.kind) {
       case 'hits':
         question.hits.push(...event.hits);
+        this.#times.heard(machine, now);
         if (this.#isCut(question)) this.#complete(question, now, effects);
         return;
       case 'complete':
         question.hits.push(...(event.hits ?? []));
-        this.#times.answered(machine, msBetween(question.askedAt, now));
+        this.#times.heard(machine, now);
         return this.#complete(question, now, effects);
       case 'failed':
         question.isOpen = false;
         shard.cause = event.cause;
-        if (!shard.questions.some(({ isOpen }) => isOpen)) this.#askNext(shard, now, effects);
+        // Also while an earlier question is open: that replica may hang.
+        if (question === shard.questions.at(-1)) this.#askNext(shard, now, effects);
     }
   }
 
   #complete(question: Question<Hit>, now: Instant, effects: SearchEffect<Hit>[]): void {
-    const { shard } = question;
+    const { shard, machine, askedAt } = question;
+    this.#times.answered(machine, msBetween(askedAt, now));
+    for (const earlier of shard.questions.slice(0, shard.questions.indexOf(question)))
+      if (earlier.isOpen) this.#times.overtaken(earlier.machine);
     shard.answer = question;
     shard.answeredAt = now;
     shard.hedgeAt = undefined;

@@ -179,6 +179,7 @@ test.each([
   [undefined, 'limit'],
   [{ limit: 1, deadlineMs: 0 }, 'deadlineMs'],
   [{ limit: 1, partial: 'yes' }, 'partial'],
+  [{ limit: 1, offset: 10 }, 'offset'],
 ])('the request %j is refused', async (request, name) => {
   const search = createSearch({ shards: { a: { replicas: [after(0)] } }, order, key });
   await expect(search('tea', request as never)).rejects.toThrow(name);
@@ -200,4 +201,15 @@ test('an order or a key that cannot handle a hit ends the search with its error'
     key: ({ id }) => id,
   });
   await expect(broken('tea', { limit: 3 })).rejects.toThrow(TypeError);
+});
+
+test('a key that returns nothing ends the search with an error, also at the deadline', async () => {
+  const clock = new ManualClock();
+  const search = createSearch({
+    clock,
+    shards: { a: { replicas: [atOnce(hit('x', 2), hit('y', 1))] }, b: { replicas: [hangs] } },
+    order,
+    key: () => undefined as never,
+  });
+  await expect(ended(clock, search('tea', { limit: 3, deadlineMs: 20 }))).rejects.toThrow('key must return the key');
 });

@@ -1,4 +1,13 @@
-import { Driver, EngramError, OptionsError, describeValue, plusMs, type Clock } from '@engram/kernel';
+import {
+  Driver,
+  EngramError,
+  OptionsError,
+  describeValue,
+  plusMs,
+  type Clock,
+  type Instant,
+  type Wake,
+} from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { ReplicaTimes, SearchCore, type SearchAnswer, type SearchEffect, type SearchEvent } from '../core/index.js';
 
@@ -143,8 +152,10 @@ class Running<Query, Hit> {
       { shards: planned, limit, deadline: plusMs(clock.now(), deadlineMs), order, key, hedges: hedge },
       times,
     );
-    this.#driver = new Driver<SearchEvent<Hit>, SearchEffect<Hit>>(this.#core, clock, (effect) =>
-      this.#perform(effect),
+    this.#driver = new Driver<SearchEvent<Hit>, SearchEffect<Hit>>(
+      { handle: (event, now) => this.#handle(event, now), nextWake: () => this.#core.nextWake() },
+      clock,
+      (effect) => this.#perform(effect),
     );
     if (signal?.aborted === true) this.cancel();
     else signal?.addEventListener('abort', this.#abort, { once: true });
@@ -167,6 +178,17 @@ class Running<Query, Hit> {
     yield await this.answer;
   }
 
+  #handle(event: SearchEvent<Hit> | Wake, now: Instant): readonly SearchEffect<Hit>[] {
+    try {
+      return this.#core.handle(event, now);
+    } catch (error) {
+      // `order` or `key` cannot handle a hit, so no answer can be right.
+      this.#end();
+      this.#settle.reject(error);
+      return [];
+    }
+  }
+
   #perform(effect: SearchEffect<Hit>): void {
     switch (effect.kind) {
       case 'ask':
@@ -186,16 +208,7 @@ class Running<Query, Hit> {
     const controller = new AbortController();
     this.#asked.set(replica, controller);
     const { signal } = controller;
-    const tell = (event: SearchEvent<Hit>): void => {
-      if (this.#driver.stopped) return;
-      try {
-        this.#driver.dispatch(event);
-      } catch (error) {
-        // `order` or `key` cannot handle a hit, so no answer can be right.
-        this.#end();
-        this.#settle.reject(error);
-      }
-    };
+    const tell = (event: SearchEvent<Hit>): void => this.#driver.dispatch(event);
     try {
       // Asked in a turn of its own, because a replica may answer at once.
       await Promise.resolve();
@@ -261,9 +274,10 @@ function checkOptions<Query, Hit>({ shards, order, key, deadlineMs }: SearchOpti
 }
 
 function checkRequest(request: SearchRequest): void {
-  const { limit, deadlineMs, partial } = (request ?? {}) as Partial<SearchRequest>;
+  const { limit, deadlineMs, partial, offset } = (request ?? {}) as Partial<SearchRequest> & { offset?: unknown };
   if (!(Number.isInteger(limit) && limit! >= 1 && limit! <= limitMax))
     throw new OptionsError('limit', `must be a whole number from 1 to ${limitMax}, not ${describeValue(limit)}`);
+  if (offset) throw new OptionsError('offset', 'does not exist; to page, put a cursor into your query');
   if (deadlineMs !== undefined) checkDeadline(deadlineMs);
   if (partial !== undefined && partial !== 'allow' && partial !== 'refuse')
     throw new OptionsError('partial', `must be 'allow' or 'refuse', not ${describeValue(partial)}`);

@@ -1,0 +1,73 @@
+import { Driver, ManualClock, plusMs } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { ReplicaTimes, SearchCore, type SearchEffect, type SearchEvent } from './index.js';
+
+/** After how many milliseconds a replica responds, and with what. Undefined if it hangs. */
+type Behaviour = (replica: string, search: number) => readonly [number, 'complete' | 'failed' | 'hits'] | undefined;
+
+/** Replicas that usually take 10 ms, with the whole budget of hedges or none of it. */
+function usualTimes(hasBudget: boolean): ReplicaTimes {
+  const times = new ReplicaTimes();
+  for (const replica of ['a', 'b', 'c']) times.answered(replica, 10);
+  if (!hasBudget) while (times.takeExtra());
+  return times;
+}
+
+/** Begins searches of one shard at once. Returns how many were complete after `ms`, and how often each replica was asked. */
+function run(times: ReplicaTimes, searches: number, ms: number, behaviour: Behaviour, replicas = ['a', 'b']) {
+  const clock = new ManualClock();
+  const asked: Record<string, number> = {};
+  let complete = 0;
+  for (let search = 0; search < searches; search += 1) {
+    const terms = { shards: [{ name: 's', replicas }], limit: 1, deadline: plusMs(clock.now(), 1_000) };
+    const core = new SearchCore<string>({ ...terms, order: () => 0, key: String }, times);
+    const driver = new Driver<SearchEvent<string>, SearchEffect<string>>(core, clock, (effect) => {
+      if (effect.kind === 'done' && !effect.answer.partial) complete += 1;
+      if (effect.kind !== 'ask') return;
+      const { replica } = effect;
+      asked[replica] = (asked[replica] ?? 0) + 1;
+      const [tookMs, kind] = behaviour(replica, search) ?? [];
+      if (kind)
+        clock.schedule(plusMs(clock.now(), tookMs), () => driver.dispatch({ kind, replica, hits: ['x'], cause: 0 }));
+    });
+  }
+  clock.advance(ms);
+  return { complete, asked };
+}
+
+test.each([true, false])('all searches that wait for a hung replica move on (hedges left: %s)', (hasBudget) => {
+  const { complete } = run(usualTimes(hasBudget), 100, 80, (replica) =>
+    replica === 'a' ? undefined : [9, 'complete'],
+  );
+  expect(complete).toBe(100);
+});
+
+test('they move past two hung replicas', () => {
+  const behaviour: Behaviour = (replica) => (replica === 'c' ? [9, 'complete'] : undefined);
+  expect(run(usualTimes(false), 100, 200, behaviour, ['a', 'b', 'c']).complete).toBe(100);
+});
+
+test('a hedge that fails is replaced at once', () => {
+  const behaviour: Behaviour = (replica) =>
+    replica === 'a' ? undefined : [1, replica === 'b' ? 'failed' : 'complete'];
+  expect(run(usualTimes(true), 1, 13, behaviour, ['a', 'b', 'c']).complete).toBe(1);
+});
+
+test('a replica that works through a queue keeps its searches', () => {
+  const behaviour: Behaviour = (replica, search) => [replica === 'a' ? 5 + 5 * search : 9, 'complete'];
+  const { complete, asked } = run(usualTimes(false), 100, 1_000, behaviour);
+  expect(complete).toBe(100);
+  expect(asked['b']).toBeLessThanOrEqual(6);
+});
+
+test('a pause of all replicas does not double their load', () => {
+  const { complete, asked } = run(usualTimes(false), 100, 1_000, () => [200, 'complete']);
+  expect(complete).toBe(100);
+  expect(asked['b']).toBeLessThan(10);
+});
+
+test('an answer that is cut short counts for the usual time of its replica', () => {
+  const times = new ReplicaTimes();
+  run(times, 1, 100, () => [7, 'hits']);
+  expect(times.expectedMs('a')).toBe(7);
+});
