@@ -1,8 +1,9 @@
 import { describeValue, Driver, EngramError, msBetween, OptionsError, type Instant } from '@engram/kernel';
-import { backgroundClock, systemRandom, within } from '@engram/kernel/node';
+import { backgroundClock, systemClock, systemRandom, within } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
 import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
 import type { MapRecords, MapTree } from '../core/map-records.js';
+import { CatchUp } from './catch-up.js';
 import type { Link } from './link.js';
 import type { MapFile } from './map-file.js';
 import type { LiveMap, LiveMapEvents } from './shared-map.js';
@@ -21,7 +22,6 @@ interface Parts<Value> {
 /** The same reason is reported once in this time. */
 const reportedMs = 60_000;
 const reportsMax = 1_000;
-const catchUpMs = 2_000;
 const closeMs = 5_000;
 
 /** Drives the core of a shared map: connects it to the caller, the link and the file. */
@@ -40,8 +40,9 @@ export class GossipMap<Value> implements LiveMap<Value> {
   };
   /** When each reason was reported the last time. */
   readonly #reported = new Map<string, Instant>();
-  /** The first peers, until each was equal or out of reach. */
-  #awaited: Set<string> | undefined;
+  #catchUp: CatchUp | undefined;
+  /** The events of the opening, which wait until the caller has had the chance to listen. */
+  #held: (() => void)[] | undefined = [];
   #onProgress: (() => void) | undefined;
   #closed: Promise<void> | undefined;
 
@@ -55,17 +56,22 @@ export class GossipMap<Value> implements LiveMap<Value> {
     if (file) file.onFailure = (error) => this.#emit('not-saved', { error });
   }
 
-  async start({ catchesUp }: { readonly catchesUp: boolean }): Promise<void> {
+  async start(): Promise<void> {
     for (const [tree, key] of this.#records.all()) this.#dispatch({ kind: 'loaded', tree, key });
     this.#link.start({
       received: (from, bytes) => this.#dispatch({ kind: 'received', from, bytes }),
       peersChanged: (peers, compared) => {
-        this.#awaited ??= new Set(compared);
+        this.#catchUp ??= new CatchUp(compared, systemClock);
         this.#dispatch({ kind: 'peers', peers, compared });
       },
       refused: (peer, reason) => this.#report(peer, reason),
     });
-    if (catchesUp) await this.#until(() => this.#awaited?.size === 0, catchUpMs);
+    await this.#catchUp?.ended;
+    backgroundClock.soon(() => {
+      const held = this.#held ?? [];
+      this.#held = undefined;
+      for (const emit of held) emit();
+    });
   }
 
   get address(): string {
@@ -167,7 +173,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
     switch (effect.kind) {
       case 'send':
         return void this.#link.send(effect.to, effect.bytes).then((isDelivered) => {
-          if (!isDelivered && this.#awaited?.delete(effect.to)) this.#onProgress?.();
+          if (!isDelivered) this.#catchUp?.doneWith(effect.to);
         });
       case 'push':
         return void this.#link
@@ -177,9 +183,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
         return backgroundClock.soon(() => this.#dispatch({ kind: 'turn-ended' }));
       case 'merged':
         for (const { tree, key } of effect.records) this.#file?.changed(tree as MapTree, key);
+        this.#catchUp?.received(effect.records);
         return this.#emit('received', { keys: [...new Set(effect.records.map(({ key }) => key))], from: effect.from });
       case 'equal':
-        this.#awaited?.delete(effect.peer);
+        this.#catchUp?.doneWith(effect.peer);
         return this.#emit('equal', { peer: effect.peer });
       case 'peer-reported':
         return this.#report(effect.peer, effect.reason);
@@ -197,6 +204,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   #emit<Name extends keyof LiveMapEvents>(name: Name, about: LiveMapEvents[Name]): void {
+    if (this.#held) return void this.#held.push(() => this.#emit(name, about));
     // After the core has handled its event, so that a listener may change the map.
     for (const listener of this.#listeners[name]) queueMicrotask(() => listener(about));
   }

@@ -10,7 +10,7 @@ import { codecOf, isDataType, type DataType, type Merge, type Mergeable } from '
 
 /**
  * Opens a map that is kept equal in several processes, with values of a class such as `Counter` of `@engram/conflict`.
- * Over `swim` it resolves when it has the content of the other members, or after 2 s.
+ * Resolves when it has the content of the peers that it can reach, when they have sent no further key for 2 s, or after 30 s.
  *
  * @throws EngramError `invalid_options`, `address_in_use`, `data_directory_locked`, `store_damaged`
  */
@@ -20,7 +20,7 @@ export function openSharedMap<Value extends Mergeable<Value>>(
 ): Promise<LiveMap<Value, never>>;
 /**
  * Opens a map that is kept equal in several processes. Values are JSON, and may be or contain a `Uint8Array`.
- * Over `swim` it resolves when it has the content of the other members, or after 2 s.
+ * Resolves when it has the content of the peers that it can reach, when they have sent no further key for 2 s, or after 30 s.
  *
  * @param merge Makes one value of two. It must give the same result whatever the order and the number of merges: check it
  *   with `mergeLaws` of `@engram/conflict`.
@@ -59,7 +59,7 @@ export async function openSharedMap<Value>(
   try {
     link = swim === undefined ? await HttpLink.open(name, options) : new SwimLink(name, swim);
     const map = new GossipMap({ records, link, file, timing, empty: isDataType(type) ? type.empty() : undefined });
-    await map.start({ catchesUp: swim !== undefined });
+    await map.start();
     return map;
   } catch (error) {
     await Promise.all([link?.close(), file?.close()]);

@@ -39,7 +39,7 @@ test('what one process sets, all others get, also through each other', async () 
   await until(() => expect(a.get('beta')).toEqual({ on: true, version: 2 }));
 });
 
-test('a process that returns gets what it missed, and its set loses against a delete that it has not seen', async () => {
+test('a process that returns gets what it missed, and its offline set loses against a delete that it has not seen', async () => {
   const a = await start();
   const b = await start({ peers: [a.address] });
   b.set('old', { on: true, version: 1 });
@@ -48,11 +48,27 @@ test('a process that returns gets what it missed, and its set loses against a de
   a.delete('old');
   a.set('new', { on: true, version: 1 });
 
-  const again = await start({ peers: [a.address] });
+  const again = await start();
   again.set('old', { on: true, version: 9 });
+  again.setPeers([a.address]);
   await until(() => expect(contentOf(again)).toEqual({ new: { on: true, version: 1 } }));
   await until(() => expect(contentOf(a)).toEqual(contentOf(again)));
   expect([a.size, again.size, a.get('old')]).toEqual([1, 1, undefined]);
+});
+
+test('a map opens with the content of its peers, so its first writes count, and it reports what it received', async () => {
+  const [old, empty] = [await start(), await start()];
+  old.set('flag', { on: true, version: 7 });
+  old.delete('blocked');
+
+  const fresh = await start({ peers: [empty.address, old.address] });
+  const received: string[] = [];
+  fresh.on('received', ({ keys }) => received.push(...keys));
+  fresh.set('flag', { on: false, version: (fresh.get('flag')?.version ?? 0) + 1 });
+  fresh.set('blocked', { on: true, version: 1 });
+  await fresh.close();
+  expect(contentOf(old)).toEqual({ blocked: { on: true, version: 1 }, flag: { on: false, version: 8 } });
+  expect(new Set(received)).toEqual(new Set(['blocked', 'flag']));
 });
 
 describe('only the right processes are heard', () => {
