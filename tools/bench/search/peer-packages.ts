@@ -11,6 +11,7 @@ export const versions = {
   'better-sqlite3': '12.6.2',
   '@lancedb/lancedb': '0.37.1',
   'apache-arrow': '18.1.0',
+  hashring: '3.2.0',
 };
 
 export const requirePackage = createRequire(join(packagesDirectory, 'package.json'));
@@ -22,16 +23,17 @@ export function missingPackage(name: keyof typeof versions): string | undefined 
     : `${name} ${versions[name]} is not installed (npm run bench -- --install)`;
 }
 
-export function installPackages(): void {
+export function installPackages(names = Object.keys(versions) as (keyof typeof versions)[]): void {
   const home = join(packagesDirectory, 'home');
   mkdirSync(home, { recursive: true });
   const npm = (args: readonly string[], env: NodeJS.ProcessEnv): unknown =>
     execFileSync('npm', [...args, '--prefix', packagesDirectory], { stdio: 'inherit', env });
-  const pinned = Object.entries(versions).map(([name, version]) => `${name}@${version}`);
+  const pinned = names.map((name) => `${name}@${versions[name]}`);
   npm(
     ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline', '--save-exact', ...pinned],
     process.env,
   );
+  if (!names.includes('better-sqlite3')) return;
   if (existsSync(join(packagesDirectory, 'node_modules/better-sqlite3/build/Release/better_sqlite3.node'))) return;
   // The only install script that runs. With the headers of this Node it compiles SQLite without a download.
   const node = resolve(process.execPath, '../..');

@@ -1,8 +1,47 @@
+import { hash64 } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { ownersOf } from './owners.js';
+import { ranksOf } from './ranks.js';
 
 const members = fc.uniqueArray(fc.string({ minLength: 1, maxLength: 8 }), { minLength: 1, maxLength: 12 });
+
+/** The definition: by the hash of name and key, the highest first. */
+function plainOwners<Member extends { name: string }>(key: string, all: Member[], count: number): Member[] {
+  const byName = new Map(all.map((member) => [member.name, member]));
+  return Array.from(byName, ([name, member]) => ({ name, member, rank: hash64(`${name}\0${key}`) }))
+    .sort((a, b) => (a.rank === b.rank ? (a.name < b.name ? -1 : 1) : a.rank > b.rank ? -1 : 1))
+    .slice(0, count)
+    .map(({ member }) => member);
+}
+
+test('the owners are those of the definition, for any text, any count and repeated names', () => {
+  const text = fc.oneof(
+    fc.string({ maxLength: 70, size: 'max' }),
+    fc.string({ unit: 'binary' }),
+    fc.constantFrom('a', '', '\0', 'é', '\ud800', '\udc00', 'x'.repeat(1_100)),
+  );
+  const counts = fc.oneof(fc.nat(5), fc.constantFrom(0.5, 2.5, 40, Infinity));
+  fc.assert(
+    fc.property(fc.array(text, { maxLength: 30, size: 'max' }), text, counts, (names, key, count) => {
+      const all = names.map((name, at) => ({ name, at }));
+      expect(ownersOf(key, all, count)).toEqual(plainOwners(key, all, count));
+    }),
+    { numRuns: cases(1_000) },
+  );
+});
+
+test('a rank is the upper bits of the hash, at every length', () => {
+  const names = Array.from({ length: 140 }, (_, length) => 'node-17.example'.repeat(10).slice(0, length));
+  expect(ranksOf(names, 'k')).toEqual(names.map((name) => Number(hash64(`${name}\0k`) >> 34n)));
+});
+
+test('members whose hashes have the same upper bits are ordered by the others', () => {
+  const all = [{ name: 'n21975' }, { name: 'n31752' }];
+  expect(new Set(ranksOf(['n21975', 'n31752'], 'k')).size).toBe(1);
+  for (const order of [all, [...all].reverse()]) expect(ownersOf('k', order, 2)).toEqual(plainOwners('k', all, 2));
+});
 
 test('the owners depend neither on the order of the members nor on duplicates', () => {
   fc.assert(

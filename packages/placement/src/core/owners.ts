@@ -1,4 +1,12 @@
 import { hash64, describeValue, wrongArgument } from '@engram/kernel';
+import { ranksOf } from './ranks.js';
+
+interface Ranked<Member> {
+  readonly member: Member;
+  readonly name: string;
+  /** The upper bits of the hash. */
+  readonly rank: number;
+}
 
 /**
  * Returns the owners of a key by rendezvous hashing (Thaler and Ravishankar, 1998). The result depends only on the
@@ -6,7 +14,7 @@ import { hash64, describeValue, wrongArgument } from '@engram/kernel';
  * When one of n members joins or leaves, only about one key in n gets another owner. Use it for caches and similar
  * data. Use a table where a key must never have two owners.
  *
- * The cost is one hash per member. With many members, cache the result.
+ * The cost is one hash per member.
  *
  * @param members names, or objects with a `name`, such as the members of `@engram/swim`
  * @param count number of owners to return: the owner first, then its substitutes in order
@@ -23,11 +31,34 @@ export function ownersOf<Member extends string | { readonly name: string }>(
     throw wrongArgument(`members are a list, such as node.members.reachable, not ${describeValue(members)}`);
   }
   if (!(count >= 0)) throw wrongArgument(`count is a number of owners, not ${describeValue(count)}`);
-  const byName = new Map(Array.from(members, (member) => [nameOf(member), member]));
-  const ranked = Array.from(byName, ([name, member]) => ({ name, member, rank: hash64(`${name}\0${key}`) }));
-  // Equal ranks are practically impossible. Names break the tie, so that the order of the members never matters.
-  ranked.sort((a, b) => (a.rank === b.rank ? (a.name < b.name ? -1 : 1) : a.rank > b.rank ? -1 : 1));
-  return ranked.slice(0, count).map(({ member }) => member);
+  const list = [...members];
+  const names = list.map(nameOf);
+  const ranks = ranksOf(names, key);
+  // Few members come near the top, so only those are sorted.
+  let best: Ranked<Member>[] = [];
+  let lowest = 0;
+  for (let at = 0; at < list.length; at++) {
+    if (ranks[at]! < lowest) continue;
+    best.push({ member: list[at]!, name: names[at]!, rank: ranks[at]! });
+    if (best.length <= 2 * count) continue;
+    best = firstOf(best, count, key);
+    lowest = best[count - 1]?.rank ?? 0;
+  }
+  return firstOf(best, count, key).map(({ member }) => member);
+}
+
+/** Of members with the same name, the last one counts. */
+function firstOf<Member>(ranked: Ranked<Member>[], count: number, key: string): Ranked<Member>[] {
+  return ranked
+    .sort((a, b) => b.rank - a.rank || breakTie(a.name, b.name, key))
+    .filter(({ name }, at) => name !== ranked[at + 1]?.name)
+    .slice(0, count);
+}
+
+/** By the whole hashes, and then by the names, so that the order of the members never matters. */
+function breakTie(a: string, b: string, key: string): number {
+  if (a === b) return 0;
+  return Number(hash64(`${b}\0${key}`) - hash64(`${a}\0${key}`)) || (a < b ? -1 : 1);
 }
 
 /** Numbers, and objects with a text of their own such as a `URL`, are named by that text. */
@@ -35,8 +66,11 @@ function nameOf(member: unknown): string {
   if (typeof member === 'string') return member;
   if (typeof member === 'bigint' || Number.isFinite(member)) return String(member);
   if (typeof member === 'object' && member !== null) {
-    const text = typeof member.toString === 'function' ? String(member) : '[object Object]';
-    if (!text.includes('[object ')) return text;
+    const isPlain = member.toString === Object.prototype.toString && !(Symbol.toPrimitive in member);
+    if (!isPlain && typeof member.toString === 'function') {
+      const text = String(member);
+      if (!text.includes('[object ')) return text;
+    }
     if ('name' in member && typeof member.name === 'string') return member.name;
   }
   throw wrongArgument(`a member is a name, or an object with a name, not ${describeValue(member)}`);
