@@ -18,6 +18,7 @@ export {
   type ClusterPage,
   type ListFrom,
   type MemoryNode,
+  type MemoryNodeHandle,
   type MemoryNodeOptions,
   type PatternsFrom,
   type PurgesCluster,

@@ -168,15 +168,16 @@ export interface PurgesCluster {
   purge(options?: WithinTime & { readonly id?: string }): Promise<PurgeReport>;
 }
 
+/** What `openMemoryNode` returns. Later releases may add members, so do not implement it. */
+export interface MemoryNodeHandle extends MemoryNode, ErasesMemories, PurgesCluster, ListsMembers, TakesTurns {}
+
 /**
  * Opens the memories of a cluster in this process. Without `join`, the node is a cluster of its own.
  *
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export async function openMemoryNode(
-  options: MemoryNodeOptions,
-): Promise<MemoryNode & ErasesMemories & PurgesCluster & ListsMembers & TakesTurns> {
+export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNodeHandle> {
   const { maxMemories, maxSpaces, maxRamBytes, ...cluster } = options ?? {};
   const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
   if (maxRamBytes !== undefined && !(typeof maxRamBytes === 'number' && maxRamBytes >= 2 ** 27))
@@ -224,7 +225,7 @@ const listLimitDefault = 100;
 const patternsLimitDefault = 20;
 const limitMax = 1_000;
 
-class ClusteredMemories extends NodeHandle implements ErasesMemories, PurgesCluster, MemoryNode {
+class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
   readonly #host: Host;
   readonly #opened: OpenedNode;
   readonly #routed: RoutedEngine;

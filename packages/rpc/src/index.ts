@@ -17,6 +17,7 @@ export {
   createMemoryClient,
   type ErasingClient,
   type MemoryClient,
+  type MemoryClientHandle,
   type MemoryClientOptions,
   type UnaryCallOptions,
 } from './memory-client.js';

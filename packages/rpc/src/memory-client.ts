@@ -128,6 +128,9 @@ export interface MemoryClient {
   close(): void;
 }
 
+/** What `createMemoryClient` returns. Later releases may add members, so do not implement it. */
+export interface MemoryClientHandle extends MemoryClient, ErasingClient {}
+
 const methods = MemoryDefinition.methods;
 
 /**
@@ -136,7 +139,7 @@ const methods = MemoryDefinition.methods;
  * @throws OptionsError when the address is not HOST:PORT or a limit is not a positive whole number; EngramError
  *   `invalid_argument` when the session is no token.
  */
-export function createMemoryClient(options: MemoryClientOptions): MemoryClient & ErasingClient {
+export function createMemoryClient(options: MemoryClientOptions): MemoryClientHandle {
   checkOptions<MemoryClientOptions>('createMemoryClient', options, {
     address: true,
     deadlineMs: true,

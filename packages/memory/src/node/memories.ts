@@ -75,11 +75,14 @@ export interface Purges {
   purge(): Promise<void>;
 }
 
+/** What `openMemories` returns. Later releases may add members, so do not implement it. */
+export interface MemoriesHandle extends Memories, Purges {}
+
 /**
  * Opens the memories in `directory`, which is created if it is missing. Only one process at a time can open them.
  * Throws EngramError `data_directory_locked`, `store_damaged`, `disk_full` or `invalid_options`.
  */
-export async function openMemories(options: MemoriesOptions): Promise<Memories & Purges> {
+export async function openMemories(options: MemoriesOptions): Promise<MemoriesHandle> {
   checkOptions<MemoriesOptions>('openMemories', options, { directory: true, maxMemories: true, maxSpaces: true });
   const store = await openMemoryStore(options);
   if (isOwn(store)) return new StoredMemories(store);

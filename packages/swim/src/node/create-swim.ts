@@ -121,14 +121,18 @@ export interface SwimMachine {
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
 }
 
+/** What `createSwim` returns. Later releases may add members, so do not implement it. */
+export interface SwimHandle<M = Uint8Array>
+  extends Omit<SwimNode<M>, keyof DeprecatedNodeMethods>,
+    SwimRequests,
+    Required<DeprecatedNodeMethods> {}
+
 /**
  * Binds the sockets and creates a node that sends nothing until `join`. After an error nothing stays bound.
  * @throws EngramError `invalid_options` or `invalid_argument` naming the option, `payload_too_large` for metadata,
  * or `address_in_use` naming the address
  */
-export async function createSwim<M = Uint8Array>(
-  options: CreateSwimOptions<M>,
-): Promise<SwimNode<M> & SwimRequests & Required<DeprecatedNodeMethods>> {
+export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>): Promise<SwimHandle<M>> {
   checkOptions<CreateSwimOptions<M>>('createSwim', options, {
     cluster: true,
     name: true,
