@@ -27,6 +27,8 @@ export class ConditionWatch {
     const cluster = this.#cluster;
     cluster.world.onTrace(({ details }) => {
       if (details[0] === 'memories have expired') this.#saw('expiry');
+      // Most hand-overs end before the next look.
+      if (String(details[0]).startsWith('found log entries that the current primary')) this.#saw('hand-over');
     });
     const primaries = (): string | undefined => cluster.map?.table.map(({ primary }) => primary).join();
     let before = primaries();

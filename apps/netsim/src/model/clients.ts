@@ -80,7 +80,7 @@ export class Clients {
       ['filters', 2, (space, node) => this.#forgetMatching(space, node)],
       [changesPolicy, 4, (space, node) => this.#setPolicy(space, node)],
       ['deletes', 0.7, (space, node) => this.#delete(space, node)],
-      ['contests', 0.5, (_, node) => this.#resolveConflict(node)],
+      ['contests', 4, (_, node) => this.#resolveConflict(node)],
       ['reads', 14, (space, node) => this.#read(space, node)],
       ['searches', 1, (_, node) => this.#search(node)],
     ];
@@ -123,15 +123,15 @@ export class Clients {
     if (isRepeatable && count < 10) this.#repeatable.push(request);
     // A user who has made a mistake takes it back at once, and at the same node.
     if (this.#has('forgets') && random.chance(0.1)) return this.#forget(space, node, versions[0]!.id);
-    if (outcome === 'unknown' && this.#has('contests') && random.chance(0.5))
-      return this.#contest(space, node, versions[0]!.id);
+    const isUnsure = outcome === 'unknown' || versions[0]!.stores[0]!.reached === 'provisional';
+    if (isUnsure && this.#has('contests') && random.chance(0.5)) return this.#contest(space, node, versions[0]!.id);
     for (let tries = 1; isRepeatable && outcome === 'unknown' && tries < triesMax; tries++) {
       await this.#pause(500);
       ({ outcome } = await this.#send(request, this.#anyNode()));
     }
   }
 
-  /** Mistakes show around a write of unknown outcome. So the client reads its id at the same node, and takes it through another. */
+  /** Mistakes show around a provisional write, or one of unknown outcome. So the client reads its id at the same node, and takes it through another. */
   async #contest(space: string, node: string, id: string | undefined): Promise<void> {
     if (id === undefined) return;
     await this.#get(space, node, id, this.#random.pick(['primary', 'any'] as const));
