@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { fromSource } from '../../../../apps/server/test/source-program.js';
+import { fromSource } from '../../test/from-source.js';
 import { growthPercent } from './steady-heap.js';
 
 const MiB = 2 ** 20;

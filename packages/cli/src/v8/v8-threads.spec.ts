@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { getPriority } from 'node:os';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { fromSource } from '../../test/from-source.js';
 import { v8ThreadsOf } from './v8-threads.js';
 
 /** The places of the threads that have a lower priority than the main thread, in a process of its own. */
@@ -13,8 +14,7 @@ async function lowered(limitBytes, ...flags) {
     lowerPriorityOfV8Threads(${limitBytes}, { info: console.log });
     const ids = (await readdir('/proc/self/task')).map(Number).sort((a, b) => a - b);
     console.log(ids.flatMap((id, at) => (getPriority(id) > getPriority() ? [at] : [])).join());`;
-  const loader = `--import=${new URL('../../../tools/workspace/typescript.mjs', import.meta.url)}`;
-  const args = [...flags, loader, '--input-type=module', '--eval', script];
+  const args = [...flags, ...fromSource, '--input-type=module', '--eval', script];
   return (await promisify(execFile)(process.execPath, args)).stdout.trim();
 }
 
