@@ -46,8 +46,9 @@ test('what is saved is there after a crash: own writes, deletes, bytes, and what
   await cp(join(directory, 'a/b/map.map'), path);
   const restarted = await start();
   expect(Object.fromEntries(restarted)).toEqual({ theirs: 1, bytes: Uint8Array.of(1), again: 2 });
-  const stale = await start({ peers: [restarted.address] });
+  const stale = await start({ peers: [] });
   stale.set('gone', 1);
+  await start({ peers: [restarted.address, stale.address] });
   await vi.waitFor(() => expect(Object.fromEntries(stale)).toEqual(Object.fromEntries(restarted)), 20_000);
   expect(restarted.has('gone')).toBe(false);
 });
