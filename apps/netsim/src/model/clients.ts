@@ -49,6 +49,8 @@ type Move = readonly [
 /** A recall from several spaces may be answered by a replica that has heard from its primary within this time. */
 const searchStaleMs = 2_000;
 /** How often a client repeats a request whose outcome is unknown, or a filter that has missed a node. */
+const hangMs = 100;
+const destructive: readonly Habit[] = ['forgets', 'filters', 'policies', 'diary', 'expiry', 'deletes'];
 const triesMax = 6;
 
 export class Clients {
@@ -63,6 +65,7 @@ export class Clients {
   /** Spaces that a client has deleted, and no client has stored to since. */
   readonly #emptied = new Set<string>();
   #keys = 0;
+  #hasInterruptedExpiry = false;
 
   constructor({ target, journal, random, habits }: ClientsOptions) {
     this.#target = target;
@@ -79,6 +82,7 @@ export class Clients {
       ['forgets', 12, (space, node) => this.#forget(space, node, this.#recent(space)?.id)],
       ['filters', 2, (space, node) => this.#forgetMatching(space, node)],
       [changesPolicy, 4, (space, node) => this.#setPolicy(space, node)],
+      ['expiry', 0.1, (space, node) => this.#interruptExpiry(space, node)],
       ['deletes', 0.7, (space, node) => this.#delete(space, node)],
       ['contests', 4, (_, node) => this.#resolveConflict(node)],
       ['reads', 14, (space, node) => this.#read(space, node)],
@@ -119,7 +123,9 @@ export class Clients {
     const request = { space, versions, terms, isBatch: count > 1 };
     // Without an id or a key, a retry is another memory.
     const isRepeatable = this.#has('repeats') && (hasKey || versions.every(({ draft }) => draft.id !== undefined));
-    let { outcome } = await this.#send(request, node);
+    const sending = this.#send(request, node);
+    if (random.chance(0.25)) await this.#pileOn(sending, space, node);
+    let { outcome } = await sending;
     if (isRepeatable && count < 10) this.#repeatable.push(request);
     // A user who has made a mistake takes it back at once, and at the same node.
     if (this.#has('forgets') && random.chance(0.1)) return this.#forget(space, node, versions[0]!.id);
@@ -129,6 +135,13 @@ export class Clients {
       await this.#pause(500);
       ({ outcome } = await this.#send(request, this.#anyNode()));
     }
+  }
+
+  /** A store that hangs may have found a primary that is cut off and does not know it yet. Another kind of write follows it. */
+  async #pileOn(sending: Promise<unknown>, space: string, node: string): Promise<void> {
+    const hangs = await Promise.race([sending.then(() => false), this.#target.sleep(hangMs).then(() => true)]);
+    const moves = this.#moves.filter(([habit]) => habit !== undefined && destructive.includes(habit));
+    if (hangs && moves.length > 0) await this.#random.pick(moves)[2](space, node);
   }
 
   /** Mistakes show around a provisional write, or one of unknown outcome. So the client reads its id at the same node, and takes it through another. */
@@ -220,13 +233,33 @@ export class Clients {
       ...(this.#has('expiry') && random.chance(0.25) && { ttlMs: random.pick([1_000, 3_000, 3_600_000]) }),
     };
     const isSet = await this.#sendPolicy(space, node, policy);
-    const { ttlMs, ...without } = policy;
-    if (ttlMs === undefined || random.chance(0.3)) return;
-    // The time to live was a mistake. The operator takes it back, and looks at what is left.
+    const { ttlMs, ...others } = policy;
+    if ((isSet && ttlMs === undefined) || random.chance(0.3)) return;
+    // The time to live was a mistake, or the change has failed. The operator takes it back, and looks at what is left.
+    const without = isSet ? others : {};
     await this.#pause(isSet ? 700 : 1);
     for (let tries = 1; tries < triesMax && !(await this.#sendPolicy(space, this.#anyNode(), without)); tries++)
       await this.#pause(500);
     await this.#list(space, this.#anyNode(), 'primary');
+    await this.#pause(2_000);
+    await this.readPolicy(space, this.#anyNode());
+  }
+
+  /** A short time to live meets a space that takes several steps to expire, and is lifted when the first memory has gone. */
+  async #interruptExpiry(space: string, node: string): Promise<void> {
+    if (this.#hasInterruptedExpiry) return;
+    this.#hasInterruptedExpiry = true;
+    const drafts = Array.from({ length: 300 }, (_, at) => ({ ...this.#drafts.plain(), id: `0-${1_000 + at}` }));
+    const versions = drafts.map((draft) => this.#newVersion(space, draft, false));
+    if ((await this.#send({ space, versions, terms: {}, isBatch: true }, node)).outcome !== 'ok') return;
+    await this.#target.sleep(1_000);
+    await this.#sendPolicy(space, node, { ttlMs: 1_000 });
+    for (const untilMs = this.#target.nowMs() + 600; this.#target.nowMs() < untilMs; await this.#target.sleep(3)) {
+      const read = await this.#target.api(node).get(space, drafts[0]!.id);
+      if (read.outcome !== 'ok' || read.result.memories.length === 0) break;
+    }
+    await this.#sendPolicy(space, node, {});
+    await this.#get(space, node, drafts.at(-1)!.id, 'primary');
   }
 
   async #sendPolicy(space: string, node: string, policy: Policy): Promise<boolean> {
