@@ -213,6 +213,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         !this.#room.cannotWrite(node) &&
         !this.#replication.unheardFor(unheardMs, this.#now).has(node),
       isStoreAhead: (node, partition) => this.isStoreAhead(partition, node),
+      hasUnconfirmed: (partition) => this.#replication?.hasUnconfirmed(partition) === true,
       hasRecovered: (partition) => this.#replication?.hasRecovered(partition) === true,
       hasOtherDisk: (node) => this.#neighbours.hasOtherDisk(node, this.#now),
       storageOf: (node) => this.#neighbours.storages.get(node),
@@ -436,7 +437,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   /** Whether this node accepts writes to the partition at `now`. Call it immediately before the write. */
   acceptsWrites(partition: number, now: Instant): boolean {
-    return !this.#steppingDown.refusesWrites && this.#isCurrentPrimary(partition, now);
+    if (this.#steppingDown.refusesWrites || this.#reconciler.isHandingOver(partition)) return false;
+    return this.#isCurrentPrimary(partition, now);
   }
 
   /** Whether a turn of this node is in force at `now`. Call it immediately before each use. */

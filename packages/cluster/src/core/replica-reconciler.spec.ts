@@ -15,12 +15,14 @@ class Bench {
   readonly storesAhead = new Set<string>();
   leads = true;
   hasRecovered = false;
+  hasUnconfirmed = false;
   now = 0 as Instant;
   readonly keeper = new ReplicaReconciler(node('a'), {
     leads: () => this.leads,
     follows: (id) => !this.beingFilled.has(id),
     isAlive: (id) => !this.dead.has(id) && !this.otherDisks.has(id),
     hasOtherDisk: (id) => this.otherDisks.has(id),
+    hasUnconfirmed: () => this.hasUnconfirmed,
     hasRecovered: () => this.hasRecovered,
     isStoreAhead: (id) => this.storesAhead.has(id),
     lackOfRoom: () => undefined,
@@ -142,6 +144,18 @@ describe('a primary that hands over', () => {
     expect(bench.asked).toEqual([['fence', 0, 4, 'a', 'b', 'c']]);
     return bench;
   };
+
+  test.each(['a quorum has them', 'it has waited 150 ms'])('with writes in flight fences once %s', (when) => {
+    const bench = Object.assign(new Bench(), { hasUnconfirmed: true });
+    const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
+    bench.keeper.handOver(map, 0, undefined, bench.now);
+    bench.tend(map);
+    expect(bench.asked).toEqual([['confirm', -1, 0, 'quorum']]);
+    if (when === 'a quorum has them') bench.confirmLast();
+    else bench.now = plusMs(bench.now, 150);
+    bench.tend(map);
+    expect(bench.asked.slice(1)).toEqual([['fence', 0, map.table[0]!.epoch + 1, 'a', 'b', 'c']]);
+  });
 
   test('stays primary while the chosen successor is still catching up, because each handover would restart that', () => {
     const bench = new Bench();

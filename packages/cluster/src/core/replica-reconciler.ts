@@ -21,6 +21,8 @@ export interface ReconcilerPorts {
   progressOf(node: NodeId, partition: number): number;
   /** Whether the replica itself was heard from recently, and has all entries of the partition but those in flight. */
   follows(node: NodeId, partition: number): boolean;
+  /** Whether the partition has entries that no quorum is known to have. */
+  hasUnconfirmed(partition: number): boolean;
   /** Whether enough replicas have handed their diverged entries to this provisional primary. */
   hasRecovered(partition: number): boolean;
   /** Whether a follower has diverged entries that only a comparison of the stores can hand over. */
@@ -49,6 +51,8 @@ interface Handover {
   readonly until: Instant;
   /** When replicas that have not answered are asked again. The first request may have found no connection. */
   askAgainAt: Instant | undefined;
+  /** The replicas, until they are fenced. A fence would cut off the writes in flight, so it waits for those until `askAgainAt`. */
+  unfenced: readonly NodeId[] | undefined;
   readonly answers: Map<NodeId, Position>;
 }
 
@@ -82,7 +86,7 @@ const underWayMax = 64;
  * ```text
  * {P B A} ─▶ moving A→D: D learns ─▶ learner-ready ─▶ {P B D A} ─▶ confirmed by all ─▶ {P B D}
  * {P B A} ─▶ A returns with an empty disk ─▶ {P B} ─▶ A registers again ─▶ moving →A: A learns ─▶ {P B A}
- * P ─▶ B   all replicas are fenced, P first ─▶ the most advanced of the others is primary in the next epoch
+ * P ─▶ B   writes in flight reach a quorum ─▶ all replicas are fenced, P first ─▶ the most advanced of the others is primary in the next epoch
  * ```
  *
  * If there is one replica too many, the last one in the list is removed, or a failed one if the others need the last
@@ -94,7 +98,13 @@ export class ReplicaReconciler {
   readonly #ready = new Map<number, { readonly epoch: number; readonly node: NodeId; readonly storage: string }>();
   readonly #asked = new Map<
     number,
-    { readonly partition: number; readonly epoch: number; readonly level: AckLevel; readonly at: Instant }
+    {
+      readonly partition: number;
+      readonly epoch: number;
+      readonly level: AckLevel;
+      readonly at: Instant;
+      readonly isForHandover?: boolean;
+    }
   >();
   readonly #confirmed = new Map<number, { readonly epoch: number; readonly level: AckLevel; readonly at: Instant }>();
   readonly #handovers = new Map<number, Handover>();
@@ -144,6 +154,7 @@ export class ReplicaReconciler {
     const asked = this.#asked.get(request);
     this.#asked.delete(request);
     if (asked && reached) this.#confirmed.set(asked.partition, { epoch: asked.epoch, level: asked.level, at: now });
+    if (asked?.isForHandover === true) this.#fence(asked.partition, now);
   }
 
   /** Starts a handover of the primary role to `to`, or to the most advanced replica. At most 64 run at once. */
@@ -170,9 +181,21 @@ export class ReplicaReconciler {
     )
       return;
     const epoch = placement.epoch + 1;
-    this.#handovers.set(partition, { epoch, to, until, askAgainAt: plusMs(now, askAgainMs), answers: new Map() });
+    const [askAgainAt, unfenced] = [plusMs(now, askAgainMs), replicasOf(placement)];
+    this.#handovers.set(partition, { epoch, to, until, askAgainAt, unfenced, answers: new Map() });
     this.#handedOverAt.set(partition, now);
-    this.#ports.fence(partition, epoch, replicasOf(placement));
+    if (!this.#ports.hasUnconfirmed(partition)) return this.#fence(partition, now);
+    const request = this.#nextRequest--;
+    this.#asked.set(request, { partition, epoch: placement.epoch, level: 'quorum', at: now, isForHandover: true });
+    this.#ports.confirm(request, partition, 'quorum');
+  }
+
+  #fence(partition: number, now: Instant): void {
+    const handover = this.#handovers.get(partition);
+    if (handover?.unfenced === undefined) return;
+    const { epoch, unfenced } = handover;
+    [handover.unfenced, handover.askAgainAt] = [undefined, plusMs(now, askAgainMs)];
+    this.#ports.fence(partition, epoch, unfenced);
   }
 
   /** Hands over the partitions of this node to active nodes, a few at a time. */
@@ -242,6 +265,7 @@ export class ReplicaReconciler {
   #askAgain(partition: number, placement: PartitionPlacement, handover: Handover, now: Instant): void {
     const { epoch, askAgainAt, answers } = handover;
     if (askAgainAt === undefined || now < askAgainAt) return;
+    if (handover.unfenced !== undefined) return this.#fence(partition, now);
     handover.askAgainAt = undefined;
     this.#ports.fence(
       partition,

@@ -396,6 +396,12 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return this.#shared.replicas.get(token.partition)?.hasApplied(token) === true;
   }
 
+  /** Whether a partition has entries that no quorum is known to have, those on their way to the log included. @internal */
+  hasUnconfirmed(partition: number): boolean {
+    const copy = this.#shared.replicas.get(partition);
+    return copy !== undefined && copy.confirmed < copy.lineage.seq;
+  }
+
   /** How far the entries of a partition are known to have got. Undefined if this node has no state of it. */
   progress(partition: number): ReplicaProgress | undefined {
     const copy = this.#shared.replicas.get(partition);
