@@ -190,7 +190,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       clusterId: () => (this.#running ? this.#clusterId : this.#rumour?.clusterId),
       keys: options.keys,
       isExpected: (node) => this.#isExpected(node),
-      hasLeft: (node) => this.#seen.some(({ id, hasLeft }) => id === node && hasLeft === true),
+      hasLeft: (node) => {
+        const seen = this.#seen.find(({ id }) => id === node);
+        // Membership does not tell a new node who left before it came.
+        return seen === undefined ? this.#state.isNew : seen.hasLeft === true;
+      },
       addressOf: (node) => this.addressOf(node, 'grpc'),
       onNotReached: (node, address) => this.#addresses.notReached(node, address),
       maxMessageBytes: options.maxMessageBytes,

@@ -15,6 +15,8 @@ export class Readiness {
   readonly #membership: ClusterMembership;
   /** By partition, the entry up to which the replica here must have caught up. */
   readonly #targets = new Map<number, number>();
+  /** A replica that a ready node gets later is filled before it counts. */
+  #isCaughtUp = false;
 
   constructor(id: NodeId, driver: ClusterDriver, membership: ClusterMembership) {
     this.#id = id;
@@ -38,7 +40,8 @@ export class Readiness {
     // Replicas of a failed node count: they are replaced only after some minutes, and writes do not wait for that.
     const replicas = Math.min(...map.table.map((placement) => replicasOf(placement).length));
     if (replicas < Math.min(copiesWantedOf(map), holders)) return 'replicas that are being filled';
-    return this.#hasCaughtUp(map) ? undefined : 'entries that the replicas of this node lack';
+    this.#isCaughtUp ||= this.#hasCaughtUp(map);
+    return this.#isCaughtUp ? undefined : 'entries that the replicas of this node lack';
   }
 
   /** Whether the replicas here have every entry that their primaries had when this node first heard from them. */
