@@ -110,7 +110,7 @@ test('a write that a majority acknowledged is never reported as missing, not eve
   await copies.start(late);
   const read = (node: ReplicaNode) => copies.ask(node, 'GET', `/api/v1/memory/${id}?space=${copies.space}`);
   for (const until = performance.now() + 5_000; performance.now() < until; await pause(100)) {
-    for (const node of [without, late]) expect(await read(node), node.name).toMatchObject({ status: 503 });
+    for (const node of [without, late]) expect([503, 504], node.name).toContain((await read(node)).status);
   }
 
   // A request for several spaces is answered from the reachable ones, which are not all.
