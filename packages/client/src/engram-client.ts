@@ -8,7 +8,7 @@ import {
   type Forgotten,
 } from './erasure.js';
 import { readEvents } from './events.js';
-import { checkFilter } from './filter.js';
+import { checkFilter, inPath } from './filter.js';
 import { nextId } from './ids.js';
 import type {
   AtLevel,
@@ -195,7 +195,7 @@ export class EngramClient {
   /** Deletes a memory permanently; its id cannot be used again. Resolves to false if there is none. */
   async forget(id: string, { space = this.#space, ...options }: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
     const { ack, ...within } = options;
-    const path = `/api/v1/memory/${encodeURIComponent(id)}${query({ space, ack })}`;
+    const path = `/api/v1/memory/${inPath('id', id)}${query({ space, ack })}`;
     return !((await this.#unlessAbsent({ method: 'DELETE', path, space, ...within })) instanceof EngramError);
   }
 
@@ -220,14 +220,14 @@ export class EngramClient {
 
   /** Returns one memory by its id. */
   async get(id: string, { space = this.#space, ...within }: InSpace & WithinTime = {}): Promise<Memory | undefined> {
-    const path = `/api/v1/memory/${encodeURIComponent(id)}${query({ space })}`;
+    const path = `/api/v1/memory/${inPath('id', id)}${query({ space })}`;
     const found = await this.#unlessAbsent({ method: 'GET', path, space, ...within });
     return found instanceof EngramError ? undefined : memoryOf(found as WireMemory);
   }
 
   /** Returns the versions of a memory, by `engram.supersedes` in their metadata. */
   async history(id: string, { space = this.#space, ...within }: InSpace & WithinTime = {}): Promise<History> {
-    const path = `/api/v1/memory/${encodeURIComponent(id)}/history${query({ space })}`;
+    const path = `/api/v1/memory/${inPath('id', id)}/history${query({ space })}`;
     const found = await this.#unlessAbsent({ method: 'GET', path, space, ...within });
     if (found instanceof EngramError) return { memories: [], missing: [] };
     const { memories, missing } = found as { readonly memories: readonly WireMemory[] } & Pick<History, 'missing'>;

@@ -1,5 +1,5 @@
 import { EngramError, notNodeHint, optionError } from './engram-error.js';
-import { checkFilter, withoutValue } from './filter.js';
+import { checkFilter, checkIsObject, inPath, withoutValue } from './filter.js';
 import type { InSpace, MemoryFilter, WithinTime } from './memories.js';
 import type { Requests } from './requests.js';
 import { cueFields } from './wire.js';
@@ -45,13 +45,14 @@ export async function forgetMatching(
   filter: ForgetFilter,
   { space, confirm, onProgress, timeoutMs, signal, ...unknown }: ForgetMatchingOptions & { readonly space: string },
 ): Promise<Forgotten> {
+  checkIsObject(filter);
   const { tag: _tag, afterMs: _after, beforeMs: _before, metadata: _metadata, ...others } = filter;
   refuseUnknown('forgetMatching', { ...unknown, ...others });
   checkFilter(filter, ['tag']);
   // A read takes `undefined` for an absent field. A forget cannot be taken back, so it does not.
   const [unset] = Object.entries(filter).find(([, value]) => value === undefined) ?? [];
   if (unset !== undefined) throw withoutValue(unset);
-  const path = `/api/v1/spaces/${encodeURIComponent(space)}/forget`;
+  const path = `/api/v1/spaces/${inPath('space', space)}/forget`;
   let sums: Forgotten = { matched: 0, forgotten: 0, missingNodes: [] };
   for (let cursor: string | undefined; ; ) {
     const body = { ...cueFields(filter), confirm, cursor };
@@ -81,7 +82,7 @@ export async function deleteSpace(
   if (typeof space !== 'string')
     throw new EngramError('invalid_argument', `the space is ${String(space)}`, { hint: 'Name the space to delete.' });
   const send = async (query: string) => {
-    const path = `/api/v1/spaces/${encodeURIComponent(space)}?${query}`;
+    const path = `/api/v1/spaces/${inPath('space', space)}?${query}`;
     const { body } = await requests.send({ method: 'DELETE', path, space, timeoutMs, signal });
     return body as { readonly memories: number; readonly generation: number };
   };

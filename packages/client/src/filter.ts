@@ -14,8 +14,7 @@ const sharedFields = ['afterMs', 'beforeMs', 'metadata'];
  * @throws EngramError `invalid_argument`, `unknown_field`
  */
 export function checkFilter(filter: MemoryFilter & { readonly tag?: string }, ownFields: readonly string[]): void {
-  if (kindOf(filter) !== 'Object')
-    throw fieldError('filter', `the filter must be an object, not ${describe(filter)}`, "Write it like { tag: 'a' }.");
+  checkIsObject(filter);
   const fields = [...ownFields, ...sharedFields];
   for (const [name, value] of Object.entries(filter)) {
     if (!fields.includes(name))
@@ -30,6 +29,17 @@ export function checkFilter(filter: MemoryFilter & { readonly tag?: string }, ow
     throw fieldError('tag', `tag must be a text, not ${describe(tag)}`, 'A recall takes several, in `tags`.');
   for (const name of ['afterMs', 'beforeMs'] as const) if (typeof filter[name] === 'boolean') throw withoutValue(name);
   if (metadata !== undefined) checkMetadata(metadata);
+}
+
+export function checkIsObject(filter: unknown): void {
+  if (kindOf(filter) !== 'Object')
+    throw fieldError('filter', `the filter must be an object, not ${describe(filter)}`, "Write it like { tag: 'a' }.");
+}
+
+/** Encodes a name for a path, where `undefined` would be the name of another memory or space. */
+export function inPath(field: string, name: unknown): string {
+  if (!isScalar(name)) throw fieldError(field, `${field} must be a text, not ${describe(name)}`, 'Pass its value.');
+  return encodeURIComponent(name as string);
 }
 
 /** The error for a part of a filter that is present and selects nothing. */

@@ -52,6 +52,11 @@ test('a filter that is no plain object, and an empty list of spaces, are refused
   await expect(client.recall('tea', { space: [] })).rejects.toMatchObject(refused);
 });
 
+test('an id, a space or a filter that is undefined is refused', async () => {
+  for (const call of ['forget', 'get', 'history', 'deleteSpace', 'forgetMatching'])
+    await expect(client[call](undefined), call).rejects.toMatchObject(refused);
+});
+
 test('a field that is undefined sets no condition in a read, and an empty value is one', async () => {
   const absent: object = { afterMs: undefined, beforeMs: undefined, metadata: undefined };
   expect((await client.list({ ...absent, tag: undefined } as object)).memories).toHaveLength(2);
