@@ -35,7 +35,8 @@ export async function list(cli: Cli, client: ApiClient, options: ListOptions): P
   if (options.json === true) print(cli.stdout, jsonText(page));
   else await printPage(cli, page);
   if (page.partial === undefined) return exitCodes.ok;
-  if (options.json !== true) print(cli.stderr, `partial: the latest memories may be missing: ${page.partial}`);
+  if (options.json !== true)
+    print(cli.stderr, `partial: the latest memories may be missing, and forgotten ones shown: ${page.partial}`);
   return exitCodes.partial;
 }
 

@@ -53,7 +53,7 @@ test('while a node is unreachable, the lists of spaces, memories and patterns re
     expect(list).toMatchObject({
       code: 3,
       out: expect.stringContaining('An old copy') as string,
-      err: 'partial: the latest memories may be missing: the primary n3 cannot be reached\n',
+      err: 'partial: the latest memories may be missing, and forgotten ones shown: the primary n3 cannot be reached\n',
     });
     expect(await through('n1', 'patterns', '--space', 'copied')).toMatchObject({ code: 3, err: list.err });
     const spaces = await through('n1', 'spaces');

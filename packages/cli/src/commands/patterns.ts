@@ -36,6 +36,7 @@ export async function patterns(cli: Cli, client: ApiClient, options: PatternsOpt
   if (options.json !== true && found.age_ms > 0)
     print(cli.stderr, `computed ${readableDuration(found.age_ms)} ago; later memories may be missing`);
   if (found.partial === undefined) return exitCodes.ok;
-  if (options.json !== true) print(cli.stderr, `partial: the latest memories may be missing: ${found.partial}`);
+  if (options.json !== true)
+    print(cli.stderr, `partial: the latest memories may be missing, and forgotten ones shown: ${found.partial}`);
   return exitCodes.partial;
 }
