@@ -64,7 +64,9 @@ export function openBackups(
   const partitions = new SpacePartitions(limits.partitions);
   const restores = new Restores({
     nodes,
-    record: replicated ? agreedRecord(replicated) : recordOfNode(engine.dataDirectory),
+    record: replicated
+      ? agreedRecord(replicated)
+      : recordOfNode(engine.dataDirectory, undefined, () => engine.restoreWatch.refresh()),
     partitionOf: (space) => partitions.of(space),
     copies: () => copiesOf(replicated?.map()),
   });

@@ -36,7 +36,7 @@ export function backupServices({
       }),
       restores: new Restores({
         nodes,
-        record: recordOfNode(engine.dataDirectory),
+        record: recordOfNode(engine.dataDirectory, undefined, () => engine.restoreWatch.refresh()),
         partitionOf: (space) => partitions.of(space),
       }),
     };

@@ -12,6 +12,8 @@ export interface RestoreState {
   readonly to?: string;
   /** Number of parts that are restored completely. */
   readonly partsDone: number;
+  /** Whether all parts are restored. From then on, policies can be changed. */
+  readonly isWritten?: boolean;
   readonly isDone: boolean;
 }
 
@@ -47,7 +49,11 @@ export function knownState(driver: Pick<ClusterDriver, 'map'>): RestoreState | u
 }
 
 /** A node that runs alone keeps it in its data directory. */
-export function recordOfNode(dataDirectory: string, files?: NodeHost['files']): RestoreRecord {
+export function recordOfNode(
+  dataDirectory: string,
+  files?: NodeHost['files'],
+  onChange?: () => Promise<void>,
+): RestoreRecord {
   const file = join(dataDirectory, restoreRecordNames.file);
   const read = async (): Promise<RestoreState | undefined> => {
     const text = await readText(file, files);
@@ -59,6 +65,7 @@ export function recordOfNode(dataDirectory: string, files?: NodeHost['files']): 
       if (JSON.stringify(await read()) !== JSON.stringify(before))
         throw new EngramError('precondition_failed', 'Another restore has begun.');
       await writeDurably(file, JSON.stringify(after), files);
+      await onChange?.();
     },
   };
 }

@@ -88,12 +88,17 @@ export class Restores {
   }
 
   /** Notes how many parts are restored, so that an interrupted restore continues there. */
-  async advance(backup: string, partsDone: number, isDone: boolean): Promise<RestoreState> {
+  async advance(backup: string, partsDone: number, isDone: boolean, isWritten = false): Promise<RestoreState> {
     // The client repeats what it got no answer to.
     const known = await this.state();
     if (isDone && known?.backup === backup && known.isDone) return known;
     const before = running(known, backup);
-    const state = { ...before, partsDone: Math.max(partsDone, before.partsDone), isDone };
+    const state = {
+      ...before,
+      partsDone: Math.max(partsDone, before.partsDone),
+      isDone,
+      ...(isWritten && { isWritten }),
+    };
     await this.#options.record.change(before, state);
     return state;
   }

@@ -225,12 +225,17 @@ test.each([
 
 test('nothing expires during a restore, also after a failover and a restart, and expiry goes on after it', async () => {
   const story = await Story.formed();
-  const [begun, ended] = [false, true].map((isDone) => JSON.stringify({ backup: 'b', partsDone: 0, isDone }));
+  const [begun, ended] = [false, true].map((isDone) =>
+    JSON.stringify({ backup: 'b', partsDone: 1, isWritten: true, isDone }),
+  );
   const note = (expected: string | undefined, value: string) =>
     story.settle(
       story.primary.node!.replicated!.execute({ kind: 'set-value', name: restoreRecordNames.value, expected, value }),
     );
-  await note(undefined, begun!);
+  const writing = JSON.stringify({ backup: 'b', partsDone: 0, isDone: false });
+  await note(undefined, writing);
+  await expect(story.set(story.primary, ttl)).rejects.toMatchObject({ code: 'precondition_failed' });
+  await note(writing, begun!);
   await story.set(story.primary, ttl);
   await story.store(story.primary, 'a');
   await story.fails(async () => undefined);

@@ -177,6 +177,8 @@ test('a restore that is interrupted continues after its last complete part', asy
   const client = new Interrupted({ url: target.url });
   const cli = fakeCli();
   await expect(restore(cli, client, { from: directory, timeout: 10_000 })).rejects.toThrow('killed');
+  expect(target.engine.warnings.byName().get('restore')).toContain('until the restore has ended');
+  expect((await engram(target, 'spaces', 'set', 'any', '--ttl', '1h')).err).toContain('could undo a change of policy');
   client.close();
   expect(cli.printed.err).toContain('run the same command again');
   expect(memoriesOf(target)).toBeGreaterThan(0);
@@ -184,6 +186,7 @@ test('a restore that is interrupted continues after its last complete part', asy
   const { code, err } = await engram(target, 'restore', '--from', directory);
   expect([code, err]).toEqual([0, expect.stringContaining('continues after part 3 of ')]);
   expect(memoriesOf(target)).toBe(100);
+  expect(target.engine.warnings.byName().get('restore')).toBeUndefined();
 });
 
 test('a damaged backup is refused before anything is written, and the file is named', async () => {

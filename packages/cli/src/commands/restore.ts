@@ -50,6 +50,7 @@ export async function restore(cli: Cli, client: ApiClient, options: RestoreOptio
     );
   await writePlan(cli, client, plan);
   await incomplete(cli, async () => {
+    if (emptied.length > 0) await noteWritten(cli, client, plan);
     await waitForOperator(cli, client, emptied);
     await note(cli, client, plan, { parts_done: partsOf(plan).length, done: true });
   });
@@ -112,6 +113,13 @@ function partsOf({ sources }: RestorePlan) {
 
 function note(cli: Cli, client: ApiClient, { backup, to }: RestorePlan, body: object): Promise<Wire<'Restore'>> {
   return retrying(cli, () => client.postCluster('restore', { snapshot_id: backup, ...(to && { to }), ...body }));
+}
+
+/** Lets the operator change policies. Earlier releases do not know the field, and never refuse a change. */
+async function noteWritten(cli: Cli, client: ApiClient, plan: RestorePlan): Promise<void> {
+  await note(cli, client, plan, { parts_done: partsOf(plan).length, written: true }).catch((error: unknown) => {
+    if (!(error instanceof EngramError) || error.code !== 'unknown_field') throw error;
+  });
 }
 
 /** Says how to go on if the work fails. */

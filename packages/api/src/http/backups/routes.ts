@@ -155,11 +155,11 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
       },
       async (request) => {
         rejectCrossOrigin(request);
-        const { snapshot_id: backup, to, parts_done: partsDone, done = false } = request.body;
+        const { snapshot_id: backup, to, parts_done: partsDone, done = false, written } = request.body;
         return restoreFields(
           partsDone === undefined
             ? await restores().begin(backup, to, () => context.memoryFor(request).listSpaces({}))
-            : await restores().advance(backup, partsDone, done),
+            : await restores().advance(backup, partsDone, done, written),
         );
       },
     );

@@ -61,6 +61,9 @@ export const RestoreRequest = Type.Object(
     parts_done: Type.Optional(
       Type.Integer({ minimum: 0, description: 'Parts that are restored completely. Absent to begin or to continue.' }),
     ),
+    written: Type.Optional(
+      Type.Boolean({ description: 'No part follows. Until then, a change of policy is refused.' }),
+    ),
     done: Type.Optional(Type.Boolean({ description: 'Ends the restore.' })),
   },
   { ...closed, $id: 'RestoreRequest', description: 'A restore to begin, to continue or to end.' },

@@ -342,12 +342,13 @@ export class Engine {
     this.purge.include(() => this.consolidator.purge());
     this.purge.include(async () => this.withoutPrimary?.purge());
     this.warnings.add('purge', () => this.purge.warning);
-    this.warnings.add('restore', () => this.#upkeep.warning);
+    this.warnings.add('restore', () => this.restoreWatch.warning);
   }
 
   /** Must be called once, before any other method. */
   async openCommitLog(factory: CommitLogFactory): Promise<void> {
     await this.wallClock.open();
+    await this.restoreWatch.refresh();
     this.#commitLog = await factory({ nodeId: this.nodeId, log: this.#log, state: this.#state });
     if (this.#commitLog.progress) {
       const [files, writes] = [this.#provisionalLog.fileSystem ?? nodeFileSystem, this.unconfirmed];
@@ -536,6 +537,7 @@ export class Engine {
     space: SpaceId,
     policy: SpacePolicy,
   ): Promise<{ readonly summary: SpaceSummary; readonly durability: Durability }> {
+    if (this.restoreWatch.isWriting) await this.restoreWatch.checkPolicyChange();
     const durability = await this.#writes.setSpacePolicy(space, policy);
     return { summary: this.space(space), durability };
   }

@@ -52,11 +52,6 @@ export class Upkeep {
     return { ...this.#consolidation, ...this.#parts.store.knownPatterns };
   }
 
-  /** Set while memories are due, and an unfinished restore keeps them. */
-  get warning(): string | undefined {
-    return this.#expiry.awaitsRestore ? awaitsRestore : undefined;
-  }
-
   /** Counts a run that has brought patterns up to date. */
   consolidated(lastMs: number): void {
     this.#consolidation = { runs: this.#consolidation.runs + 1, lastMs, lastEndedAtMs: this.#options.wallClockMs() };
