@@ -1,12 +1,11 @@
-import { copyFileSync, existsSync, readdirSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { emitCommonJs } from './tools/workspace/emit-commonjs.mjs';
 import { emitDeclarations } from './tools/workspace/emit-declarations.mjs';
 import { recordBuild } from './tools/workspace/require-build.mjs';
 
 /**
  * How every application here is built: ESM only, one file per entry point. tsup runs in the package's directory.
- * ESM only, because a CommonJS build that calls an ESM-only dependency breaks at run time although the
- * packaging checks pass; `require()` of ESM works from Node 20.19 on.
  *
  * @param {readonly string[]} entry Entry points, e.g. `['src/index.ts', 'src/core/index.ts']`.
  * @param {readonly string[]} [bundled] Development dependencies that become part of the build. Their licenses are copied.
@@ -31,17 +30,36 @@ export function application(entry, bundled = [], finish = undefined) {
 }
 
 /**
- * A library is built like an application, with type declarations beside the code.
+ * A library is built like an application, and again as CommonJS, with type declarations beside the code.
+ *
+ * Its `exports` give the ES modules to `require()` too, in bundlers (`module`) and in a Node.js that can load them
+ * (`module-sync`), so that a process has one copy. Jest and the other loaders get CommonJS.
  *
  * @param {readonly string[]} entry Public entry points.
  * @param {readonly string[]} [bundled]
+ * @param {readonly string[]} [esmOnly] Dependencies without CommonJS, and theirs. They become part of that build.
  * @returns {import('tsup').Options}
  */
-export function library(entry, bundled) {
-  return application(entry, bundled, () => emitDeclarations(process.cwd(), entry));
+export function library(entry, bundled = [], esmOnly = []) {
+  const config = application(entry, bundled, async () => {
+    esmOnly.forEach(copyLicense);
+    emitDeclarations(process.cwd(), entry);
+    await emitCommonJs(esmOnly);
+  });
+  // The build imports a dependency as `#name` if the manifest gives bundlers a file of `src/for-bundlers` instead.
+  const { imports = {} } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const replaced = Object.keys(imports).map((name) => name.slice(1));
+  const forBundlers = {
+    name: 'for-bundlers',
+    setup: ({ onResolve }) =>
+      onResolve({ filter: /^[^.]/ }, ({ path }) =>
+        replaced.includes(path) ? { path: `#${path}`, external: true } : undefined,
+      ),
+  };
+  return { ...config, noExternal: [...bundled, ...replaced], esbuildPlugins: [forBundlers] };
 }
 
-function copyLicense(name) {
+export function copyLicense(name) {
   const directory = ['.', '../..'].map((from) => join(from, 'node_modules', name)).find((path) => existsSync(path));
   const license = readdirSync(directory).find((file) => /^licen[sc]e/i.test(file));
   copyFileSync(join(directory, license), `dist/${name}-license.txt`);

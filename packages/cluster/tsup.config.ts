@@ -1,6 +1,9 @@
-import { library } from '../../tsup.library.mjs';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { gzipSync } from 'node:zlib';
+import { copyLicense, library } from '../../tsup.library.mjs';
 
-export default library([
+const config = library([
   'src/index.ts',
   'src/core/index.ts',
   'src/node/index.ts',
@@ -9,3 +12,30 @@ export default library([
   'src/node/membership/index.ts',
   'src/node/membership/incompatible-release.ts',
 ]);
+
+/** Only Linux needs the add-on to lock a directory. */
+function embeddedAddOns(): string {
+  const { resolve } = createRequire(`${process.cwd()}/`);
+  const read = (file: string): Buffer => readFileSync(resolve(`fs-native-extensions/${file}`));
+  const { version } = JSON.parse(read('package.json').toString());
+  const addOns = ['linux-x64', 'linux-arm64'].map((machine) => {
+    const file = gzipSync(read(`prebuilds/${machine}/fs-native-extensions.node`)).toString('base64');
+    return [machine, { version, file }];
+  });
+  return `export const embeddedAddOns = ${JSON.stringify(Object.fromEntries(addOns))};`;
+}
+
+export default {
+  ...config,
+  esbuildPlugins: [
+    ...config.esbuildPlugins,
+    {
+      name: 'embedded-add-ons',
+      setup: ({ onLoad }) => onLoad({ filter: /embedded-add-ons\.ts$/ }, () => ({ contents: embeddedAddOns() })),
+    },
+  ],
+  async onSuccess() {
+    copyLicense('fs-native-extensions');
+    await config.onSuccess();
+  },
+};

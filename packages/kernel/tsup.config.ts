@@ -1,3 +1,9 @@
 import { library } from '../../tsup.library.mjs';
 
-export default library(['src/index.ts', 'src/node/index.ts', 'src/sim/index.ts']);
+export default library([
+  'src/index.ts',
+  'src/node/index.ts',
+  'src/sim/index.ts',
+  'src/realms.ts',
+  'src/node/internal.ts',
+]);

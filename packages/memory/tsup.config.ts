@@ -1,11 +1,9 @@
 import { library } from '../../tsup.library.mjs';
 
-const config = library([
-  'src/index.ts',
-  'src/core/index.ts',
-  'src/choices.ts',
-  'src/testing/index.ts',
-  'src/node/check-ahead.ts',
-]);
+const config = library(
+  ['src/index.ts', 'src/core/index.ts', 'src/choices.ts', 'src/testing/index.ts', 'src/node/check-ahead.ts'],
+  [],
+  ['stemmer'],
+);
 
 export default { ...config, entry: { ...config.entry, 'recall-worker': 'src/recall-worker.ts' } };

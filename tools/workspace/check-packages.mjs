@@ -10,9 +10,6 @@ import { expect } from './check.mjs';
 import { brokenLinks } from './packed-pages.mjs';
 import { readTarballs } from './tarballs.mjs';
 
-/** The packages are ESM only. These are the resolutions that attw's profile `esm-only` leaves out. */
-const unsupported = ['node10', 'node16-cjs'];
-
 for (const { manifest, file, contents } of readTarballs()) {
   const { name, exports } = manifest;
   const missing = ['README.md', 'LICENSE'].filter((wanted) => !contents.includes(wanted));
@@ -30,6 +27,5 @@ for (const { manifest, file, contents } of readTarballs()) {
 
   if (!exports) continue;
   const { types, problems = [] } = await checkPackage(unpacked);
-  const wrong = problems.filter(({ resolutionKind }) => !unsupported.includes(resolutionKind));
-  expect(`${name}: are the types wrong?`, types !== false && wrong.length === 0, { types, wrong });
+  expect(`${name}: are the types wrong?`, types !== false && problems.length === 0, { types, problems });
 }

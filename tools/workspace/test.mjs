@@ -31,6 +31,7 @@ const tiers = {
     tarballs: 'tarballs',
     packages: 'packages',
     installed: 'installed',
+    consumers: 'consumers',
     examples: 'examples',
     'released-examples': 'released-examples',
     cookbook: 'cookbook',

@@ -29,8 +29,12 @@ if (!argv.includes('--help') && !argv.includes('-h')) {
 }
 
 // Node.js 22 cannot require an ES module before 22.12. A static import would come before `postponeMemoryReducer`.
-const [kernel, kernelForNode] = await Promise.all([import('@engram/kernel'), import('@engram/kernel/node')]);
-const imported: Record<string, unknown> = { '@engram/kernel': kernel, '@engram/kernel/node': kernelForNode };
+const imported: Record<string, unknown> = {
+  '@engram/kernel': await import('@engram/kernel'),
+  '@engram/kernel/node': await import('@engram/kernel/node'),
+  '@engram/kernel/internal/node': await import('@engram/kernel/internal/node'),
+  '@engram/kernel/internal/realms': await import('@engram/kernel/internal/realms'),
+};
 const requireFile = createRequire(import.meta.url);
 const requireAny = Object.assign((name: string) => imported[name] ?? requireFile(name), requireFile);
 cached.script.runInThisContext()(program, requireAny, import.meta.dirname, import.meta, (name: string) => import(name));

@@ -1,5 +1,17 @@
+const brand = Symbol.for('engram.client.EngramError');
+
 /** Why a call failed. The fields are those of the errors of a server, and of `EngramError` in the other packages. */
 export class EngramError extends Error {
+  // `instanceof` also holds for the errors of another copy of this package, such as its CommonJS build.
+  static {
+    Object.defineProperty(this.prototype, brand, { value: true });
+    Object.defineProperty(this, Symbol.hasInstance, {
+      value(this: unknown, value: unknown): boolean {
+        return this === EngramError ? brand in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
+      },
+    });
+  }
+
   override readonly name = 'EngramError';
   /** Stable, such as `id_conflict`. Programs decide by this, not by the message. */
   readonly code: string;

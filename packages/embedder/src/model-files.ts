@@ -2,6 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { removePath, replaceFile } from '@engram/kernel/node';
 import { download } from './download.js';
 
@@ -170,7 +171,7 @@ export async function provideModel(
 
 /** `fetch` only says that it failed. The reason is its innermost cause. */
 function reasonOf({ message, cause, code }: NodeJS.ErrnoException): string {
-  return cause instanceof Error ? reasonOf(cause) : message || String(code);
+  return isError(cause) ? reasonOf(cause) : message || String(code);
 }
 
 function notThere(url: string, hint: string, why: string, cause?: unknown): EngramError {

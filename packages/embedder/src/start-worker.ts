@@ -1,5 +1,7 @@
+import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { EngramError } from '@engram/kernel';
+import { resolveInstalled } from '@engram/kernel/internal/node';
 
 /**
  * Starts the thread of a model, and waits for its first message.
@@ -11,7 +13,8 @@ export function startWorker<Ready>(
   folder: string,
   model: { readonly files: Readonly<Record<string, string>> },
 ): Promise<{ readonly worker: Worker; readonly ready: Ready }> {
-  const worker = new Worker(new URL(`../src/${script}`, import.meta.url), {
+  const manifest = resolveInstalled('@engram/embedder/package.json', import.meta.url);
+  const worker = new Worker(join(manifest, '../src', script), {
     workerData: { ...model, folder },
     // Those of this process may load what the worker does not need.
     execArgv: [],

@@ -1,4 +1,5 @@
 import { jsonSafe } from './json-safe.js';
+import { recogniseCopies } from './realms.js';
 
 /**
  * All error codes of Engram. Clients branch on a code, so a code is never renamed and never reused for another meaning.
@@ -216,6 +217,10 @@ export interface EngramErrorOptions {
  * why; `hint` says what to do next; programs branch on `code`. Expected outcomes are returned as data instead.
  */
 export class EngramError extends Error {
+  static {
+    recogniseCopies(this, 'EngramError');
+  }
+
   override readonly name: string = 'EngramError';
   readonly code: ErrorCode;
   readonly hint: string;
@@ -240,6 +245,10 @@ export class EngramError extends Error {
 
 /** An invalid option. `complaint` continues the sentence "option X …", for example `must be at least 2`. */
 export class OptionsError extends EngramError {
+  static {
+    recogniseCopies(this, 'OptionsError');
+  }
+
   override readonly name: string = 'OptionsError';
 
   constructor(option: string, complaint: string) {

@@ -1,3 +1,5 @@
+import { isError, isMap } from './realms.js';
+
 /** Values that are nested deeper are replaced. Error details are for reading, and a cycle must end somewhere. */
 const depthMax = 6;
 /** Longer arrays and objects are cut, because details carry single facts, not dumps. */
@@ -24,13 +26,13 @@ export function jsonSafe(value: unknown, depth = 0): unknown {
 }
 
 function jsonSafeObject(value: object, depth: number): unknown {
-  if (value instanceof Error) return `${value.name}: ${value.message}`;
+  if (isError(value)) return `${value.name}: ${value.message}`;
   if (ArrayBuffer.isView(value)) return `[${value.byteLength} bytes]`;
   if (Array.isArray(value)) {
     const items = value.slice(0, entriesMax).map((item) => jsonSafe(item, depth));
     return value.length > entriesMax ? [...items, '…'] : items;
   }
-  const entries = value instanceof Map ? [...value.entries()] : Object.entries(value);
+  const entries = isMap(value) ? [...value.entries()] : Object.entries(value);
   const safe = entries.slice(0, entriesMax).map(([key, item]) => [String(key), jsonSafe(item, depth)] as const);
   // fromEntries defines own properties, so a key such as `__proto__` stays a plain key.
   return Object.fromEntries(entries.length > entriesMax ? [...safe, ['…', '…'] as const] : safe);

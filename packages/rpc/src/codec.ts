@@ -1,5 +1,6 @@
 import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { EngramError, nearest, describeValue } from '@engram/kernel';
+import { isDate, isError, isMap, isPlainObject } from '@engram/kernel/internal/realms';
 import type { MessageCodec } from './definition.js';
 import type { DeepPartial } from './gen/engram/v1/memory.js';
 import { StrictReader, StrictWriter } from './strict-wire.js';
@@ -62,14 +63,14 @@ export function encodePartial<Message>(
 function requireFields(given: unknown, made: unknown, path: string): void {
   if (typeof made !== 'object' || made === null || given === made || given === undefined || given === null) return;
   // The keys of a map are data, not fields.
-  if (made instanceof Map && given instanceof Map) return;
+  if (isMap(made) && isMap(given)) return;
   if (Array.isArray(made))
     return made.forEach((item, index) => requireFields((given as unknown[])[index], item, `${path}[${index}]`));
   const names = Object.keys(made);
-  if (typeof given !== 'object' || ![Object.prototype, null].includes(Object.getPrototypeOf(given) as object | null)) {
+  if (!isPlainObject(given)) {
     const hint = names.join() === 'seconds,nanos' ? '; timestampFromMs(Date.now()) makes one' : '';
     throw new Error(
-      `${path || 'it'} must be an object with ${names.join(', ')}, not ${given instanceof Date ? 'a Date' : describeValue(given)}${hint}`,
+      `${path || 'it'} must be an object with ${names.join(', ')}, not ${isDate(given) ? 'a Date' : describeValue(given)}${hint}`,
     );
   }
   for (const [name, value] of Object.entries(given)) {
@@ -107,5 +108,5 @@ export function decodeMessage<Message>(
 }
 
 function reasonOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message.replace(/\.$/, '') : String(cause);
+  return isError(cause) ? cause.message.replace(/\.$/, '') : String(cause);
 }

@@ -1,4 +1,5 @@
 import { EngramError, errorCodes, shorten, type ErrorCode } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
 import { codeOfStatus, errorStatus } from './error-status.js';
 import { ErrorDetail } from './gen/engram/v1/error.js';
@@ -107,7 +108,7 @@ function internalError(): EngramError {
 
 function readDetail(metadata: Metadata | undefined): ErrorDetail | undefined {
   const encoded = metadata?.get(errorDetailKey)[0];
-  if (!(encoded instanceof Uint8Array)) return undefined;
+  if (!isBytes(encoded)) return undefined;
   try {
     return ErrorDetail.decode(encoded);
   } catch {

@@ -1,5 +1,6 @@
 /** The generated codecs leave out `null`, and `undefined` in a map. A filter without such a part would match more memories. */
 import { describeValue, EngramError } from '@engram/kernel';
+import { isMap, isPlainObject } from '@engram/kernel/internal/realms';
 
 const filterFields = ['tag', 'tags', 'after', 'before', 'whenAfter', 'whenBefore', 'metadata'];
 
@@ -31,13 +32,13 @@ export function checkForgetFilter(request: object | undefined, whole: object): v
 
 /** The codec would read it as the beginning of 1970. */
 function isEmptyTime(name: string, value: unknown): boolean {
-  if (!/after|before/i.test(name) || Object.getPrototypeOf(value) !== Object.prototype) return false;
+  if (!/after|before/i.test(name) || !isPlainObject(value)) return false;
   return Object.values(value as object).every((part) => part === undefined || part === null);
 }
 
 function checkMetadata(metadata: unknown): void {
   const hint = "Write it like new Map([['user', 'ada']]).";
-  if (!(metadata instanceof Map))
+  if (!isMap(metadata))
     throw refused('metadata', `metadata of the filter must be a Map, not ${describeValue(metadata)}`, hint);
   for (const [key, value] of metadata as Map<unknown, unknown>) {
     if (value === undefined || value === null) throw withoutValue(String(key));

@@ -1,4 +1,5 @@
 import { OptionsError } from '@engram/kernel';
+import { recogniseCopies } from '@engram/kernel/internal/realms';
 
 const keyBytes = 32;
 /** What SWIM holds at once. It installs the new keys before it removes the previous ones. */
@@ -9,6 +10,10 @@ const keysMax = 16;
  * the following one: `replace(old, next)`, `replace(next, old)`, `replace(next)`.
  */
 export class ClusterKeyring {
+  static {
+    recogniseCopies(this, 'ClusterKeyring');
+  }
+
   #keys: readonly string[];
   readonly #users = new Set<() => void>();
 

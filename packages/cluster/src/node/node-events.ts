@@ -1,5 +1,5 @@
-import { AsyncResource } from 'node:async_hooks';
 import { describeValue, OptionsError, type NodeId } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
 import type { SwimMember } from '@engram/swim';
 
 /** What a node reports while it runs. */
@@ -20,6 +20,7 @@ export const clusterNodeEventNames = [
 ] as const satisfies readonly (keyof ClusterNodeEvents)[];
 
 export class NodeEvents {
+  /** Each listener, and the same bound to the context in which it was added. */
   readonly #listeners = new Map<keyof ClusterNodeEvents, Map<unknown, (about: never) => void>>();
   /** Called with each map that this node learns. @internal */
   onMapChanged: (() => void) | undefined;
@@ -38,7 +39,7 @@ export class NodeEvents {
     if (typeof listener !== 'function')
       throw new OptionsError('listener', `must be a function, not ${describeValue(listener)}`);
     const listeners = this.#listeners.get(name) ?? new Map<unknown, (about: never) => void>();
-    this.#listeners.set(name, listeners.set(listener, AsyncResource.bind(listener)));
+    this.#listeners.set(name, listeners.set(listener, inContextOfCaller(listener)));
     return () => void listeners.delete(listener);
   }
 

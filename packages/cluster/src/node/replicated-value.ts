@@ -1,4 +1,3 @@
-import { AsyncResource } from 'node:async_hooks';
 import {
   checkOptions,
   describeValue,
@@ -9,6 +8,7 @@ import {
   type Log,
   type Random,
 } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
 import { labelLengthMax } from '@engram/placement';
 import { queuePrefix } from '../core/turns/turn-queue.js';
@@ -145,7 +145,7 @@ export class ReplicatedValues {
     if (typeof listener !== 'function')
       throw new OptionsError('listener', `must be a function, not ${describeValue(listener)}`);
     // The listener runs outside of the event of the core, in the context of this call.
-    const report = AsyncResource.bind((text: string | undefined): void => {
+    const report = inContextOfCaller((text: string | undefined): void => {
       Promise.resolve()
         .then(() => this.#watches.has(watch) && listener(text && JSON.parse(text)[0]))
         .catch((error: unknown) => this.#log?.error({ err: error, name }, 'a listener of a value has thrown'));

@@ -1,5 +1,6 @@
 /** Performs the effects of the replication core on the log, the state machine and the replica records of this node. */
 import { EngramError, type Clock, type NodeId } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { backgroundClock, sleep } from '@engram/kernel/node';
 import type { Lsn, WriteAheadLog } from '@engram/replication';
 import {
@@ -372,5 +373,5 @@ function unchanged(operations: readonly Uint8Array[]): ReviewedState {
 
 function engramError(error: unknown): EngramError {
   if (error instanceof EngramError) return error;
-  return new EngramError('internal', error instanceof Error ? error.message : String(error), { cause: error });
+  return new EngramError('internal', isError(error) ? error.message : String(error), { cause: error });
 }

@@ -8,6 +8,7 @@ import {
   OptionsError,
   type NodeId,
 } from '@engram/kernel';
+import { methodsInContextOfCaller } from '@engram/kernel/internal/node';
 import { CloseStack } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
@@ -131,7 +132,8 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     this.#directory = directory;
     this.#log = log;
     this.#state = state;
-    this.#machine = machine;
+    // A read may come from another node, so `readKey` runs in the context of the start, like the other methods.
+    this.#machine = methodsInContextOfCaller(machine);
     this.#clock = clock;
     this.#streams = new RequestStreams({
       dialer: node.driver.links.dialer,

@@ -11,6 +11,7 @@ import {
   type Clock,
   type Log,
 } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { turnNameLengthMax } from '../core/turns/turn-queue.js';
 import { checkedController } from './checked-signal.js';
 import { keyOfName } from './map-keys.js';
@@ -352,7 +353,7 @@ function lost(name: string): EngramError {
 
 /** Whether an error only passes on that the signal has aborted. */
 function isAbort(error: unknown, signal: AbortSignal): boolean {
-  return error === signal.reason || (error instanceof Error && error.name === 'AbortError');
+  return error === signal.reason || (isError(error) && error.name === 'AbortError');
 }
 
 function checkCall(kind: string, work: unknown, options: TurnOptions): void {

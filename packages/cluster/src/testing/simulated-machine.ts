@@ -1,4 +1,5 @@
 import type { Log, Random } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import type { KillKind, SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
 import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
 import { simulatedMachine } from '@engram/swim/testing';
@@ -110,7 +111,7 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
       env.trace(
         level,
         message,
-        JSON.stringify(details, (_key, value: unknown) => (value instanceof Error ? value.message : value)),
+        JSON.stringify(details, (_key, value: unknown) => (isError(value) ? value.message : value)),
       );
     return {
       clock: env.clock,

@@ -1,4 +1,5 @@
 import { describeValue, wrongArgument } from '@engram/kernel';
+import { recogniseCopies } from '@engram/kernel/internal/realms';
 import { malformed, readRows, readText } from './read-json.js';
 import {
   byKey,
@@ -20,6 +21,10 @@ const none: Sums = [0, 0, 0, 0];
 
 /** A whole number that every replica counts up and down (a PN-counter). Its size grows with the number of actors only. */
 export class Counter extends Replicated<Content> {
+  static {
+    recogniseCopies(this, 'Counter');
+  }
+
   static readonly #rules: Rules<Content> = {
     type: 'Counter',
     empty: new Map(),

@@ -1,4 +1,5 @@
 import { describeValue, wrongArgument } from '@engram/kernel';
+import { recogniseCopies } from '@engram/kernel/internal/realms';
 import { Counter } from './counter.js';
 import { joinDots, nextDot, readDots, writeDots, type Dots } from './dots.js';
 import { ObservedSet } from './observed-set.js';
@@ -35,6 +36,10 @@ const depthMax = 16;
  * updates that its replica has seen, and no others: if one replica removes 2 teas while another adds 1, there is 1.
  */
 export class ObservedMap extends Replicated<Content> {
+  static {
+    recogniseCopies(this, 'ObservedMap');
+  }
+
   // All values share the version vector of the outermost map. With one of its own, a value that is removed and created again
   // would use its dots twice, and the order of merges would decide what survives.
   static readonly #rules: Rules<Content> = {
@@ -154,7 +159,9 @@ function types(): readonly Rules<unknown>[] {
 }
 
 function rulesOf(type: { empty(): Replicated }): Rules<unknown> {
-  const own = typeof type?.empty === 'function' ? type.empty()?.[rules] : undefined;
+  // By name, because the type may come from another copy of this package.
+  const name = typeof type?.empty === 'function' ? type.empty()?.[rules]?.type : undefined;
+  const own = types().find((candidate) => candidate.type === name);
   if (own) return own;
   throw wrongArgument(
     `After the key comes its type: Counter, ObservedSet, Register or ObservedMap, not ${describeValue(type)}.`,

@@ -1,3 +1,4 @@
+import { recogniseCopies } from '@engram/kernel/internal/realms';
 import { joinDots, nextDot, readDots, writeDots, type Dots } from './dots.js';
 import { canonical, malformed, readRows } from './read-json.js';
 import {
@@ -20,6 +21,10 @@ type Content = ReadonlyMap<string, { readonly item: unknown; readonly dots: Dots
  * replica has seen, so a concurrent addition wins. Removed items leave no tombstone, and can be added again.
  */
 export class ObservedSet<Item = unknown> extends Replicated<Content> {
+  static {
+    recogniseCopies(this, 'ObservedSet');
+  }
+
   static readonly #rules: Rules<Content> = {
     type: 'ObservedSet',
     empty: new Map(),

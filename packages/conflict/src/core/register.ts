@@ -1,4 +1,5 @@
 import { describeValue, wrongArgument } from '@engram/kernel';
+import { recogniseCopies } from '@engram/kernel/internal/realms';
 import { joinDots, nextDot } from './dots.js';
 import { canonical, malformed, readRows, readText } from './read-json.js';
 import { byKey, emptyState, joinByKey, readState, Replicated, rules, state, type Rules } from './replicated.js';
@@ -18,6 +19,10 @@ type Content = ReadonlyMap<string, Write>;
  * writes are kept until the next one, and every replica shows the same of them. Unlike `Evidence`, it keeps no history.
  */
 export class Register<Value = unknown> extends Replicated<Content> {
+  static {
+    recogniseCopies(this, 'Register');
+  }
+
   static readonly #rules: Rules<Content> = {
     type: 'Register',
     empty: new Map(),

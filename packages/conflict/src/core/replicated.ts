@@ -1,4 +1,5 @@
 import { describeValue, wrongArgument } from '@engram/kernel';
+import { recogniseCopies } from '@engram/kernel/internal/realms';
 import { malformed, readCounters } from './read-json.js';
 import { VersionVector } from './version-vector.js';
 
@@ -34,11 +35,15 @@ export interface State<Content> {
 }
 
 /** Keys of the members that the data types share with each other, and not with users. */
-export const rules = Symbol('rules');
+export const rules = Symbol.for('engram.rules');
 export const state = Symbol('state');
 
 /** What `Counter`, `ObservedSet`, `Register` and `ObservedMap` have in common. All are immutable. */
 export abstract class Replicated<Content = unknown> {
+  static {
+    recogniseCopies(this, 'Replicated');
+  }
+
   /** @internal */
   readonly [state]: State<Content>;
 
@@ -56,11 +61,12 @@ export abstract class Replicated<Content = unknown> {
   /** The effect of all operations that one of the two has seen, in whatever order and however often states are merged. */
   merge(other: this): this {
     const own = this[rules];
-    if ((other as this | undefined)?.[rules] !== own)
+    if ((other as this | undefined)?.[rules]?.type !== own.type)
       throw wrongArgument(
         `${own.type}.merge takes another ${own.type}, not ${other?.[rules]?.type ?? describeValue(other)}. Read JSON with ${own.type}.from first.`,
       );
-    const [mine, theirs] = [this[state], other[state]];
+    // A value from another copy of this package has other rules, and keeps its state under another key.
+    const [mine, theirs] = [this[state], other[rules] === own ? other[state] : readState(own, other)];
     return own.create({
       known: mine.known.merge(theirs.known),
       content: own.join(mine.content, theirs.content, [mine.known, theirs.known]),

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { isError } from '@engram/kernel/internal/realms';
 import { snapshot, text } from './states.js';
 
 /** The merge under test, and how its states are compared. */
@@ -101,6 +102,6 @@ export function attempt<Result>(run: () => Result, context: () => string): Resul
   try {
     return run();
   } catch (error) {
-    throw new BrokenLaw(`${context()}: ${error instanceof Error ? error.message : inspect(error)}`, { cause: error });
+    throw new BrokenLaw(`${context()}: ${isError(error) ? error.message : inspect(error)}`, { cause: error });
   }
 }

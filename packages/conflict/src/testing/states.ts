@@ -1,13 +1,12 @@
 /** Prints and compares states of any shape. */
 import { inspect, isDeepStrictEqual } from 'node:util';
+import { isMap, isPlainObject, isSet } from '@engram/kernel/internal/realms';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Whether the value is an object literal, or a record of fast-check, which may have no prototype. */
 export function isRecord(value: unknown): value is Fields {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || prototype === Object.prototype;
+  return isPlainObject(value);
 }
 
 const isInstance = (value: unknown): value is Fields =>
@@ -25,8 +24,8 @@ function plain(value: unknown, other: (value: unknown) => unknown, arrange = (it
   const inner = (item: unknown): unknown => plain(item, other, arrange);
   if (typeof value !== 'object' || value === null) return value === 0 ? 0 : value;
   if (Array.isArray(value)) return arrange(value.map(inner));
-  if (value instanceof Set) return new Set([...value].map(inner));
-  if (value instanceof Map) return new Map([...value].map(([key, item]) => [inner(key), inner(item)]));
+  if (isSet(value)) return new Set([...value].map(inner));
+  if (isMap(value)) return new Map([...value].map(([key, item]) => [inner(key), inner(item)]));
   if (!isRecord(value)) return other(value);
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, inner(item)]));
 }
@@ -43,7 +42,7 @@ export function text(state: unknown): string {
 export function snapshot(state: unknown): string {
   if (typeof state !== 'object' || state === null) return typeof state === 'string' ? `"${state}"` : String(state);
   if (Array.isArray(state)) return `[${state.map(snapshot).join()}]`;
-  if (state instanceof Set || state instanceof Map) return `<${[...state].map(snapshot).sort().join()}>`;
+  if (isSet(state) || isMap(state)) return `<${[...state].map(snapshot).sort().join()}>`;
   if (hasJson(state)) return JSON.stringify(state, (_key, inner: unknown) => sendable(inner));
   if (!isRecord(state)) return text(state);
   return `{${Object.keys(state)
@@ -53,7 +52,7 @@ export function snapshot(state: unknown): string {
 }
 
 const sendable = (value: unknown): unknown =>
-  typeof value === 'bigint' || value instanceof Set || value instanceof Map ? snapshot(value) : value;
+  typeof value === 'bigint' || isSet(value) || isMap(value) ? snapshot(value) : value;
 
 /** Private fields show only in `toJSON`, which may list the members of a set in any order. */
 function comparable(value: unknown): unknown {

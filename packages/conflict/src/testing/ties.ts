@@ -1,3 +1,4 @@
+import { isDate } from '@engram/kernel/internal/realms';
 import * as fc from 'fast-check';
 import { isRecord } from './states.js';
 
@@ -27,5 +28,5 @@ export function tied<Value>(arbitrary: fc.Arbitrary<Value>, value: Value, other:
 /** A longer text may be a unique id, on which a correct merge can rely. */
 function mayRepeat(value: unknown): boolean {
   if (typeof value === 'string') return value.length <= 3;
-  return typeof value === 'number' || typeof value === 'bigint' || value instanceof Date;
+  return typeof value === 'number' || typeof value === 'bigint' || isDate(value);
 }

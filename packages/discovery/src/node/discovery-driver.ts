@@ -9,6 +9,7 @@ import {
   type Instant,
   type Random,
 } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { wallClockMs } from '@engram/kernel/node';
 import {
   DiscoveryCore,
@@ -86,7 +87,7 @@ export class DiscoveryDriver implements Discovery {
     this.#meters = new Map(sources.map(({ name }) => [name, new SourceMeter()]));
     this.#clock = clock;
     this.#random = random.fork('seeds');
-    this.#onEvent = onEvent;
+    this.#onEvent = onEvent && inContextOfCaller(onEvent);
     this.#own = own;
     const rules = sources.map(({ name, refreshMs, timeoutMs, watch, register }) => ({
       name,

@@ -1,4 +1,5 @@
 import { EngramError, errorCodes } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import type { SourceFailure } from '../core/index.js';
 
 /** Converts an error of a source to a `SourceFailure`. */
@@ -6,7 +7,7 @@ export function failureOf(source: string, error: unknown): SourceFailure {
   if (error instanceof EngramError) return { source, reason: error.message, hint: error.hint };
   return {
     source,
-    reason: `${source} failed: ${error instanceof Error ? error.message : String(error)}`,
+    reason: `${source} failed: ${isError(error) ? error.message : String(error)}`,
     hint: errorCodes.discovery_failed.hint,
   };
 }

@@ -48,7 +48,8 @@ export class MulticastSockets {
     const open = async (address: string | undefined, port: number): Promise<Socket> => {
       const socket = createSocket({ type, reuseAddr: true, ipv6Only: family === 6 });
       opened.push(socket);
-      socket.bind({ port, ...(address !== undefined && { address }) });
+      // Without `exclusive`, the workers of node:cluster would share one socket, and each datagram would reach only one.
+      socket.bind({ port, exclusive: true, ...(address !== undefined && { address }) });
       await once(socket, 'listening');
       return socket;
     };

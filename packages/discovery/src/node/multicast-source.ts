@@ -11,6 +11,7 @@ import {
   OptionsError,
   type Random,
 } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { sleep, systemClock, systemRandom, wallClockMs } from '@engram/kernel/node';
 import {
   familyOf,
@@ -451,7 +452,7 @@ class Multicast implements MulticastSource {
 
   #refusal(doing: string, error: unknown): EngramError {
     if (error instanceof EngramError && error.code === 'discovery_failed') return error;
-    const why = error instanceof Error ? error.message : String(error);
+    const why = isError(error) ? error.message : String(error);
     return new EngramError(
       'discovery_failed',
       `${this.name}: ${doing} the group ${formatEndpoint(this.#group)}: ${why}`,

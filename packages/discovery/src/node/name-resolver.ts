@@ -1,4 +1,5 @@
 import { lookup } from 'node:dns/promises';
+import { isError } from '@engram/kernel/internal/realms';
 import pRetry from 'p-retry';
 
 /** Returns all addresses of a name. Rejects if there is none. */
@@ -58,7 +59,7 @@ export class NameResolver {
     if (running) return running;
     const asking = this.#turn()
       .then(() =>
-        pRetry(() => this.#lookup(name), {
+        pRetry(() => Promise.resolve(this.#lookup(name)).catch(rethrowInThisRealm), {
           retries: retriesMax,
           minTimeout: retryMs,
           randomize: true,
@@ -93,4 +94,10 @@ export class NameResolver {
 
 function isPassing(error: Error): boolean {
   return (error as NodeJS.ErrnoException).code === 'EAI_AGAIN';
+}
+
+/** p-retry takes an error of another realm for no error at all. Under Jest, those of Node.js are. */
+function rethrowInThisRealm(error: unknown): never {
+  const isOfThisRealm: boolean = error instanceof Error;
+  throw !isOfThisRealm && isError(error) ? Object.assign(new Error(error.message), error) : error;
 }

@@ -1,4 +1,5 @@
 import { EngramError } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 
 /** Client libraries that some sources need, with the tested versions. Users install them only for these sources. */
 const optionalPeers = {
@@ -12,7 +13,8 @@ export type OptionalPeer = keyof typeof optionalPeers;
 export type ImportModule = (name: string) => Promise<unknown>;
 
 // The name is a variable, so that bundlers do not include a library that may never be used.
-const importModule: ImportModule = (name) => import(/* @vite-ignore */ name) as Promise<unknown>;
+const importModule: ImportModule = (name) =>
+  import(/* @vite-ignore */ /* webpackIgnore: true */ name) as Promise<unknown>;
 
 /**
  * Loads a client library on first use. If the library is not installed, the error is `discovery_failed` with the
@@ -52,7 +54,7 @@ function missing(source: string, name: OptionalPeer): EngramError {
 }
 
 function broken(source: string, name: OptionalPeer, error: unknown): EngramError {
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = isError(error) ? error.message : String(error);
   return new EngramError(
     'discovery_failed',
     `${source}: the package ${name} is installed but does not load: ${reason}`,

@@ -1,4 +1,5 @@
 import { isPlainArray } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import type { Packr as TypedPackr } from 'msgpackr';
 // The entry point without the native addon. Its types come from the main entry point.
 import { Packr } from 'msgpackr/pack';
@@ -82,7 +83,7 @@ export function decodeMessage(bytes: Uint8Array): Decoded {
   const [version, ...encoded] = items;
   if (version !== gossipVersion)
     return { kind: 'rejected', reason: `it has version ${String(version)}, and this process has ${gossipVersion}` };
-  const parts = encoded.map((part) => (part instanceof Uint8Array ? partOf(unpacked(part)) : undefined));
+  const parts = encoded.map((part) => (isBytes(part) ? partOf(unpacked(part)) : undefined));
   return parts.every((part) => part !== undefined)
     ? { kind: 'parts', parts }
     : { kind: 'rejected', reason: 'one of its parts cannot be read' };
@@ -128,7 +129,7 @@ function fingerprintsOf([level, index, bytes]: readonly unknown[]):
     (level as number) <= levelMax &&
     (index as number) >= 0 &&
     (index as number) < fanOut ** (level as number);
-  if (!isNode || !(bytes instanceof Uint8Array) || bytes.length % 8 !== 0) return undefined;
+  if (!isNode || !isBytes(bytes) || bytes.length % 8 !== 0) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const fingerprints = Array.from({ length: bytes.length / 8 }, (_, at) => view.getBigUint64(8 * at));
   return { node: { level: level as number, index: index as number }, fingerprints };

@@ -1,4 +1,5 @@
 import { canonicalJson, plusMs, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { decodeMessage, encodePart, type Part } from './gossip-messages.js';
 import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions, type GossipRecords } from './gossip.js';
 import { isMapTree, mapTrees } from './map-records.js';
@@ -216,7 +217,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     try {
       if (canonicalJson(this.#records.merge(tree, key, JSON.parse(json))) === before) return false;
     } catch (error) {
-      const reason = `its record ${key} was refused: ${error instanceof Error ? error.message : String(error)}`;
+      const reason = `its record ${key} was refused: ${isError(error) ? error.message : String(error)}`;
       this.#effects.push({ kind: 'peer-reported', peer: from, reason });
       return false;
     }

@@ -1,4 +1,5 @@
 import { describeValue, Driver, EngramError, msBetween, OptionsError, type Instant } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { backgroundClock, systemClock, systemRandom, within } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
 import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
@@ -8,7 +9,8 @@ import type { Link } from './link.js';
 import type { MapFile } from './map-file.js';
 import type { LiveMap, LiveMapEvents } from './shared-map.js';
 
-type Listeners = { readonly [Name in keyof LiveMapEvents]: Set<(about: LiveMapEvents[Name]) => void> };
+/** Each listener, and the same bound to the context in which it was added. */
+type Listeners = { readonly [Name in keyof LiveMapEvents]: Map<unknown, (about: LiveMapEvents[Name]) => void> };
 
 interface Parts<Value> {
   readonly records: MapRecords<Value>;
@@ -33,10 +35,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
   readonly #core: MapCore;
   readonly #driver: Driver<MapEvent, MapEffect>;
   readonly #listeners: Listeners = {
-    received: new Set(),
-    equal: new Set(),
-    'peer-reported': new Set(),
-    'not-saved': new Set(),
+    received: new Map(),
+    equal: new Map(),
+    'peer-reported': new Map(),
+    'not-saved': new Map(),
   };
   /** When each reason was reported the last time. */
   readonly #reported = new Map<string, Instant>();
@@ -128,7 +130,9 @@ export class GossipMap<Value> implements LiveMap<Value> {
     const listeners = this.#listeners[name];
     if (!listeners)
       throw new OptionsError(name, `is not an event; the events are ${Object.keys(this.#listeners).join(', ')}`);
-    listeners.add(listener);
+    if (typeof listener !== 'function')
+      throw new OptionsError('listener', `must be a function, not ${describeValue(listener)}`);
+    listeners.set(listener, inContextOfCaller(listener));
     return () => void listeners.delete(listener);
   }
 
@@ -206,6 +210,6 @@ export class GossipMap<Value> implements LiveMap<Value> {
   #emit<Name extends keyof LiveMapEvents>(name: Name, about: LiveMapEvents[Name]): void {
     if (this.#held) return void this.#held.push(() => this.#emit(name, about));
     // After the core has handled its event, so that a listener may change the map.
-    for (const listener of this.#listeners[name]) queueMicrotask(() => listener(about));
+    for (const listener of this.#listeners[name].values()) queueMicrotask(() => listener(about));
   }
 }

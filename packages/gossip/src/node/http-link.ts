@@ -1,6 +1,7 @@
 import { Agent, createServer, request, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
 import { TurnBudget } from './turn-budget.js';
@@ -85,7 +86,8 @@ export class HttpLink implements Link {
           ),
         ),
       );
-      this.#server.listen(port, withoutBrackets(host), () => {
+      // Without `exclusive`, the workers of node:cluster would share one port.
+      this.#server.listen({ port, host: withoutBrackets(host), exclusive: true }, () => {
         this.address = `${host}:${(this.#server.address() as AddressInfo).port}`;
         resolve();
       });
@@ -129,7 +131,7 @@ export class HttpLink implements Link {
         return refuse(403, 'The message was not authenticated with the key of this map.');
       response.writeHead(200).end(frame(replies.map((reply) => this.#seal.seal(reply))));
     } catch (error) {
-      refuse(413, error instanceof Error ? error.message : 'The message cannot be read.');
+      refuse(413, isError(error) ? error.message : 'The message cannot be read.');
     }
   }
 

@@ -1,4 +1,5 @@
 import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import type { ValueCodec } from '../core/map-records.js';
 
 /** An immutable value that merges with others of its class. */
@@ -55,8 +56,7 @@ function encode(value: unknown, name: string, isTagged: boolean): unknown {
     throw new OptionsError(name, `must be JSON and not ${describeValue(value)}; delete removes a key`);
   if (!isTagged) return hasBytes(value, 0) ? undefined : frozenJson(value, name);
   const tagged = mapLeaves(value, 0, (leaf) => {
-    if (leaf instanceof Uint8Array)
-      return `${tag}b${Buffer.from(leaf.buffer, leaf.byteOffset, leaf.length).toString('base64')}`;
+    if (isBytes(leaf)) return `${tag}b${Buffer.from(leaf.buffer, leaf.byteOffset, leaf.length).toString('base64')}`;
     return typeof leaf === 'string' && leaf.startsWith(tag) ? tag + leaf : leaf;
   });
   return frozenJson(tagged, name);
@@ -72,7 +72,7 @@ function decode(json: unknown, isTagged: boolean): unknown {
 
 /** Says yes for what is too deep, so that a value that contains itself ends the search, and is refused when it is encoded. */
 function hasBytes(value: unknown, depth: number): boolean {
-  if (value instanceof Uint8Array || depth > depthMax) return true;
+  if (isBytes(value) || depth > depthMax) return true;
   return isContainer(value) && Object.values(value).some((inner) => hasBytes(inner, depth + 1));
 }
 

@@ -1,21 +1,21 @@
-import { createRequire, syncBuiltinESMExports } from 'node:module';
+import crypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import timers from 'node:timers/promises';
 import { EngramError } from '../index.js';
-
-const builtin = createRequire(import.meta.url);
 
 /**
  * The functions that give code the time and the random numbers of the machine. The module `node:timers` is not
  * replaced, because Node itself uses it.
  */
 const forbidden: readonly (readonly [owner: object, name: string])[] = [
-  ...[globalThis, builtin('node:timers/promises') as object].flatMap((owner) =>
+  ...[globalThis, timers].flatMap((owner) =>
     ['setTimeout', 'setInterval', 'setImmediate'].map((name) => [owner, name] as const),
   ),
   [Date, 'now'],
   [performance, 'now'],
   [AbortSignal, 'timeout'],
   [Math, 'random'],
-  ...['randomBytes', 'randomInt', 'randomUUID'].map((name) => [builtin('node:crypto') as object, name] as const),
+  ...['randomBytes', 'randomInt', 'randomUUID'].map((name) => [crypto, name] as const),
 ];
 
 export interface RealTimeGuard {

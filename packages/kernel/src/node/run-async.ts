@@ -1,9 +1,8 @@
-import { EngramError } from '../index.js';
 import type { RunLimits, RunResult, SimWorld } from '../sim/index.js';
-import { forbidRealTime } from './real-time-guard.js';
+import type { runWorld } from './run-world.js';
 
-/** After this many events the real event loop gets a turn, so that the timeout of a test can end the run. */
-const eventsPerTurn = 10_000;
+/** Loaded on first use, because every program imports this entry point, and only simulations run a world. */
+let run: typeof runWorld | undefined;
 
 /**
  * `world.run` for nodes whose code uses promises. All code that awaits an event runs before the next event:
@@ -15,52 +14,6 @@ const eventsPerTurn = 10_000;
  * run too. Only one world can run at a time.
  */
 export async function runAsync(world: SimWorld, limits: RunLimits): Promise<RunResult> {
-  const steps = world.steps(limits);
-  const unhandled: EngramError[] = [];
-  const onRejection = (cause: unknown): void => void unhandled.push(unhandledError('a promise was rejected', cause));
-  const onException = (cause: unknown): void => void unhandled.push(unhandledError('a callback threw', cause));
-  process.on('unhandledRejection', onRejection).on('uncaughtException', onException);
-  let guard = forbidRealTime();
-  /** Gives the real event loop a turn, because Node reports unhandled rejections only between turns. */
-  const takeTurn = async (): Promise<void> => {
-    guard.lift();
-    await new Promise((resolve) => setImmediate(resolve));
-    if (unhandled.length > 0) throw world.failure(unhandled[0]);
-  };
-  try {
-    // Promise callbacks that the caller started before the run complete before the first event.
-    await settled();
-    for (let events = 1; ; events++) {
-      const step = steps.next();
-      if (step.done !== true) await settled();
-      if (guard.used !== undefined) throw world.failure(guard.used);
-      if (step.done === true) {
-        await takeTurn();
-        return step.value;
-      }
-      if (events % eventsPerTurn > 0) continue;
-      await takeTurn();
-      guard = forbidRealTime();
-    }
-  } finally {
-    guard.lift();
-    process.off('unhandledRejection', onRejection).off('uncaughtException', onException);
-    steps.return(undefined as never);
-  }
-}
-
-/**
- * Resolves when no microtask is left. A `nextTick` callback that a microtask schedules runs after all microtasks, and
- * before timers and I/O.
- */
-function settled(): Promise<void> {
-  return new Promise((resolve) => process.nextTick(resolve));
-}
-
-function unhandledError(what: string, cause: unknown): EngramError {
-  return new EngramError(
-    'assertion_failed',
-    `${what} and nobody handled it: ${cause instanceof Error ? cause.message : String(cause)}`,
-    { cause },
-  );
+  run ??= (await import('./run-world.js')).runWorld;
+  return run(world, limits);
 }

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { beatMs, instant, msBetween, Random, type Clock, type Instant } from '../index.js';
+import { inContextOfCaller } from './async-context.js';
 
 /** The longest delay of a Node timer. Node runs a timer with a longer delay at once, so longer waits take several. */
 const timerMsMax = 2 ** 31 - 1;
@@ -40,7 +41,8 @@ function clockOf(keepsAlive: boolean): Clock {
     if (at % (beatMs * 1_000) !== 0) return scheduled(at, run, keepsAlive);
     // Timers of their own would be rounded to different milliseconds, and wake the process several times.
     const beat = beats.get(at) ?? { calls: new Set(), cancel: scheduled(at, () => runAll(at), keepsAlive) };
-    const call = { run };
+    // The shared timer has the context of the first caller.
+    const call = { run: inContextOfCaller(run) };
     beats.set(at, beat);
     beat.calls.add(call);
     return () => {

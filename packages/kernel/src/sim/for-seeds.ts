@@ -1,5 +1,6 @@
 import { EngramError, wrongArgument } from '../errors.js';
 import { describeValue } from '../describe-value.js';
+import { isError } from '../realms.js';
 
 /**
  * Runs `check` with each seed from `from` to `to`, both included, and stops at the first one that throws. The error
@@ -27,7 +28,7 @@ function checked(seed: number, check: (seed: number) => void): unknown {
   try {
     return check(seed);
   } catch (thrown) {
-    const what = thrown instanceof Error ? thrown.message : describeValue(thrown);
+    const what = isError(thrown) ? thrown.message : describeValue(thrown);
     throw new EngramError('assertion_failed', `seed ${seed}: ${what}`, {
       cause: thrown,
       hint: `forSeeds(${seed}, ${seed}, …) runs it alone.`,

@@ -1,6 +1,7 @@
 import { assert } from '../assert.js';
 import { EngramError, wrongArgument } from '../errors.js';
 import { describeValue } from '../describe-value.js';
+import { isBytes } from '../realms.js';
 import { codes, type SimContext } from './context.js';
 import type { Address } from './env.js';
 import type { NodePattern } from './faults.js';
@@ -147,8 +148,7 @@ export class Network implements SimNetwork {
 
   send(from: Machine, source: Address, to: Address, payload: Uint8Array): void {
     // A real socket accepts text and delivers bytes. Here the text would arrive as text and hide the mistake.
-    if (!(payload instanceof Uint8Array))
-      throw wrongArgument(`a datagram carries bytes, not ${describeValue(payload)}`);
+    if (!isBytes(payload)) throw wrongArgument(`a datagram carries bytes, not ${describeValue(payload)}`);
     from.traffic.packetsOut++;
     from.traffic.bytesOut += payload.length;
     this.#sent++;

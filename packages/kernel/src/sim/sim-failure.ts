@@ -1,5 +1,6 @@
 import { EngramError } from '../errors.js';
 import { describeValue } from '../describe-value.js';
+import { isError, recogniseCopies } from '../realms.js';
 import { seconds } from './transcript.js';
 
 /**
@@ -7,10 +8,14 @@ import { seconds } from './transcript.js';
  * the thrown value.
  */
 export class SimFailure extends EngramError {
+  static {
+    recogniseCopies(this, 'SimFailure');
+  }
+
   override readonly name: string = 'SimFailure';
 
   constructor(thrown: unknown, seed: string, event: number, atUs: number, node: string | undefined) {
-    const what = thrown instanceof Error ? thrown.message : describeValue(thrown);
+    const what = isError(thrown) ? thrown.message : describeValue(thrown);
     const where = `seed ${seed}, event ${event}, at ${seconds(atUs).trimStart()}${node === undefined ? '' : `, node ${node}`}`;
     super('assertion_failed', `${what} (${where})`, {
       cause: thrown,

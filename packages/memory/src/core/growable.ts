@@ -10,7 +10,8 @@ export interface ColumnType<A extends Column> {
 
 /** Browsers have no `SharedArrayBuffer` unless a page asks for it. */
 export function isShared({ buffer }: Column): boolean {
-  return !(buffer instanceof ArrayBuffer);
+  // Under Jest, the global `ArrayBuffer` is that of another realm than the arrays.
+  return buffer[Symbol.toStringTag] === 'SharedArrayBuffer';
 }
 
 /** An array of zeros. @param shared Whether other threads can read it. */

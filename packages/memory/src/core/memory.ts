@@ -8,6 +8,7 @@ import {
   type MemoryId,
   type SpaceId,
 } from '@engram/kernel';
+import { isFloat32Array, isPlainObject } from '@engram/kernel/internal/realms';
 import { checkMetadataKeys } from './metadata.js';
 
 /** A value that survives JSON unchanged: finite numbers, well-formed text, plain objects and arrays. */
@@ -65,7 +66,7 @@ export function checkMemory(memory: Memory): void {
 
 /** Throws EngramError `invalid_argument` unless the vector is non-empty, finite and not all zeros. */
 export function checkEmbedding(embedding: Float32Array): void {
-  if (!(embedding instanceof Float32Array)) refuse('embedding', 'must be an array of numbers');
+  if (!isFloat32Array(embedding)) refuse('embedding', 'must be an array of numbers');
   const { embeddingDimensionsMax } = memoryLimits;
   if (embedding.length < 1 || embedding.length > embeddingDimensionsMax) {
     refuse('embedding', `has ${embedding.length} dimensions; 1 to ${embeddingDimensionsMax} are possible`);
@@ -165,12 +166,6 @@ function checkMetadata(metadata: Readonly<Record<string, JsonValue>>): void {
 
 function shortPath(path: string): string {
   return path.length <= 120 ? path : shorten(path, 118);
-}
-
-function isPlainObject(value: unknown): value is Record<string, unknown> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || prototype === Object.prototype;
 }
 
 function refuse(

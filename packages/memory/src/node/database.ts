@@ -2,6 +2,7 @@ import { renameSync } from 'node:fs';
 import { chmod, mkdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import {
   diskSpace,
   isDiskFull,
@@ -749,5 +750,5 @@ function codeOf(error: unknown): unknown {
 }
 
 function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }

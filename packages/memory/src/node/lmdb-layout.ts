@@ -10,8 +10,12 @@ interface Build {
   readonly byteOrder: string;
 }
 
-const { major, minor, patch } = (lmdb as unknown as { version: Record<string, number> }).version ?? {};
-const installed: Build = { version: [major, minor, patch].join('.'), arch: process.arch, byteOrder: endianness() };
+/** Read on use, because a bundle loads lmdb only when a store opens. */
+function installed(): Build {
+  const { major, minor, patch } = (lmdb as unknown as { version: Record<string, number> }).version ?? {};
+  return { version: [major, minor, patch].join('.'), arch: process.arch, byteOrder: endianness() };
+}
+
 /** That of the lmdb which package.json names. With `LMDB_DATA_V1`, the same package builds an older one. */
 const knownVersion = '0.9.90';
 
@@ -21,7 +25,7 @@ const knownVersion = '0.9.90';
  *
  * @throws EngramError `invalid_config`
  */
-export function checkLmdbLayout({ version, arch, byteOrder }: Build = installed): void {
+export function checkLmdbLayout({ version, arch, byteOrder }: Build = installed()): void {
   if (version === knownVersion && arch.endsWith('64') && byteOrder === 'LE') return;
   throw new EngramError('invalid_config', `the pages of LMDB ${version} on ${arch} have an unknown layout`, {
     hint: 'Install the version of lmdb that @engram/memory names, without overrides or LMDB_DATA_V1, and use a 64-bit Node.js. The store is unchanged.',

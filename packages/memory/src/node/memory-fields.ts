@@ -1,4 +1,5 @@
 import { EngramError } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import { isOutOfMemory } from '@engram/kernel/node';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr';
 import { memoryLimits, type JsonValue, type Memory } from '../core/index.js';
@@ -116,7 +117,7 @@ function texts(value: unknown, what: string): readonly string[] {
 }
 
 function floats(value: unknown, what: string): Float32Array {
-  if (!(value instanceof Uint8Array) || value.byteLength === 0 || value.byteLength % 4 !== 0) {
+  if (!isBytes(value) || value.byteLength === 0 || value.byteLength % 4 !== 0) {
     throw damaged(what, 'has an embedding that is not a row of 32-bit floats');
   }
   // Copied, because the bytes are unaligned and in a buffer that is reused.

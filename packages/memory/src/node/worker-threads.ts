@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { OptionsError } from '@engram/kernel';
@@ -39,9 +40,10 @@ export function workerThreads(
 
 function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread {
   const signals = new JobSignals();
-  // Every build has the entry beside its other files. The sources need the loader of this process.
-  const isSource = import.meta.url.endsWith('.ts');
-  const worker = new Worker(new URL(isSource ? '../recall-worker.ts' : './recall-worker.js', import.meta.url), {
+  const entry = entryBeside(import.meta.url);
+  // The sources need the loader of this process.
+  const isSource = entry.pathname.endsWith('.ts');
+  const worker = new Worker(entry, {
     name: 'recall',
     workerData: { signals: signals.buffer, avoidsWebAssembly: avoidsWebAssembly(), vectors } satisfies WorkerData,
     execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
@@ -70,4 +72,11 @@ function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread
       await worker.terminate();
     },
   };
+}
+
+/** Every build has the entry beside its other files. The bundle of another program has none, and may have no `module` URL. */
+function entryBeside(module: string | undefined): URL {
+  const entry = module && new URL(module.endsWith('.ts') ? '../recall-worker.ts' : './recall-worker.js', module);
+  if (entry && existsSync(entry)) return entry;
+  throw new Error('recall-worker.js is missing. To recall in threads, leave @engram/memory out of the bundle.');
 }

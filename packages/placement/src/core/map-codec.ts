@@ -1,4 +1,5 @@
 import { isClusterId, isNodeId, type NodeId } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import {
   addressesMax,
   addressLengthMax,
@@ -127,7 +128,7 @@ function readMap(bytes: Uint8Array): MapContent | undefined {
     !strangers.every(isNodeId)
   )
     return undefined;
-  if (!isCount(partitions, 1, partitionsMax) || !(tableBytes instanceof Uint8Array)) return undefined;
+  if (!isCount(partitions, 1, partitionsMax) || !isBytes(tableBytes)) return undefined;
   const policies = policiesOf(policyItems);
   const roster = (rosterItems as unknown[]).map(nodeOf);
   const removed = removedOf(removedItems);

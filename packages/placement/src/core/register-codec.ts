@@ -1,4 +1,5 @@
 import { growingMax, isNodeId, unreachable } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import { roundMax, type Ballot } from './ballot.js';
 import { aliasedState } from './deprecated-fields.js';
 import { isCount, isText, packPlain, unpackPlain, type PlainItem } from './plain-msgpack.js';
@@ -212,7 +213,7 @@ function stateOf<V>(item: unknown, codec: ValueCodec<V>): RegisterState<V> | und
     !isCount(version, 1, growingMax) ||
     !isCount(votersVersion, 1, version) ||
     !isText(change, changeLengthMax) ||
-    !(valuePart instanceof Uint8Array)
+    !isBytes(valuePart)
   )
     return undefined;
   const voters = votersOf(votersPart);

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { ManualClock, nowMs } from '@engram/kernel';
 import { expect, test, vi } from 'vitest';
@@ -212,4 +213,14 @@ test('a key that returns nothing ends the search with an error, also at the dead
     key: () => undefined as never,
   });
   await expect(ended(clock, search('tea', { limit: 3, deadlineMs: 20 }))).rejects.toThrow('key must return the key');
+});
+
+test('replicas run in the context of their search, also when a stream is read elsewhere', async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const replicas = [fails, async () => [hit(String(tenant.getStore()), 1)]];
+  const search = createSearch({ shards: { all: { replicas } }, order, key });
+  const stream = tenant.run('c', () => search.stream('', { limit: 1 }));
+  const answers = await Promise.all(['a', 'b'].map((name) => tenant.run(name, () => search('', { limit: 1 }))));
+  for await (const answer of stream) answers[2] = answer;
+  expect(answers.map(({ hits }) => hits[0]?.id)).toEqual(['a', 'b', 'c']);
 });

@@ -8,6 +8,7 @@ import {
   type Instant,
   type Wake,
 } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { systemClock } from '@engram/kernel/node';
 import { ReplicaTimes, SearchCore, type SearchAnswer, type SearchEffect, type SearchEvent } from '../core/index.js';
 
@@ -98,13 +99,17 @@ export function createSearch<Query, Hit>(options: SearchOptions<Query, Hit>): Se
   const search = async (query: Query, request: SearchRequest): Promise<SearchAnswer<Hit>> =>
     begin(query, request).answer;
   return Object.assign(search, {
-    stream: async function* (query: Query, request: SearchRequest) {
-      const running = begin(query, request);
-      try {
-        yield* running.improvements();
-      } finally {
-        running.cancel();
-      }
+    stream(query: Query, request: SearchRequest) {
+      // A generator begins at its first read, which may belong to another caller.
+      const beginHere = inContextOfCaller(begin);
+      return (async function* () {
+        const running = beginHere(query, request);
+        try {
+          yield* running.improvements();
+        } finally {
+          running.cancel();
+        }
+      })();
     },
   });
 }
@@ -152,10 +157,11 @@ class Running<Query, Hit> {
       { shards: planned, limit, deadline: plusMs(clock.now(), deadlineMs), order, key, hedges: hedge },
       times,
     );
+    // A clock may wake all searches from one timer.
     this.#driver = new Driver<SearchEvent<Hit>, SearchEffect<Hit>>(
-      { handle: (event, now) => this.#handle(event, now), nextWake: () => this.#core.nextWake() },
+      { handle: inContextOfCaller((event, now) => this.#handle(event, now)), nextWake: () => this.#core.nextWake() },
       clock,
-      (effect) => this.#perform(effect),
+      inContextOfCaller((effect) => this.#perform(effect)),
     );
     if (signal?.aborted === true) this.cancel();
     else signal?.addEventListener('abort', this.#abort, { once: true });

@@ -1,4 +1,5 @@
 import { isNodeId, describeValue, type Hlc, type NodeId } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 
 /** One entry of the log. The log interprets only `hlc`, of which it tracks the maximum. */
 export interface LogEntry {
@@ -32,6 +33,6 @@ export function entryComplaint(entry: LogEntry): string | undefined {
     return `hlc must be an unsigned 64-bit bigint, such as the stamp of a HybridClock, not ${describeValue(entry.hlc)}`;
   }
   if (!isNodeId(entry.origin)) return 'origin must be a node id';
-  if (!(entry.payload instanceof Uint8Array)) return `payload must be bytes, not ${describeValue(entry.payload)}`;
+  if (!isBytes(entry.payload)) return `payload must be bytes, not ${describeValue(entry.payload)}`;
   return undefined;
 }

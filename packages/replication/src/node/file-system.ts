@@ -1,6 +1,7 @@
 import { constants, write } from 'node:fs';
 import { open, readdir, readFile, mkdir, stat, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isError } from '@engram/kernel/internal/realms';
 import {
   diskSpace,
   lockFileName,
@@ -172,7 +173,7 @@ export async function withFile<Result>(file: LogFile, use: (file: LogFile) => Pr
 
 /** Returns the code of a system error, such as `ENOSPC`, or undefined for any other error. */
 export function systemCode(error: unknown): string | undefined {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+  return isError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
 export function ignoreMissing(error: unknown): void {

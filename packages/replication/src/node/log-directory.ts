@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { isDiskFull, isOutOfMemory, lockFileName, outOfMemory } from '@engram/kernel/node';
 import {
   CLEAN_SHUTDOWN_FILE,
@@ -106,7 +107,7 @@ export async function attempt<Result>(doing: string, work: Promise<Result>): Pro
   } catch (error) {
     if (error instanceof EngramError) throw error;
     if (isOutOfMemory(error)) throw outOfMemory(doing, error);
-    const message = error instanceof Error ? error.message : String(error);
+    const message = isError(error) ? error.message : String(error);
     throw new EngramError(codeFor(error), `${doing} failed: ${message}`, { cause: error });
   }
 }

@@ -1,4 +1,5 @@
 import { hash64, isClusterId, isNodeId, isPlainArray, unreachable, utf8Length, type ClusterId } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import type { Packr as TypedPackr } from 'msgpackr';
 // The entry point without the native addon, which gains next to nothing on such short messages. It has no usable
 // type declarations, so the type comes from the main entry point.
@@ -437,7 +438,6 @@ const isBucket = (value: unknown): value is number => isWholeUpTo(value, bucketC
 const isAge = (value: unknown): value is number => isWholeUpTo(value, ageSMax);
 const isIncarnation = (value: unknown): value is number => isWholeUpTo(value, incarnationMax);
 const isGeneration = (value: unknown): value is number => isWholeUpTo(value, generationMax) && value >= 1;
-const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array;
 
 function isList<T>(value: unknown, lengthMax: number, isItem: (item: unknown) => item is T): value is readonly T[] {
   return Array.isArray(value) && value.length <= lengthMax && value.every(isItem);

@@ -8,6 +8,7 @@ import {
   parseNodeId,
   type NodeId,
 } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import { timeoutMsMax } from '../core/calls/frames.js';
 import { isTopic, topicBytesMax } from '../core/codec.js';
 import type { Payload } from './swim-node.js';
@@ -27,7 +28,7 @@ const encoder = new TextEncoder();
 /** A copy, because the payload may wait while the application reuses its buffer. */
 export function bytesOf(payload: Payload): Uint8Array {
   if (typeof payload === 'string') return encoder.encode(payload);
-  if (payload instanceof Uint8Array) return new Uint8Array(payload);
+  if (isBytes(payload)) return new Uint8Array(payload);
   const view: unknown = payload;
   if (ArrayBuffer.isView(view)) return new Uint8Array(view.buffer, view.byteOffset, view.byteLength).slice();
   throw new EngramError('invalid_argument', `only bytes and text can be sent, not ${describeValue(payload)}`, {

@@ -7,6 +7,8 @@ import {
   type Clock,
   type NodeId,
 } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { isError } from '@engram/kernel/internal/realms';
 import type { CallEffect, CallEvent, RunId } from '../core/calls/messages.js';
 import { bytesOf, topicOf } from './call-arguments.js';
 import type { RequestContext, RequestHandler } from './swim-requests.js';
@@ -61,7 +63,7 @@ export class Handlers {
         `there is a handler ${topic ? `for the topic ${topic}` : 'without a topic'} already`,
         { hint: 'Use another topic, or call the function that the first handle returned.' },
       );
-    const entry = { handler };
+    const entry = { handler: inContextOfCaller(handler) };
     this.#byTopic.set(topic, entry);
     return () => {
       if (this.#byTopic.get(topic) === entry) this.#byTopic.delete(topic);
@@ -119,7 +121,7 @@ export class Handlers {
       const answer = ArrayBuffer.isView(result) ? result : await result;
       return { kind: 'handler-returned', run, bytes: bytesOf(answer ?? '') };
     } catch (error) {
-      const text = error instanceof Error && typeof error.message === 'string' ? error.message : describeValue(error);
+      const text = isError(error) && typeof error.message === 'string' ? error.message : describeValue(error);
       return { kind: 'handler-failed', run, failure: 'handler-failed', text };
     }
   }

@@ -1,5 +1,6 @@
 import { createHash, createSecretKey, randomBytes, type KeyObject } from 'node:crypto';
 import { EngramError } from '@engram/kernel';
+import { isBytes, recogniseCopies } from '@engram/kernel/internal/realms';
 
 /** 32 bytes, or the same in base64 as `generateKey` returns it. */
 export type KeyMaterial = Uint8Array | string;
@@ -23,10 +24,18 @@ export function generateKey(): string {
   return randomBytes(keyBytes).toString('base64');
 }
 
-/** The key for sending. A function outside of the class, because only the transport needs the key material. */
-export let usedKey: (ring: Keyring) => RingKey;
+/** Only the transport needs the key material. It may belong to another copy of this package than the keyring. */
+const keysOf = Symbol.for('engram.Keyring.keys');
+type Opened = Record<
+  typeof keysOf,
+  { used(ring: Keyring): RingKey; find(ring: Keyring, id: KeyId): RingKey | undefined }
+>;
+
+/** The key for sending. */
+export const usedKey = (ring: Keyring): RingKey => (ring as Keyring & Opened)[keysOf].used(ring);
 /** The key for received packets; undefined if it is not installed. */
-export let findKey: (ring: Keyring, id: KeyId) => RingKey | undefined;
+export const findKey = (ring: Keyring, id: KeyId): RingKey | undefined =>
+  (ring as Keyring & Opened)[keysOf].find(ring, id);
 
 /**
  * The keys that a node accepts, and the one that it uses for sending. To rotate the key of a running cluster, go
@@ -37,8 +46,9 @@ export let findKey: (ring: Keyring, id: KeyId) => RingKey | undefined;
  */
 export class Keyring {
   static {
-    usedKey = (ring) => ring.#used;
-    findKey = (ring, id) => ring.#keys.get(id);
+    recogniseCopies(this, 'Keyring');
+    const value: Opened[typeof keysOf] = { used: (ring) => ring.#used, find: (ring, id) => ring.#keys.get(id) };
+    Object.defineProperty(this.prototype, keysOf, { value });
   }
 
   readonly #keys = new Map<KeyId, RingKey>();
@@ -142,7 +152,7 @@ export class Keyring {
 /** The error message must not contain the key. */
 function bytesOf(material: KeyMaterial): Uint8Array {
   const bytes = typeof material === 'string' ? Buffer.from(material, 'base64') : material;
-  if (bytes instanceof Uint8Array && bytes.length === keyBytes) return bytes;
+  if (isBytes(bytes) && bytes.length === keyBytes) return bytes;
   throw new EngramError(
     'invalid_argument',
     `a key is ${keyBytes} bytes, or those in base64; this one has ${bytes?.length ?? 'no'} bytes`,

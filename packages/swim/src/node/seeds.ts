@@ -1,5 +1,6 @@
 import { EngramError, OptionsError, describeValue, type Clock } from '@engram/kernel';
 import { withAnySignal } from '@engram/kernel/node';
+import { isError } from '@engram/kernel/internal/realms';
 import type { Address } from '../core/index.js';
 import { addressOf, canonicalHost, familyOf, parseEndpoint, type Endpoint } from './endpoint.js';
 import { lookupWithin, type Lookup } from './lookup.js';
@@ -83,7 +84,7 @@ export class Seeds {
     const failed: FailedSeed[] = [];
     const fail = (seed: string, error: unknown): void => {
       signal?.throwIfAborted();
-      failed.push({ seed, reason: error instanceof Error ? error.message : String(error) });
+      failed.push({ seed, reason: isError(error) ? error.message : String(error) });
     };
     const seeds = await this.#ask(signal).catch((error: unknown) => (fail(sourceName, error), []));
     await Promise.all(

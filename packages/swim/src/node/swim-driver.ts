@@ -12,6 +12,8 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { isError } from '@engram/kernel/internal/realms';
 import { unlessAborted } from '@engram/kernel/node';
 import { withEpoch } from '../core/deprecated.js';
 import {
@@ -304,7 +306,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     const listeners = this.#listeners.get(type) ?? new Set();
     this.#listeners.set(type, listeners);
     // Registering a listener twice gives two registrations, each of which is removed separately.
-    const own = (event: never): void => listener(event);
+    const own = inContextOfCaller(listener);
     listeners.add(own);
     return () => void listeners.delete(own);
   }
@@ -617,7 +619,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   }
 
   #fail(error: unknown): void {
-    const failure = error instanceof Error ? error : new Error(String(error));
+    const failure = isError(error) ? error : new Error(String(error));
     void this.close();
     if (this.#listeners.get('failed')?.size) return this.#outbox.put('failed', { error: failure });
     queueMicrotask(() => {

@@ -1,5 +1,6 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketType } from 'node:dgram';
 import { EngramError } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import type { Address } from '../core/index.js';
 import { addressOf, canonicalHost, familyOf } from './endpoint.js';
 
@@ -171,6 +172,6 @@ export function bindError(protocol: 'UDP' | 'TCP', address: Address, cause: unkn
 }
 
 export function codeOf(error: unknown): string {
-  if (error instanceof Error && 'code' in error && typeof error.code === 'string') return error.code;
-  return error instanceof Error ? error.message : String(error);
+  if (isError(error) && 'code' in error && typeof error.code === 'string') return error.code;
+  return isError(error) ? error.message : String(error);
 }

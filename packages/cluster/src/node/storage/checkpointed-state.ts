@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { join } from 'node:path';
+import { types } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { EngramError, type Hlc, type NodeId } from '@engram/kernel';
 import { createWhole, nodeFileSystem, type LogFileSystem, type WriteAheadLog } from '@engram/replication';
@@ -209,7 +210,7 @@ export class CheckpointedState implements ReplicatedState {
 
   #applyNow(entries: readonly Entry[]): void {
     const result: unknown = this.#scope.runInAsyncScope(() => this.#state.apply(entries));
-    if (result instanceof Promise) {
+    if (types.isPromise(result)) {
       // Nobody waits for it, so its failure must not end the process in another place.
       result.catch(() => undefined);
       throw new TypeError('apply returned a promise, and must be synchronous');

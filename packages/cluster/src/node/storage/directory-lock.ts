@@ -1,7 +1,7 @@
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { lockFileName, lockForWriting, type Unlock } from '@engram/kernel/node';
+import { loadAddOn } from './lock-add-on.js';
 
 /** The byte of the lock file that every release locks on Linux. */
 const lockedByte = 4_096;
@@ -22,7 +22,7 @@ export function lockDirectory(root: string): Promise<Unlock> {
 /** Takes an open file description lock (`F_OFD_SETLK`), which also holds between containers and, on NFS 4, between machines. */
 function lockByte(root: string, fd: number): boolean {
   try {
-    loadAddOn(root).tryLock(fd, lockedByte, 1, true);
+    addOnFor(root).tryLock(fd, lockedByte, 1, true);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return false;
@@ -30,17 +30,10 @@ function lockByte(root: string, fd: number): boolean {
   }
 }
 
-/**
- * Loads the binary of `fs-native-extensions` by its path. The loader of that package looks for a musl build on Alpine and
- * has none, but the glibc build calls only functions that musl has too. The version is pinned because of this path, and
- * because 1.6 needs Node-API 10, which crashes Node 20.
- */
-function loadAddOn(root: string): { tryLock(fd: number, offset: number, length: number, exclusive: boolean): void } {
+function addOnFor(root: string): ReturnType<typeof loadAddOn> {
   const { platform, arch } = process;
   try {
-    return createRequire(import.meta.url)(
-      `fs-native-extensions/prebuilds/${platform}-${arch}/fs-native-extensions.node`,
-    ) as ReturnType<typeof loadAddOn>;
+    return loadAddOn(root);
   } catch (cause) {
     throw new EngramError(
       'invalid_config',

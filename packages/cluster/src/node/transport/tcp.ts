@@ -30,7 +30,8 @@ export const listenTcp: Listen = async (address, accept) => {
   const server = createServer({ noDelay: true }, (socket) => accept(socket, socket.remoteAddress ?? ''));
   await new Promise<void>((resolve, reject) => {
     // Later errors concern single connections that could not be accepted. They must not end the process.
-    server.on('error', reject).listen(hostAndPort(address), resolve);
+    // Without `exclusive`, the workers of node:cluster would share one port.
+    server.on('error', reject).listen({ ...hostAndPort(address), exclusive: true }, resolve);
   });
   return { port: (server.address() as AddressInfo).port, close: () => void server.close() };
 };

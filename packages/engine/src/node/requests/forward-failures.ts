@@ -1,4 +1,5 @@
 import { EngramError, type ErrorCode, type NodeId } from '@engram/kernel';
+import { isError } from '@engram/kernel/internal/realms';
 import { indeterminate, repeatHint } from '../engine/refusals.js';
 import type { CircuitBreaker } from './circuit-breaker.js';
 
@@ -74,7 +75,6 @@ function optionsOf({ to, written, safe, cause }: FailedAttempt): ConstructorPara
 }
 
 function textOf(cause: unknown): string {
-  const text =
-    cause instanceof Error ? cause.message || ('code' in cause ? String(cause.code) : cause.name) : String(cause);
+  const text = isError(cause) ? cause.message || ('code' in cause ? String(cause.code) : cause.name) : String(cause);
   return text.replace(/\.$/, '');
 }

@@ -5,7 +5,7 @@ import { transformSync } from 'esbuild';
 import { expect, test } from 'vitest';
 
 /** Editions that a release gave another name, by the hash of their code. Its segments stay valid while the code does. */
-const releasedNames: Record<string, string> = { '27cd8038349b7189': '5f75b77e6d5f7af8' };
+const releasedNames: Record<string, string> = { '5bbd16bad44ea865': '5f75b77e6d5f7af8' };
 
 /** The files that fill a segment. */
 const roots = [

@@ -1,4 +1,5 @@
 import { hlcFromBigInt, isClusterId, isNodeId, isPlainArray, unreachable, type Hlc } from '@engram/kernel';
+import { inThisRealm, isBytes } from '@engram/kernel/internal/realms';
 import type { Packr as TypedPackr } from 'msgpackr';
 // This entry point loads no native addon, which would gain almost nothing for messages this short. The types come
 // from the main entry point, because those of this one do not resolve.
@@ -204,7 +205,7 @@ function entryFields(entry: WireEntry): readonly unknown[] {
     Number(entry.hlc >> 32n),
     Number(entry.hlc & 0xffff_ffffn),
     entry.origin,
-    entry.payload,
+    inThisRealm(entry.payload),
     entry.checksum,
   ];
 }
@@ -431,6 +432,5 @@ const isPartition = (value: unknown): value is number => isWholeUpTo(value, item
 const isSeq = (value: unknown): value is number => isWholeUpTo(value, Number.MAX_SAFE_INTEGER);
 const isEpoch = (value: unknown): value is number => isSeq(value) && value >= 1;
 const isFlag = (value: unknown): value is 0 | 1 => value === 0 || value === 1;
-const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array;
 const isText = (value: unknown, lengthMax: number): value is string =>
   typeof value === 'string' && value.length <= lengthMax;

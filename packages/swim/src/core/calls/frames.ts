@@ -1,4 +1,5 @@
 import { isClusterId, isNodeId, isPlainArray, type NodeId } from '@engram/kernel';
+import { isBytes } from '@engram/kernel/internal/realms';
 import type { Packr as TypedPackr } from 'msgpackr';
 import { Packr } from 'msgpackr/pack';
 import { isTopic } from '../codec.js';
@@ -102,15 +103,15 @@ function messageOf(items: readonly unknown[]): CallMessage | undefined {
   if (!isWhole(id)) return undefined;
   switch (number) {
     case numberOf.request:
-      return fields === 4 && isWhole(a) && a <= timeoutMsMax && (b === '' || isTopic(b)) && c instanceof Uint8Array
+      return fields === 4 && isWhole(a) && a <= timeoutMsMax && (b === '' || isTopic(b)) && isBytes(c)
         ? { kind: 'request', id, timeoutMs: a, topic: b, bytes: c }
         : undefined;
     case numberOf.message:
-      return fields === 2 && a instanceof Uint8Array ? { kind: 'message', id, bytes: a } : undefined;
+      return fields === 2 && isBytes(a) ? { kind: 'message', id, bytes: a } : undefined;
     case numberOf.cancel:
       return fields === 1 ? { kind: 'cancel', id } : undefined;
     case numberOf.answer:
-      return fields === 2 && a instanceof Uint8Array ? { kind: 'answer', id, bytes: a } : undefined;
+      return fields === 2 && isBytes(a) ? { kind: 'answer', id, bytes: a } : undefined;
     case numberOf.failure: {
       const failure = isWhole(a) ? failures[a] : undefined;
       return fields === 3 && failure && typeof b === 'string' && b.length <= failureTextMax

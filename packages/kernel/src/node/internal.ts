@@ -1,0 +1,4 @@
+/** What our own packages need to behave inside another program. It may change in any release. */
+
+export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js';
+export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';

@@ -1,0 +1,114 @@
+/**
+ * Uses the installed libraries as other projects do, with the default settings of their tools: TypeScript for CommonJS, three test
+ * runners and two bundlers. Each program must also end by itself. Needs the tarballs.
+ */
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, forbidRegistry, run } from './check.mjs';
+import { installArguments, readTarballs } from './tarballs.mjs';
+
+const tools = [
+  'jest@30.2.0',
+  'vitest@3.2.4',
+  'vite@6.4.1',
+  'esbuild@0.27.7',
+  'webpack@5.102.1',
+  'typescript@5.9.3',
+  '@types/node@20',
+  'fast-check@4',
+];
+const libraries = readTarballs()
+  .map(({ manifest }) => manifest)
+  .filter(({ exports }) => exports);
+const entries = libraries.flatMap(({ name, exports }) =>
+  Object.keys(exports)
+    .filter((path) => path !== './package.json')
+    .map((path) => name + path.slice(1)),
+);
+const modules = [
+  ['assert', 'node:assert'],
+  ['hooks', 'node:async_hooks'],
+  ...libraries.map(({ name }) => [name.slice('@engram/'.length), name]),
+];
+const required = modules.map(([name, from]) => `const ${name} = require('${from}');`).join('\n');
+const imported = modules.map(([name, from]) => `import * as ${name} from '${from}';`).join('\n');
+const [requireUse, importUse] = ["const use = require('./use.cjs');", "import use from './use.cjs';"];
+const use = (changes = '') => `use({ ${modules.map(([name]) => name)}, ${changes} }, process.env.DATA)`;
+const program = (changes) => `${use(changes)}.then(() => console.log('used'));`;
+const test = `test('the packages work', () => ${use()}.then(() => console.log('used')), 60_000);`;
+
+const files = {
+  'package.json': '{"private":true}',
+  'jest.test.js': [...entries.map((name) => `require('${name}');`), required, requireUse, test].join('\n'),
+  'vitest.test.mjs': ["import { test } from 'vitest';", imported, importUse, test].join('\n'),
+  'node-test.cjs': ["const { test } = require('node:test');", required, requireUse, test].join('\n'),
+  'program.mjs': [imported, importUse, program()].join('\n'),
+  'formats.mjs': `${imported}\n${importUse}
+    import { createRequire } from 'node:module';
+    const other = (name) => createRequire(import.meta.url)(\`@engram/\${name}\`);
+    assert.notEqual(other('swim').Keyring, swim.Keyring);
+    assert.ok(other('conflict').Counter.empty() instanceof conflict.Counter);
+    assert.equal(conflict.Counter.empty().merge(other('conflict').Counter.empty().increment('one')).value, 1);
+    ${program("kernel: other('kernel'), gossip: other('gossip'), swim: { ...swim, Keyring: other('swim').Keyring }")}`,
+  'typed.ts': entries.map((name, at) => `export * as entry${at} from '${name}';`).join('\n'),
+  'webpack.cjs': `require('webpack')({ target: 'node', mode: 'production', entry: './program.mjs', optimization: { minimize: false } }, (error, stats) => {
+    console.log(error ?? stats.toString('errors-warnings'));
+    process.exitCode = error || stats.hasErrors() ? 1 : 0;
+  });`,
+};
+
+const scratch = mkdtempSync(join(tmpdir(), 'engram-consumers-'));
+const project = join(scratch, 'project');
+const registry = await forbidRegistry();
+try {
+  mkdirSync(project);
+  for (const [name, text] of Object.entries({ ...files, '.npmrc': registry.npmrc }))
+    writeFileSync(join(project, name), text);
+  cpSync(join(import.meta.dirname, 'consumers/use.cjs'), join(project, 'use.cjs'));
+  const names = libraries.map(({ name }) => name);
+  const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
+  const installed = await run('npm', [...installArguments('npm', names), ...tools, ...flags], {
+    cwd: project,
+    shell: process.platform === 'win32',
+  });
+  expect(`npm installs the libraries and ${tools.join(' ')}`, installed.status === 0, installed);
+  await Promise.all([checkRunners(), checkBundlers()]);
+} finally {
+  registry.close();
+  rmSync(scratch, { recursive: true, force: true });
+}
+
+async function checkRunners() {
+  await check('Jest', ['node_modules/jest/bin/jest.js', 'jest.test.js']);
+  await check('Vitest', ['node_modules/vitest/vitest.mjs', 'run', 'vitest.test.mjs']);
+  await check('node:test', ['--test', 'node-test.cjs']);
+  await check('both formats in one process', ['--no-experimental-require-module', 'formats.mjs']);
+  const tsc = ['node_modules/typescript/bin/tsc', '--noEmit', '--strict', '--target', 'es2022', '--types', 'node'];
+  await check('TypeScript with "module": "commonjs"', [...tsc, '--module', 'commonjs', 'typed.ts'], { prints: '' });
+}
+
+async function checkBundlers() {
+  const bundles = { 'esbuild.cjs': 'cjs', 'esbuild.mjs': 'esm' };
+  for (const [file, format] of Object.entries(bundles)) {
+    const options = { entryPoints: ['program.mjs'], bundle: true, platform: 'node', format, outfile: `dist/${file}` };
+    const script = `require('esbuild').buildSync(${JSON.stringify(options)})`;
+    await check(`esbuild bundles ${format}`, ['--eval', script], { prints: '' });
+    await check(`${file} beside node_modules`, [`dist/${file}`]);
+  }
+  const code = readFileSync(join(project, 'dist/esbuild.cjs'), 'utf8');
+  expect('a bundle has no simulated world', !/\bSimWorld\b/.test(code), 'It mentions SimWorld.');
+  await check('webpack bundles', ['webpack.cjs'], { prints: '' });
+  await check('its bundle beside node_modules', ['dist/main.js']);
+  cpSync(join(project, 'dist'), join(scratch, 'alone'), { recursive: true });
+  for (const file of Object.keys(bundles))
+    await check(`${file} without node_modules`, [`../alone/${file}`], { env: { WITHOUT_NODE_MODULES: '1' } });
+}
+
+async function check(what, args, { prints = 'used', env = {} } = {}) {
+  const DATA = mkdtempSync(join(scratch, 'data-'));
+  const options = { cwd: project, timeout: 120_000, env: { ...process.env, NODE_PATH: '', DATA, ...env } };
+  const { status, stdout, stderr } = await run(process.execPath, args, options);
+  const output = stdout + stderr;
+  expect(what, status === 0 && output.includes(prints), `It ended with ${status}.\n${output.slice(-3_000)}`);
+}

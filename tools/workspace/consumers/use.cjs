@@ -1,0 +1,52 @@
+/** What every consumer does with the packages, in whichever way it has loaded them. */
+module.exports = async function use(
+  { assert, hooks, kernel, swim, gossip, conflict, query, cluster, engine },
+  directory,
+) {
+  const tenant = new hooks.AsyncLocalStorage();
+  const seen = () => String(tenant.getStore());
+  const isOurs = (error) => error instanceof kernel.EngramError;
+
+  const keyring = new swim.Keyring(swim.generateKey());
+  const common = { cluster: 'consumers', bind: '127.0.0.1:0', keyring };
+  const one = await swim.createSwim({ ...common, name: 'one' });
+  const two = await swim.createSwim({ ...common, name: 'two', seeds: [one.address] });
+  await one.join();
+  await two.join();
+  tenant.run('handler', () => one.handle(seen));
+  assert.equal(Buffer.from(await tenant.run('caller', () => two.request('one', ''))).toString(), 'handler');
+  await assert.rejects(swim.createSwim({ ...common, nmae: 'three' }), isOurs);
+
+  const maps = await Promise.all([one, two].map((node) => gossip.openSharedMap(conflict.Counter, { swim: node })));
+  const changed = tenant.run('listener', () => new Promise((resolve) => maps[1].on('received', () => resolve(seen()))));
+  tenant.run('writer', () => maps[0].update('visits', (visits) => visits.increment('one')));
+  assert.equal(await changed, 'listener');
+  assert.equal(maps[1].get('visits').value, 1);
+  await Promise.all(maps.map((map) => map.close()));
+  await two.leave();
+  await one.leave();
+
+  const replicas = [() => Promise.reject(new Error('down')), async () => [seen()]];
+  const search = query.createSearch({ shards: { all: { replicas } }, order: () => 0, key: String });
+  const answers = await Promise.all(['a', 'b'].map((name) => tenant.run(name, () => search('', { limit: 1 }))));
+  assert.equal(answers.map(({ hits }) => hits).join(), 'a,b');
+
+  const log = { info() {}, warn() {}, error() {} };
+  const applied = [];
+  const machine = { apply: () => void applied.push(seen()), snapshot: () => [], merge() {} };
+  const start = () => cluster.startClusterNode({ id: 'one', dataDirectory: `${directory}/node`, log }, machine);
+  const node = await tenant.run('node', start);
+  await node.ready();
+  await tenant.run('writer', () => node.append('key', Uint8Array.of(1)));
+  assert.equal(applied.join(), 'node');
+  await assert.rejects(start(), (error) => isOurs(error) && error.code === 'data_directory_locked');
+  await node.close();
+
+  const opening = engine.openMemoryNode({ id: 'one', dataDirectory: `${directory}/memories`, log });
+  if (process.env.WITHOUT_NODE_MODULES) return assert.rejects(opening, /lmdb is not installed/);
+  const memories = await opening;
+  await memories.ready();
+  await memories.remember('The grey cat is called Ash', { space: 'home' });
+  assert.match(JSON.stringify(await memories.recall('cats', { space: 'home' })), /called Ash/);
+  await memories.close();
+};

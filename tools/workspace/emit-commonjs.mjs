@@ -1,0 +1,56 @@
+/**
+ * Writes the CommonJS build of a library to `dist/cjs`, by converting its ES modules file by file. The entry points then share
+ * their chunks, so each class exists once. tsup's own splitting of CommonJS would turn the code into older, slower JavaScript.
+ */
+import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { build } from 'tsup';
+
+/**
+ * Runs in the library's directory, after its ES modules and declarations are written.
+ *
+ * @param {readonly string[]} inlined Dependencies that exist only as ES modules, which Jest cannot load.
+ */
+export async function emitCommonJs(inlined) {
+  const files = readdirSync('dist', { recursive: true }).map((file) => file.replaceAll(sep, '/'));
+  const modules = files.filter((file) => file.endsWith('.js'));
+  await build({
+    config: false,
+    silent: true,
+    entry: Object.fromEntries(modules.map((file) => [file.replace(/\.js$/, ''), `dist/${file}`])),
+    outDir: 'dist/cjs',
+    outExtension: () => ({ js: '.js' }),
+    format: 'cjs',
+    target: 'node20',
+    sourcemap: true,
+    noExternal: [/./],
+    esbuildPlugins: [keepImports(inlined)],
+    esbuildOptions(options) {
+      // Jest has no `import()`.
+      options.supported = { 'dynamic-import': false };
+      options.define = { 'import.meta.url': 'importMetaUrl' };
+      options.inject = [importMetaUrl];
+      options.sourcesContent = false;
+    },
+  });
+  for (const file of files.filter((each) => each.endsWith('.d.ts'))) cpSync(join('dist', file), join('dist/cjs', file));
+  writeFileSync('dist/cjs/package.json', '{ "type": "commonjs", "sideEffects": false }\n');
+}
+
+const importMetaUrl = 'import-meta-url';
+
+const keepImports = (inlined) => ({
+  name: 'keep-imports',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /./ }, ({ path, kind }) => {
+      if (path === importMetaUrl) return { path, namespace: importMetaUrl, sideEffects: false };
+      if (kind === 'entry-point' || inlined.includes(path)) return undefined;
+      // `#name` stands for the package `name` everywhere but in a bundler, which takes the ES modules.
+      return { path: path.replace(/^#/, ''), external: true };
+    });
+    onLoad({ filter: /./, namespace: importMetaUrl }, () => ({
+      contents:
+        "export const importMetaUrl = /* @__PURE__ */ (() => require('node:url').pathToFileURL(__filename).href)();",
+    }));
+  },
+});
