@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { checkOptions, EngramError, OptionsError, textStart } from '@engram/kernel';
+import { checkSignal, onAbort } from '@engram/kernel/internal/node';
 import { checkedText, checkedTexts } from './check-texts.js';
 import { bertFileNames, checkFolder, isKnownReranker, knownRerankers, provideModel } from './model-files.js';
 import { startWorker } from './start-worker.js';
@@ -93,19 +94,19 @@ class Running implements Reranker {
     if (this.#ended) throw this.#ended;
     checkedText('question', question);
     const texts = checkedTexts(given, textsMax);
+    checkSignal(signal);
     signal?.throwIfAborted();
     if (texts.length === 0) return [];
     if (this.#texts + texts.length > textsMax)
       throw new EngramError('overloaded', `more than ${textsMax} texts wait for the reranker`);
-    let giveUp!: () => void;
+    let stopListening!: () => void;
     return new Promise<readonly number[]>((resolve, reject) => {
       const call: Call = { question, texts, results: [], resolve, reject };
-      giveUp = () => this.#remove(call).reject(signal!.reason);
-      signal?.addEventListener('abort', giveUp);
+      stopListening = onAbort(signal, () => this.#remove(call).reject(signal!.reason));
       this.#calls.add(call);
       this.#texts += texts.length;
       this.#next();
-    }).finally(() => signal?.removeEventListener('abort', giveUp));
+    }).finally(() => stopListening());
   }
 
   async close(): Promise<void> {

@@ -24,7 +24,7 @@ module.exports = async function use(
   assert.equal(maps[1].get('visits').value, 1);
   await Promise.all(maps.map((map) => map.close()));
   await two.leave();
-  await one.leave();
+  await Promise.all([one.close(), two.close()]);
 
   const replicas = [() => Promise.reject(new Error('down')), async () => [seen()]];
   const search = query.createSearch({ shards: { all: { replicas } }, order: () => 0, key: String });

@@ -1,5 +1,5 @@
 import { describeValue, OptionsError, type NodeId } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import type { SwimMember } from '@engram/swim';
 
 /** What a node reports while it runs. */
@@ -75,11 +75,11 @@ export class NodeEvents {
     return new Promise((resolve) => {
       const wake = (): void => {
         this.#waiting.delete(wake);
-        signal?.removeEventListener('abort', wake);
+        stopListening();
         resolve();
       };
       this.#waiting.add(wake);
-      signal?.addEventListener('abort', wake, { once: true });
+      const stopListening = onAbort(signal, wake);
       void atLatest?.then(wake);
     });
   }

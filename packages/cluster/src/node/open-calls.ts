@@ -24,7 +24,11 @@ export class OpenCalls {
       const fail = (code: 'deadline_exceeded' | 'shutting_down', message: string): void =>
         reject(new EngramError(code, message, isWrite ? { details: { indeterminate: true } } : {}));
       const cancel = after(this.#clock, timeoutMs, () => fail('deadline_exceeded', late));
-      const closed = (): void => fail('shutting_down', 'This node was closed meanwhile.');
+      const closed = (): void => {
+        // The work may never settle, and its timer would keep the process alive.
+        cancel();
+        fail('shutting_down', 'This node was closed meanwhile.');
+      };
       this.#closed.add(closed);
       void work.then(resolve, reject).finally(() => {
         cancel();

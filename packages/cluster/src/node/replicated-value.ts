@@ -8,7 +8,7 @@ import {
   type Log,
   type Random,
 } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { checkSpelling, inContextOfCaller } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
 import { labelLengthMax } from '@engram/placement';
 import { queuePrefix } from '../core/turns/turn-queue.js';
@@ -225,10 +225,12 @@ export class ReplicatedValues {
 
   /** The work learns when it is late, so that it begins nothing more. */
   #within<Result>(
-    { timeoutMs = timeoutMsDefault }: ValueOptions = {},
+    options: ValueOptions = {},
     isWrite: boolean,
     work: (isLate: () => boolean) => Promise<Result>,
   ): Promise<Result> {
+    checkSpelling(isWrite ? 'change' : 'read', options, ['timeoutMs']);
+    const { timeoutMs = timeoutMsDefault } = options;
     checkTimeout(timeoutMs);
     const endsAtMs = nowMs(this.#clock) + timeoutMs;
     return this.#calls.settle(

@@ -8,6 +8,7 @@ import {
   type NodeId,
   type SpaceId,
 } from '@engram/kernel';
+import { checkSignal } from '@engram/kernel/internal/node';
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
@@ -252,6 +253,7 @@ export class ReplicatingNode {
 
   /** Resolves when the node is ready. @throws EngramError when it has failed or is closed, or the reason of the signal */
   async ready({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkSignal(signal);
     this.#checkOpen();
     for (;;) {
       if (this.failure !== undefined) throw new EngramError('not_ready', this.failure);
@@ -312,6 +314,8 @@ export class ReplicatingNode {
    */
   async removeNode(id: string, { signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
     const node = parseNodeId(id);
+    checkSignal(signal);
+    signal?.throwIfAborted();
     await this.driver.execute({ kind: 'decommission', node, force: false });
     const isLeaving = (): boolean =>
       this.driver.map()?.roster.some((each) => each.id === node && each.state === 'decommissioning') === true;

@@ -11,6 +11,7 @@ import {
   type Clock,
   type Log,
 } from '@engram/kernel';
+import { onAbort } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { turnNameLengthMax } from '../core/turns/turn-queue.js';
 import { checkedController } from './checked-signal.js';
@@ -199,8 +200,7 @@ export class TurnCalls implements TakesTurns {
       );
     const cancelTimeout =
       timeoutMs === undefined || timeoutMs === Infinity ? () => undefined : after(this.#ports.clock, timeoutMs, late);
-    const onAbort = (): void => giveUp(signal?.reason);
-    signal?.addEventListener('abort', onAbort, { once: true });
+    const stopListening = onAbort(signal, () => giveUp(signal?.reason));
     this.#calls += 1;
     try {
       return await new Promise((resolve, reject) => {
@@ -214,7 +214,7 @@ export class TurnCalls implements TakesTurns {
     } finally {
       this.#calls -= 1;
       cancelTimeout();
-      signal?.removeEventListener('abort', onAbort);
+      stopListening();
     }
   }
 

@@ -9,7 +9,7 @@ import {
   type Instant,
   type Random,
 } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { checkSignal, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import { wallClockMs } from '@engram/kernel/node';
 import {
   DiscoveryCore,
@@ -414,16 +414,16 @@ export class DiscoveryDriver implements Discovery {
   }
 
   #feed<Out>(shape: (set: EndpointSet) => Out, signal?: AbortSignal): LatestFeed<EndpointSet, Out> {
-    const onAbort = (): void => feed.end();
+    checkSignal(signal);
+    const stopListening = onAbort(signal, () => feed.end());
     const feed = new LatestFeed<EndpointSet, Out>(shape, () => {
       this.#feeds.delete(feed as LatestFeed<EndpointSet, unknown>);
-      signal?.removeEventListener('abort', onAbort);
+      stopListening();
     });
     if (signal?.aborted || this.#driver.stopped) {
       feed.end();
       return feed;
     }
-    signal?.addEventListener('abort', onAbort, { once: true });
     this.#feeds.add(feed as LatestFeed<EndpointSet, unknown>);
     if (this.current.version > 0) feed.push(this.current);
     return feed;
@@ -435,18 +435,17 @@ export class DiscoveryDriver implements Discovery {
    */
   #within<T>(ms: number, work: Promise<T>, signal?: AbortSignal): Promise<T | typeof timedOut> {
     return new Promise((resolve, reject) => {
+      checkSignal(signal);
       const stopping = this.#stopping.signal;
       const aborted = (): void => settle(() => reject((signal?.aborted ? signal : stopping).reason as Error));
       const cancel = this.#clock.schedule(plusMs(this.#clock.now(), ms), () => settle(() => resolve(timedOut)));
       const settle = (how: () => void): void => {
         cancel();
-        signal?.removeEventListener('abort', aborted);
-        stopping.removeEventListener('abort', aborted);
+        for (const stopListening of listening) stopListening();
         how();
       };
-      signal?.addEventListener('abort', aborted, { once: true });
-      // Work that starts during `stop` must still be waited for.
-      if (!stopping.aborted) stopping.addEventListener('abort', aborted, { once: true });
+      // Work that starts during `stop` must still be waited for, and is: that signal does not abort again.
+      const listening = [signal, stopping].map((each) => onAbort(each, aborted));
       work.then(
         (result) => settle(() => resolve(result)),
         (error: unknown) => settle(() => reject(error as Error)),

@@ -1,5 +1,4 @@
 // What a bundler gets for merkletreejs, which requires modules of Node.js while it loads.
-/* oxlint-disable typescript/no-require-imports */
 const { withGlobalRequire } = require('@engram/kernel/internal/node');
 
 module.exports = withGlobalRequire(() => require('merkletreejs'));

@@ -1,5 +1,4 @@
 // What a bundler gets for lmdb. It has a native add-on, so it stays outside the bundle, and is loaded when a store opens.
-/* oxlint-disable typescript/no-require-imports */
 const { requireInstalled } = require('@engram/kernel/internal/node');
 
 let lmdb;

@@ -8,7 +8,7 @@ import {
   type Instant,
   type Wake,
 } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { checkSignal, checkSpelling, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import { systemClock } from '@engram/kernel/node';
 import { ReplicaTimes, SearchCore, type SearchAnswer, type SearchEffect, type SearchEvent } from '../core/index.js';
 
@@ -122,7 +122,7 @@ class Running<Query, Hit> {
   readonly #replicas = new Map<string, Replica<Query, Hit>>();
   readonly #asked = new Map<string, AbortController>();
   readonly #driver: Driver<SearchEvent<Hit>, SearchEffect<Hit>>;
-  readonly #abort: () => void;
+  #stopListening: (() => void) | undefined;
   #settle!: { resolve(answer: SearchAnswer<Hit>): void; reject(error: unknown): void };
   readonly #core: SearchCore<Hit>;
   readonly #clock: Clock;
@@ -151,7 +151,6 @@ class Running<Query, Hit> {
     this.answer = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
     // A stream that is left early awaits no answer.
     this.answer.catch(() => undefined);
-    this.#abort = () => this.cancel();
     this.#clock = clock;
     this.#core = new SearchCore<Hit>(
       { shards: planned, limit, deadline: plusMs(clock.now(), deadlineMs), order, key, hedges: hedge },
@@ -164,7 +163,7 @@ class Running<Query, Hit> {
       inContextOfCaller((effect) => this.#perform(effect)),
     );
     if (signal?.aborted === true) this.cancel();
-    else signal?.addEventListener('abort', this.#abort, { once: true });
+    else if (!this.#isOver) this.#stopListening = onAbort(signal, () => this.cancel());
   }
 
   cancel(): void {
@@ -256,13 +255,15 @@ class Running<Query, Hit> {
   #end(): void {
     this.#isOver = true;
     this.#driver?.stop();
-    this.#request.signal?.removeEventListener('abort', this.#abort);
+    this.#stopListening?.();
     for (const controller of this.#asked.values()) controller.abort(notNeeded);
     this.#onImproved();
   }
 }
 
-function checkOptions<Query, Hit>({ shards, order, key, deadlineMs }: SearchOptions<Query, Hit>): void {
+function checkOptions<Query, Hit>(options: SearchOptions<Query, Hit>): void {
+  checkSpelling('createSearch', options ?? null, ['shards', 'order', 'key', 'deadlineMs', 'hedge', 'clock']);
+  const { shards, order, key, deadlineMs } = options;
   if (typeof order !== 'function') throw new OptionsError('order', 'must be a function that compares two hits');
   if (typeof key !== 'function') throw new OptionsError('key', 'must be a function that returns the key of a hit');
   if (deadlineMs !== undefined) checkDeadline(deadlineMs);
@@ -283,6 +284,8 @@ function checkRequest(request: SearchRequest): void {
   const { limit, deadlineMs, partial, offset } = (request ?? {}) as Partial<SearchRequest> & { offset?: unknown };
   if (!(Number.isInteger(limit) && limit! >= 1 && limit! <= limitMax))
     throw new OptionsError('limit', `must be a whole number from 1 to ${limitMax}, not ${describeValue(limit)}`);
+  checkSpelling('search', request, ['limit', 'deadlineMs', 'signal', 'partial']);
+  checkSignal(request.signal);
   if (offset) throw new OptionsError('offset', 'does not exist; to page, put a cursor into your query');
   if (deadlineMs !== undefined) checkDeadline(deadlineMs);
   if (partial !== undefined && partial !== 'allow' && partial !== 'refuse')

@@ -12,7 +12,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { unlessAborted } from '@engram/kernel/node';
 import { withEpoch } from '../core/deprecated.js';
@@ -283,14 +283,13 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       () => this.#resync(),
       () => {
         this.#feeds.delete(feed);
-        signal?.removeEventListener('abort', end);
+        stopListening();
       },
       this.#parts.changesBufferMax,
     );
-    const end = (): void => feed.end();
+    const stopListening = onAbort(signal, () => feed.end());
     this.#feeds.add(feed);
     if (signal?.aborted || this.#closing) feed.end();
-    else signal?.addEventListener('abort', end, { once: true });
     return feed;
   }
 

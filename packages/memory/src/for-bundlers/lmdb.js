@@ -1,0 +1,2 @@
+// The condition `module` must name an ES module.
+export * from './lmdb.cjs';
