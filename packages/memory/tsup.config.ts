@@ -1,7 +1,14 @@
 import { library } from '../../tsup.library.mjs';
 
 const config = library(
-  ['src/index.ts', 'src/core/index.ts', 'src/choices.ts', 'src/testing/index.ts', 'src/node/check-ahead.ts'],
+  [
+    'src/index.ts',
+    'src/core/index.ts',
+    'src/choices.ts',
+    'src/testing/index.ts',
+    'src/node/check-ahead.ts',
+    'src/node/complete-store.ts',
+  ],
   [],
   ['stemmer'],
 );

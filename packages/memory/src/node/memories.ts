@@ -12,7 +12,7 @@ import { systemRandom, wallClockMs } from '@engram/kernel/node';
 import type { Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
 import { completeDraft, sameMemory, type MemoryDraft } from './draft.js';
 import { cueOf, detailsOf, type GivenCue, type GivenDetails } from './given.js';
-import { openMemoryStore } from './memory-store.js';
+import { openMemoryStore, type MemoryStoreHandle } from './memory-store.js';
 import type { Operation } from './operation.js';
 import { defaultSpace, type ListOptions, type ListPage, type MemoryStore } from './store-contract.js';
 import { idConflict, idForgotten, memoryDamaged } from './store-errors.js';
@@ -115,11 +115,11 @@ const detailNames: Readonly<Record<keyof MemoryDetails, true>> = {
 };
 
 class StoredMemories implements Memories, Purges {
-  readonly #store: MemoryStore;
+  readonly #store: MemoryStoreHandle;
   readonly #clock: HybridClock;
   readonly #ids = new UlidFactory(systemRandom());
 
-  constructor(store: MemoryStore) {
+  constructor(store: MemoryStoreHandle) {
     this.#store = store;
     this.#clock = new HybridClock({ highWater: hlcFromBigInt(store.applied.hlc) });
   }
@@ -193,7 +193,7 @@ class StoredMemories implements Memories, Purges {
   }
 
   async purge(): Promise<void> {
-    await this.#store.purge?.run();
+    await this.#store.purge.run();
   }
 
   close(): Promise<void> {

@@ -2,7 +2,7 @@
 import type { ClusterDriver, StorageRoom } from '@engram/cluster/node';
 import { EngramError, inStep, nowMs, type Clock, type Log } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import type { MemoryStore } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { LogFileSystem, WriteAheadLog } from '@engram/replication';
 import { budgetOf, costOf, type DiskBudget, type DiskReading } from '../../core/disk/disk-budget.js';
 import type { LocalPurge } from '../purge/local-purge.js';
@@ -12,7 +12,7 @@ export interface DiskGuardParts {
   readonly directory: string;
   readonly files: LogFileSystem;
   readonly log: Pick<WriteAheadLog, 'status'>;
-  readonly store: Pick<MemoryStore, 'backlog' | 'purge' | 'status'>;
+  readonly store: Pick<CompleteStore, 'backlog' | 'purge' | 'status'>;
   readonly purge: () => Pick<LocalPurge, 'hasten' | 'rollLog' | 'trimLog'>;
   readonly clock: Clock;
   readonly logger: Log | undefined;
@@ -208,7 +208,7 @@ export class DiskGuard implements StorageRoom {
   async #read(): Promise<void> {
     const { files, directory, log, store, logger } = this.#parts;
     const [{ bytes: logBytes, queuedBytes }, backlog, spent] = [log.status(), store.backlog(), this.#spent];
-    const usage = store.purge?.usage?.() ?? { usedBytes: 0, reusableBytes: 0, copiedBytes: 0 };
+    const usage = store.purge.usage?.() ?? { usedBytes: 0, reusableBytes: 0, copiedBytes: 0 };
     const { freeBytes, sizeBytes } = (await files.diskSpace!(directory))!;
     const pendingBytes = costOf(backlog.bytes + queuedBytes, backlog.operations);
     this.#reading = { freeBytes, sizeBytes, reserveBytes: this.#reserve!.bytes, logBytes, pendingBytes, ...usage };

@@ -36,6 +36,7 @@ import {
   type SpacePolicy,
   type SpaceSummary,
 } from '@engram/memory';
+import { checkComplete, type CompleteStore } from '@engram/memory/internal/store';
 import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/replication';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
@@ -127,7 +128,7 @@ export class Engine {
   readonly #provisionalLog: Pick<WalOptions, 'fileSystem' | 'clock' | 'random'>;
   readonly #directory: DataDirectory;
   readonly #log: WriteAheadLog;
-  readonly #store: MemoryStore;
+  readonly #store: CompleteStore;
   readonly #clock: HybridClock;
   readonly #planner: StorePlanner;
   readonly #deletions: RecentDeletions;
@@ -154,6 +155,7 @@ export class Engine {
     store: MemoryStore,
     partitions: SpacePartitions,
   ) {
+    checkComplete(store);
     this.#wallClockMs = () => this.wallClock.nowMs();
     this.#isSimulated = options.clock !== undefined;
     this.catalog = catalogOf(store, options.clock);
@@ -185,9 +187,9 @@ export class Engine {
     const logged = log.recovery.hlcHighWater;
     this.#clock = new HybridClock({ highWater: logged > stored ? logged : stored });
     this.unconfirmed = new UnconfirmedWrites({
-      held: store.held!,
+      held: store.held,
       policyOf: (space) => store.space(space)?.policy,
-      generationOf: (space) => store.generationOf?.(space) ?? 0,
+      generationOf: (space) => store.generationOf(space),
       partitionOf: (space) => this.#partitions.of(space),
       progress: (partition) => this.#commitLog.progress?.(partition),
     });
@@ -428,7 +430,7 @@ export class Engine {
     this.#checkReadable();
     this.#checkSpace(space);
     this.unconfirmed.refresh(space);
-    const found = this.#store.held!.lookup(space, id);
+    const found = this.#store.held.lookup(space, id);
     if (found.kind === 'damaged') throw memoryDamaged(space, id);
     if (found.kind !== 'memory') throw memoryNotFound(space, id);
     return found.memory;
@@ -489,7 +491,7 @@ export class Engine {
 
   /** The names of the spaces of this node, by page and by partition, and their totals. */
   get spaceDirectory(): SpaceDirectory {
-    return this.#store.spaceDirectory!;
+    return this.#store.spaceDirectory;
   }
 
   /** The spaces of this node. @throws EngramError `shutting_down`. */

@@ -1,5 +1,6 @@
 import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
-import { pinnedTag, type Memory, type MemoryStore } from '@engram/memory';
+import { pinnedTag, type Memory } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import { expiryOf } from '@engram/memory/core';
 import { eachInTurns, paceOn, type Pace } from './pace.js';
 
@@ -12,7 +13,7 @@ export interface ExpiryReason {
 }
 
 export interface ExpiryOptions {
-  readonly store: Pick<MemoryStore, 'expired' | 'generationOf' | 'lifetimes' | 'list'>;
+  readonly store: Pick<CompleteStore, 'expired' | 'generationOf' | 'lifetimes' | 'list'>;
   /** Whether this node takes the writes of a space. The others receive what it forgets. */
   readonly leads: (space: SpaceId) => boolean;
   /** Resolves to the number of memories that were forgotten, or to undefined if the reason does not hold. */
@@ -143,7 +144,7 @@ export class Expiry {
   }
 
   #generationOf(space: SpaceId): number {
-    return this.#options.store.generationOf?.(space) ?? 0;
+    return this.#options.store.generationOf(space);
   }
 }
 

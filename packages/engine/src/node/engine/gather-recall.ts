@@ -1,5 +1,6 @@
 import type { NodeId, SpaceId } from '@engram/kernel';
-import type { Cue, Memory, MemoryStore, ScoreParts, StoreHit } from '@engram/memory';
+import type { Cue, Memory, ScoreParts, StoreHit } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import { matchedWords, type Matched } from '@engram/memory/core';
 import { nextTurn } from '@engram/kernel/node';
 import { eachInTurns, type Pace } from './pace.js';
@@ -105,7 +106,7 @@ export const coverageOf = (penalty: number): number => 1 - 2 * penalty;
  * share of the memories.
  */
 export async function gatherRecall(
-  store: MemoryStore,
+  store: CompleteStore,
   request: RecallRequest & { readonly timeoutMs: number },
   pace: Pace,
   nowMs: () => number,
@@ -113,7 +114,7 @@ export async function gatherRecall(
   const { cue, limit, minConfidence, explain, timeoutMs } = request;
   const started = nowMs();
   const spaces = request.spaces === '*' ? await everySpace(store, request, pace) : [...new Set(request.spaces)];
-  const { hits, tooLarge, confidence, missed } = await store.recallConcurrently!(
+  const { hits, tooLarge, confidence, missed } = await store.recallConcurrently(
     spaces,
     cue,
     {
@@ -139,10 +140,8 @@ export async function gatherRecall(
       : 0.5 * Math.min(1, (await weightOf(store, missed, pace)) / (await weightOf(store, spaces, pace)));
   const damaged = store.damaged() === 0 ? [] : spaces.filter((space) => store.damaged(space) > 0);
   const vectorFits = cue.embedding !== undefined && (await hasDimension(store, spaces, cue.embedding.length, pace));
-  const partitionOf = (space: SpaceId): number => store.spaceDirectory!.partitionOf(space);
-  const reasons = missed.map((space) =>
-    store.indexes?.has(space) === false ? notInRam : `not asked within ${timeoutMs} ms`,
-  );
+  const partitionOf = (space: SpaceId): number => store.spaceDirectory.partitionOf(space);
+  const reasons = missed.map((space) => (store.indexes.has(space) ? `not asked within ${timeoutMs} ms` : notInRam));
   const reason = [...new Set(reasons)].join(', or ');
   const latePartitions = new Set<number>();
   if (missed.length > namedMissedMax)
@@ -175,8 +174,8 @@ export async function gatherRecall(
 }
 
 /** The spaces that `*` stands for. */
-async function everySpace(store: MemoryStore, { partitions, within }: RecallRequest, pace: Pace): Promise<SpaceId[]> {
-  const directory = store.spaceDirectory!;
+async function everySpace(store: CompleteStore, { partitions, within }: RecallRequest, pace: Pace): Promise<SpaceId[]> {
+  const directory = store.spaceDirectory;
   const wanted = partitions && new Set(partitions);
   const spaces: SpaceId[] = [];
   await eachInTurns(directory.names(), pace, (space) => {
@@ -186,7 +185,7 @@ async function everySpace(store: MemoryStore, { partitions, within }: RecallRequ
 }
 
 async function hasDimension(
-  store: MemoryStore,
+  store: CompleteStore,
   spaces: readonly SpaceId[],
   dimension: number,
   pace: Pace,
@@ -204,7 +203,7 @@ function withMatched({ terms = [], ...hit }: StoreHit): RecalledMemory {
 }
 
 /** How many memories the spaces hold. An empty space counts as one, so that the share never divides by zero. */
-async function weightOf(store: MemoryStore, spaces: readonly SpaceId[], pace: Pace): Promise<number> {
+async function weightOf(store: CompleteStore, spaces: readonly SpaceId[], pace: Pace): Promise<number> {
   let weight = 0;
   await eachInTurns(spaces, pace, (space) => (weight += Math.max(1, store.space(space)?.memories ?? 0)));
   return weight;

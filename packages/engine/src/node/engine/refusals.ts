@@ -1,6 +1,6 @@
 /** The errors with which the engine refuses a request. Each has one function, so that each text exists once. */
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import type { MemoryStore } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 
 /** The result of an item of a batch that failed, while the others go on. */
 export function refusal(error: unknown): { readonly outcome: 'refused'; readonly error: EngramError } {
@@ -37,11 +37,11 @@ export function memoryNotFound(space: SpaceId, id: MemoryId): EngramError {
 }
 
 /** Counts the damaged memories of a space or a store, and names the first three. Undefined if there are none. */
-export function damageOf(store: Pick<MemoryStore, 'damaged' | 'integrity'>, only?: SpaceId): string | undefined {
+export function damageOf(store: Pick<CompleteStore, 'damaged' | 'integrity'>, only?: SpaceId): string | undefined {
   const count = store.damaged(only);
   if (count === 0) return undefined;
   const names: string[] = [];
-  for (const { space, id } of store.integrity?.damaged(only) ?? []) if (names.push(`${space}/${id}`) === 3) break;
+  for (const { space, id } of store.integrity.damaged(only)) if (names.push(`${space}/${id}`) === 3) break;
   const counted = count === 1 ? '1 memory is' : `${count} memories are`;
   return `${counted} damaged on the disk of this node: ${names.join(', ')}${count > names.length ? ', …' : ''}`;
 }

@@ -1,12 +1,13 @@
 import type { Primaries } from '@engram/cluster/node';
 import { EngramError, every, nowMs, type Clock, type Log, type SpaceId } from '@engram/kernel';
 import { within } from '@engram/kernel/node';
-import type { MemoryKey, MemoryStore } from '@engram/memory';
+import type { MemoryKey } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { RecallAnswer } from './gather-recall.js';
 import { decodeChunk } from './snapshot-chunk.js';
 
 export interface RepairsParts {
-  readonly store: Pick<MemoryStore, 'damaged' | 'integrity' | 'lookup' | 'merge'>;
+  readonly store: Pick<CompleteStore, 'damaged' | 'integrity' | 'lookup' | 'merge'>;
   /** Undefined on a node that runs alone. */
   readonly replicas: () => Pick<Primaries, 'fetch'> | undefined;
   readonly partitionOf: (space: SpaceId) => number;
@@ -31,7 +32,7 @@ export class Repairs {
 
   constructor(parts: RepairsParts) {
     this.#parts = parts;
-    parts.store.integrity?.watch(() => this.#keepTrying());
+    parts.store.integrity.watch(() => this.#keepTrying());
     if (parts.store.damaged() > 0) this.#keepTrying();
   }
 
@@ -71,7 +72,7 @@ export class Repairs {
     if (store.damaged() === 0) return false;
     const damaged = first(
       memoriesMax,
-      spaces.map((space) => store.integrity?.damaged(space) ?? []),
+      spaces.map((space) => store.integrity.damaged(space)),
     );
     if (damaged.length > 0) await within(limitMs, this.repair(damaged), clock);
     return damaged.some((key) => !this.#isDamaged(key));
@@ -92,7 +93,7 @@ export class Repairs {
     if (this.#isStopped) return 0;
     const { store, log } = this.#parts;
     const intact = decodeChunk(part).filter((each) =>
-      each.kind === 'conflict' ? store.integrity?.wants(each) : each.kind === 'store' && this.#isDamaged(each.memory),
+      each.kind === 'conflict' ? store.integrity.wants(each) : each.kind === 'store' && this.#isDamaged(each.memory),
     );
     if (intact.length === 0) return 0;
     store.merge(intact);
@@ -114,7 +115,7 @@ export class Repairs {
   #try(): void {
     const { store } = this.#parts;
     if (this.#isStopped || this.#endIfWhole()) return;
-    this.#running ??= this.repair(first(memoriesMax, [store.integrity?.damaged() ?? []])).finally(() => {
+    this.#running ??= this.repair(first(memoriesMax, [store.integrity.damaged()])).finally(() => {
       this.#running = undefined;
       this.#endIfWhole();
     });

@@ -9,9 +9,9 @@ import {
   type ConflictDecision,
   type LookupResult,
   type Memory,
-  type MemoryStore,
   type Operation,
 } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import { erasedWrite } from '../erasure/erased-writes.js';
 import { cancellationOf, isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { dimensionLock, lockOf, policyLock, type KeyLocks } from './key-locks.js';
@@ -39,7 +39,7 @@ export interface ReviewedOperations {
  */
 export async function lockAndReview(
   operations: readonly Operation[],
-  store: MemoryStore,
+  store: CompleteStore,
   locks: KeyLocks,
   log: Log | undefined,
   hasDiverged: (space: SpaceId) => boolean,
@@ -77,12 +77,12 @@ function claimsOf(operation: Operation): readonly string[] {
  */
 export function reviewed(
   operation: Operation,
-  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'withDimension' | 'deletedSpaces'>,
+  store: Pick<CompleteStore, 'conflict' | 'lookup' | 'space' | 'withDimension' | 'deletedSpaces'>,
   hasDiverged: (space: SpaceId) => boolean,
   mayBeCommitted = false,
 ): ReviewedOperation {
   const space = spaceOfOperation(operation);
-  const deletion = store.deletedSpaces?.get(space);
+  const deletion = store.deletedSpaces.get(space);
   const { generation = 0 } = operation;
   if (deletion !== undefined && generation < deletion.generation)
     return { operation: deletionOperation(space, deletion) };
@@ -101,7 +101,7 @@ export function reviewed(
 
 function inPresentGeneration(
   operation: Operation,
-  store: Pick<MemoryStore, 'conflict' | 'lookup' | 'space' | 'withDimension'>,
+  store: Pick<CompleteStore, 'conflict' | 'lookup' | 'space' | 'withDimension'>,
   mayBeCommitted: boolean,
 ): ReviewedOperation {
   switch (operation.kind) {
@@ -127,9 +127,9 @@ function inPresentGeneration(
 }
 
 /** A vector of another dimension may have fixed that of the space where it was applied first. */
-function withDimension(answer: ReviewedOperation, store: Pick<MemoryStore, 'withDimension'>): ReviewedOperation {
+function withDimension(answer: ReviewedOperation, store: Pick<CompleteStore, 'withDimension'>): ReviewedOperation {
   const { operation, also } = answer;
-  const marked = operation.kind === 'store' ? store.withDimension?.(operation) : undefined;
+  const marked = operation.kind === 'store' ? store.withDimension(operation) : undefined;
   return marked === undefined || marked === operation ? answer : { operation: marked, also: also ?? marked };
 }
 

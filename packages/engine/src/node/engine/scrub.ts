@@ -9,7 +9,7 @@ const pauseMs = 125;
 
 /** Verifies the checksums of all memories, and then all keys, so that damage is found while another replica is still intact. */
 export class Scrub {
-  readonly #integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'> | undefined;
+  readonly #integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'>;
   readonly #clock: Clock;
   readonly #log: Log | undefined;
   readonly #stopped = new AbortController();
@@ -17,11 +17,7 @@ export class Scrub {
   #slow: Promise<void> | undefined;
   #fast: Promise<void> | undefined;
 
-  constructor(
-    integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'> | undefined,
-    clock: Clock,
-    log: Log | undefined,
-  ) {
+  constructor(integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'>, clock: Clock, log: Log | undefined) {
     this.#integrity = integrity;
     this.#clock = clock;
     this.#log = log;
@@ -48,9 +44,9 @@ export class Scrub {
       do {
         await pause();
         if (this.#stopped.signal.aborted) return;
-        until = this.#integrity?.verify(until);
+        until = this.#integrity.verify(until);
       } while (until !== undefined);
-      await this.#integrity?.verifyKeys?.();
+      await this.#integrity.verifyKeys?.();
     } catch (error) {
       if (this.#stopped.signal.aborted) return;
       this.#log?.error({ err: error }, 'the store cannot be read to its end; check the disk');

@@ -1,5 +1,6 @@
 import type { Clock, SpaceId } from '@engram/kernel';
-import type { MemoryStore, SpaceDirectory, SpaceSummary, SpaceTotals } from '@engram/memory';
+import type { SpaceDirectory, SpaceSummary, SpaceTotals } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import { paceOn, type Pace } from './pace.js';
 
 /** A part of the list of spaces, which is in the order of their names. */
@@ -27,8 +28,8 @@ export interface SpaceCatalog extends Pick<SpaceDirectory, 'memoriesOf' | 'parti
 }
 
 /** @param clock Only in virtual time. */
-export function catalogOf(store: MemoryStore, clock: Clock | undefined): SpaceCatalog {
-  const directory = store.spaceDirectory!;
+export function catalogOf(store: CompleteStore, clock: Clock | undefined): SpaceCatalog {
+  const directory = store.spaceDirectory;
   return {
     memoriesOf: (space) => directory.memoriesOf(space),
     partitionOf: (space) => directory.partitionOf(space),
@@ -63,12 +64,12 @@ export function catalogOfList(spaces: readonly SpaceSummary[], partitionOf: (spa
 const namesAtOnce = 1_000;
 
 async function spacesInRange(
-  store: Pick<MemoryStore, 'space' | 'spaceDirectory'>,
+  store: Pick<CompleteStore, 'space' | 'spaceDirectory'>,
   { after, limit = Infinity, within }: SpaceRange,
   pace: Pace,
 ): Promise<SpaceSummary[]> {
   const found: SpaceSummary[] = [];
-  const namesAfter = (name: string | undefined): SpaceId[] => store.spaceDirectory!.names(name, namesAtOnce);
+  const namesAfter = (name: string | undefined): SpaceId[] => store.spaceDirectory.names(name, namesAtOnce);
   for (let names = namesAfter(after); names.length > 0; names = namesAfter(names.at(-1))) {
     for (const space of names) {
       if (found.length >= limit) return found;

@@ -13,10 +13,10 @@ import {
   type LookupResult,
   type Memory,
   type MemoryDraft,
-  type MemoryStore,
   type Operation,
   type StoreOperation,
 } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { RecentDeletions } from '../erasure/recent-deletions.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { CommitLog } from './commit-log.js';
@@ -44,7 +44,7 @@ export type StorePlan =
   | { readonly kind: 'wait'; readonly until: Promise<void> };
 
 export interface StorePlannerParts {
-  readonly store: MemoryStore;
+  readonly store: CompleteStore;
   readonly locks: KeyLocks;
   /** Opened after the planner. */
   readonly commitLog: () => CommitLog;
@@ -111,7 +111,7 @@ export class StorePlanner {
         throw this.#refusal(idConflict, draft.space, id);
       }
     }
-    if (this.#parts.store.versionTombstones?.has(memory) === true) throw idForgotten(memory.space, memory.id);
+    if (this.#parts.store.versionTombstones.has(memory)) throw idForgotten(memory.space, memory.id);
     if (retryAgeMs && this.#parts.deletions.isWithin(memory.space, retryAgeMs()))
       throw deletedSince(memory.space, memory.id);
     locks.push(idLock(memory.id));
@@ -130,7 +130,7 @@ export class StorePlanner {
   /** Nearly every id is new, and finding that out on the disk takes two reads. */
   #lookup(space: SpaceId, id: MemoryId): LookupResult {
     const { store } = this.#parts;
-    const isUnused = store.damaged(space) === 0 && store.held?.isUnused(space, id) === true;
+    const isUnused = store.damaged(space) === 0 && store.held.isUnused(space, id);
     return isUnused ? { kind: 'absent' } : store.lookup(space, id);
   }
 
@@ -168,8 +168,7 @@ export class StorePlanner {
     if (earlier.fingerprint !== fingerprint) throw this.#refusal(idempotencyConflict, draft.space, result.id);
     // The result of a forget may name a version tombstone, which the caller does not know.
     const named = (result.kind === 'forget' && id) || result.id;
-    if ((earlier.generation ?? 0) < (this.#parts.store.generationOf?.(draft.space) ?? 0))
-      throw deletedSince(draft.space, named);
+    if ((earlier.generation ?? 0) < this.#parts.store.generationOf(draft.space)) throw deletedSince(draft.space, named);
     const found = this.#parts.store.lookup(draft.space, result.id);
     if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, named);
     if (found.kind === 'damaged') throw memoryDamaged(draft.space, result.id);
@@ -198,12 +197,12 @@ export class StorePlanner {
 
 /** The write of an operation that is made now, and so belongs to the present generation of its space. */
 export function newWrite(
-  store: Pick<MemoryStore, 'generationOf'>,
+  store: Pick<CompleteStore, 'generationOf'>,
   operation: Operation,
   locks: readonly string[],
 ): Write {
   const space = spaceOfOperation(operation);
-  return writeOf(space, inGeneration(operation, store.generationOf?.(space) ?? 0), locks);
+  return writeOf(space, inGeneration(operation, store.generationOf(space)), locks);
 }
 
 /** The write of an operation that has its generation already. */

@@ -1,12 +1,7 @@
 import type { ClusterDriver, Primaries } from '@engram/cluster/node';
 import { after, assert, EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
-import {
-  spaceOfOperation,
-  type LoggedOperation,
-  type MemoryDraft,
-  type MemoryStore,
-  type StoreOperation,
-} from '@engram/memory';
+import { spaceOfOperation, type LoggedOperation, type MemoryDraft, type StoreOperation } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { HeardListings } from '../provisional/heard-listings.js';
 import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
@@ -20,7 +15,7 @@ import type { UnconfirmedWrites } from './unconfirmed-writes.js';
 
 /** What a `WithoutPrimary` works with. */
 export interface WithoutPrimaryParts {
-  readonly store: MemoryStore;
+  readonly store: CompleteStore;
   readonly writes: ProvisionalWrites;
   readonly locks: KeyLocks;
   readonly partitionOf: (space: SpaceId) => number;
@@ -78,10 +73,7 @@ export class WithoutPrimary {
     const { store, clock, onDeleted } = this.#parts;
     const own = {
       spacesOf: (partition: number) => [
-        ...new Set([
-          ...(store.spaceDirectory?.spacesOf(partition) ?? []),
-          ...(store.deletedSpaces?.spacesOf(partition) ?? []),
-        ]),
+        ...new Set([...store.spaceDirectory.spacesOf(partition), ...store.deletedSpaces.spacesOf(partition)]),
       ],
       termsOf: (space: SpaceId) => this.#ownTermsOf(space),
     };
@@ -184,10 +176,10 @@ export class WithoutPrimary {
     // Another replica may have a memory that this one lacks, so only a known id can be forgotten here.
     if (found.kind === 'absent') throw needsPrimary(space, 'an id that is unknown here');
     const waiting = this.#waitingStore(space, id);
-    const version = found.kind === 'memory' ? store.versionTombstones?.idOf(found.memory) : undefined;
+    const version = found.kind === 'memory' ? store.versionTombstones.idOf(found.memory) : undefined;
     // If the log has put another memory in the place of the one that waits, this node knows both, and forgets both.
     const isUnconfirmed = waiting
-      ? store.versionTombstones?.idOf(waiting.memory) === version
+      ? store.versionTombstones.idOf(waiting.memory) === version
       : isInTail || this.#parts.unconfirmed.hides(space, id);
     const forget = { kind: 'forget', space, id: (isUnconfirmed && version) || id, atMs: wallClockMs() } as const;
     // The store is not handed over, so the forget carries its key.
@@ -201,7 +193,7 @@ export class WithoutPrimary {
   #waitingStore(space: SpaceId, id: MemoryId): StoreOperation | undefined {
     const { store, writes } = this.#parts;
     const waiting = writes.get(space, id);
-    const isPresent = (waiting?.generation ?? 0) === (store.generationOf?.(space) ?? 0);
+    const isPresent = (waiting?.generation ?? 0) === store.generationOf(space);
     return waiting?.kind === 'store' && isPresent ? waiting : undefined;
   }
 
@@ -230,8 +222,7 @@ export class WithoutPrimary {
   #followDeletions(space: SpaceId): void {
     const { store } = this.#parts;
     const { generation = 0 } = this.#termsOf(space) ?? {};
-    if (generation > (store.generationOf?.(space) ?? 0))
-      store.merge([{ kind: 'delete-space', space, generation, atMs: 0 }]);
+    if (generation > store.generationOf(space)) store.merge([{ kind: 'delete-space', space, generation, atMs: 0 }]);
   }
 
   #termsOf(space: SpaceId): SpaceTerms | undefined {
@@ -240,7 +231,7 @@ export class WithoutPrimary {
 
   #ownTermsOf(space: SpaceId): SpaceTerms {
     const summary = this.#parts.store.space(space);
-    const generation = this.#parts.store.deletedSpaces?.get(space)?.generation;
+    const generation = this.#parts.store.deletedSpaces.get(space)?.generation;
     return { policy: summary?.policy.partitionPolicy, dimension: summary?.dimension, generation };
   }
 

@@ -4,10 +4,10 @@ import {
   type Conflict,
   type Memory,
   type MemoryDraft,
-  type MemoryStore,
   type Operation,
   type SpacePolicy,
 } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { AcknowledgementGate } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
 import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
@@ -32,7 +32,7 @@ import { newWrite, type StorePlanner, writeOf, type StorePlan, type Write } from
 
 /** What a `WritePath` works with. */
 export interface WritePathParts {
-  readonly store: MemoryStore;
+  readonly store: CompleteStore;
   readonly locks: KeyLocks;
   readonly partitions: SpacePartitions;
   readonly planner: StorePlanner;
@@ -66,7 +66,7 @@ interface AcceptedItem {
 /** Takes each write of an `Engine` from its checks and locks to the commit log, and waits for its ack level. */
 export class WritePath {
   readonly #parts: WritePathParts;
-  readonly #store: MemoryStore;
+  readonly #store: CompleteStore;
   readonly #locks: KeyLocks;
   readonly #partitions: SpacePartitions;
 
@@ -368,7 +368,7 @@ export class WritePath {
   }
 
   #generationOf(space: SpaceId): number {
-    return this.#store.generationOf?.(space) ?? 0;
+    return this.#store.generationOf(space);
   }
 
   #logWriteOf({ space, operation, payload, isAccepted }: Write): LogWrite {

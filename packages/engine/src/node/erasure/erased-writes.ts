@@ -1,4 +1,5 @@
-import { deletionOperation, inGeneration, type MemoryStore, type Operation } from '@engram/memory';
+import { deletionOperation, inGeneration, type Operation } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import { idempotencyMs } from '../engine/idempotency-key.js';
 import type { ReviewedOperation } from '../engine/review.js';
 
@@ -8,13 +9,13 @@ import type { ReviewedOperation } from '../engine/review.js';
  */
 export function erasedWrite(
   operation: Operation,
-  store: Pick<MemoryStore, 'deletedSpaces' | 'findIdempotencyRecord' | 'lookup' | 'versionTombstones'>,
+  store: Pick<CompleteStore, 'deletedSpaces' | 'findIdempotencyRecord' | 'lookup' | 'versionTombstones'>,
 ): ReviewedOperation | undefined {
   if (operation.kind !== 'store') return undefined;
   const { memory, idempotency, generation = 0 } = operation;
   const { space, id } = memory;
   const forget = { kind: 'forget', space, id, atMs: memory.storedAtMs, ...(idempotency && { idempotency }) } as const;
-  const deletion = store.deletedSpaces?.get(space);
+  const deletion = store.deletedSpaces.get(space);
   if (deletion && generation < deletion.generation)
     return (
       idempotency && {
@@ -30,7 +31,7 @@ export function erasedWrite(
   const earlier = idempotency && store.findIdempotencyRecord(idempotency.key, idempotency.expiresAtMs - idempotencyMs);
   const isRetry = earlier && earlier.fingerprint === idempotency.fingerprint && (earlier.generation ?? 0) < generation;
   const { versionTombstones } = store;
-  if (!versionTombstones || !((isRetry && found.kind === 'absent') || versionTombstones.has(memory))) return undefined;
+  if (!((isRetry && found.kind === 'absent') || versionTombstones.has(memory))) return undefined;
   const tombstone = inGeneration<Operation>({ ...forget, id: versionTombstones.idOf(memory) }, generation);
   return { operation: tombstone, also: tombstone };
 }

@@ -1,5 +1,6 @@
 import { EngramError, type SpaceId } from '@engram/kernel';
-import { deletionOperation, inGeneration, type MemoryStore, type Operation } from '@engram/memory';
+import { deletionOperation, inGeneration, type Operation } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { CommitLog } from '../engine/commit-log.js';
 import type { AckLevel, Durability } from '../engine/engine-types.js';
 import { idLock, policyLock, type KeyLocks } from '../engine/key-locks.js';
@@ -20,7 +21,7 @@ import type { UnfinishedDeletions } from './unfinished-deletions.js';
 
 export interface ErasureParts {
   readonly store: Pick<
-    MemoryStore,
+    CompleteStore,
     'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'lookup' | 'space' | 'versionTombstones'
   >;
   readonly locks: KeyLocks;
@@ -80,7 +81,7 @@ export class Erasure implements ErasureOperations {
       this.#checkWritable(space);
       if (commitLog().mayWrite?.(deletionFormat) !== true) throw notFinalized('Deleting a space');
       checkNotProvisional(commitLog(), this.#parts.partitionOf(space), space);
-      const [summary, earlier] = [store.space(space), store.deletedSpaces?.get(space)];
+      const [summary, earlier] = [store.space(space), store.deletedSpaces.get(space)];
       if (summary === undefined && earlier === undefined) throw spaceNotFound(space);
       const present = earlier?.generation ?? 0;
       // A space that is gone here is deleted once more: a node that is away may have written to it since.

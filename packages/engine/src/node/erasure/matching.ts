@@ -1,5 +1,6 @@
 import { isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
-import { memoryDamaged, type ListOptions, type MemoryStore } from '@engram/memory';
+import { memoryDamaged, type ListOptions } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 
 /**
  * The next ids to forget for a filter. Unlike a list, it has the stores that readers do not see yet, which would appear later, and the
@@ -8,7 +9,7 @@ import { memoryDamaged, type ListOptions, type MemoryStore } from '@engram/memor
  * @throws EngramError `unavailable` if a memory among them is damaged, so that nobody can tell whether it matches
  */
 export function nextMatching(
-  store: Pick<MemoryStore, 'held' | 'integrity' | 'list' | 'versionTombstones'>,
+  store: Pick<CompleteStore, 'held' | 'integrity' | 'list' | 'versionTombstones'>,
   space: SpaceId,
   options: ListOptions,
 ): { readonly ids: readonly MemoryId[]; readonly next: MemoryId | undefined } {
@@ -16,17 +17,17 @@ export function nextMatching(
   const { memories, next } = store.list(space, options);
   const isOnPage = (id: MemoryId): boolean => id > after && (next === undefined || id <= next);
   // A list does not meet a record that has lost its key.
-  for (const { id } of store.integrity?.damaged(space) ?? [])
+  for (const { id } of store.integrity.damaged(space))
     if (isMemoryId(id) && isOnPage(id)) throw memoryDamaged(space, id);
-  const hidden = store.held?.matching(space, options).filter(isOnPage) ?? [];
+  const hidden = store.held.matching(space, options).filter(isOnPage);
   const whole = new Set([...memories.map(({ id }) => id), ...hidden]);
   const tombstones = new Map([...whole].map((id) => [id, [id]]));
   let losers = 0;
-  for (const loser of store.versionTombstones?.losers(space, options) ?? []) {
+  for (const loser of store.versionTombstones.losers(space, options)) {
     if (!isOnPage(loser.id) || (!tombstones.has(loser.id) && losers++ > limit)) break;
     // Forgetting an id ends its conflict.
     if (!whole.has(loser.id))
-      tombstones.set(loser.id, [...(tombstones.get(loser.id) ?? []), store.versionTombstones!.idOf(loser)]);
+      tombstones.set(loser.id, [...(tombstones.get(loser.id) ?? []), store.versionTombstones.idOf(loser)]);
   }
   const found = [...tombstones.keys()].sort();
   const ids = found.slice(0, limit).flatMap((id) => tombstones.get(id)!);

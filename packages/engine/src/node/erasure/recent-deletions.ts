@@ -1,8 +1,9 @@
 import { nowMs, type Clock, type SpaceId } from '@engram/kernel';
-import type { LoggedOperation, MemoryStore } from '@engram/memory';
+import type { LoggedOperation } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 
 export interface RecentDeletionsParts {
-  readonly store: Pick<MemoryStore, 'deletedSpaces'>;
+  readonly store: Pick<CompleteStore, 'deletedSpaces'>;
   readonly clock: Clock;
   readonly wallClockMs: () => number;
 }
@@ -39,7 +40,7 @@ export class RecentDeletions {
   /** Whether the space may have been deleted since an attempt of this age. */
   isWithin(space: SpaceId, ageMs: number): boolean {
     const { store, clock, wallClockMs } = this.#parts;
-    const [deletion, seen] = [store.deletedSpaces?.get(space), this.#seen.get(space)];
+    const [deletion, seen] = [store.deletedSpaces.get(space), this.#seen.get(space)];
     if (deletion === undefined) return false;
     const agoMs =
       seen?.generation === deletion.generation ? nowMs(clock) - seen.atMs : Math.abs(wallClockMs() - deletion.atMs);
@@ -47,6 +48,6 @@ export class RecentDeletions {
   }
 
   #generationOf(space: SpaceId): number {
-    return this.#parts.store.deletedSpaces?.get(space)?.generation ?? 0;
+    return this.#parts.store.deletedSpaces.get(space)?.generation ?? 0;
   }
 }

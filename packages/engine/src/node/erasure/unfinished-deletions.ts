@@ -1,5 +1,6 @@
 import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
-import { deletionOperation, type MemoryStore } from '@engram/memory';
+import { deletionOperation } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { CommitLog } from '../engine/commit-log.js';
 import { policyLock, type KeyLocks } from '../engine/key-locks.js';
 import { paceOn } from '../engine/pace.js';
@@ -7,7 +8,7 @@ import { writeOf, type Write } from '../engine/store-planner.js';
 import { intentTime, isIntent } from './deletion-intent.js';
 
 export interface UnfinishedDeletionsParts {
-  readonly store: Pick<MemoryStore, 'generationOf' | 'held' | 'list' | 'lookup' | 'space' | 'spaceDirectory'>;
+  readonly store: Pick<CompleteStore, 'generationOf' | 'held' | 'list' | 'lookup' | 'space' | 'spaceDirectory'>;
   readonly locks: KeyLocks;
   readonly commitLog: () => CommitLog;
   readonly partitions: { of(space: SpaceId): number; all(): readonly number[] };
@@ -84,7 +85,7 @@ export class UnfinishedDeletions {
     const epoch = commitLog().progress?.(partition)?.primaryIn;
     if (epoch === undefined || this.#searchedIn.get(partition) === epoch) return false;
     this.#searchedIn.set(partition, epoch);
-    for (const space of store.spaceDirectory?.spacesOf(partition) ?? [])
+    for (const space of store.spaceDirectory.spacesOf(partition))
       if (store.space(space)!.forgotten > 0 && intentTime(store, space) !== undefined) this.add(space);
     return true;
   }
@@ -116,7 +117,7 @@ export class UnfinishedDeletions {
       // An intent that has diverged is about to be cancelled.
       if (progress?.primaryIn !== epoch || progress.hasDiverged) return;
       if (isOwed && intentTime(store, space) !== undefined) {
-        const deletion = { generation: (store.generationOf?.(space) ?? 0) + 1, atMs: wallClockMs() };
+        const deletion = { generation: store.generationOf(space) + 1, atMs: wallClockMs() };
         await commit(writeOf(space, deletionOperation(space, deletion), []));
       }
       this.remove(space);
@@ -132,7 +133,7 @@ export class UnfinishedDeletions {
     if (atMs === undefined) return false;
     if (wallClockMs() - atMs < recentMs) return true;
     // A list leaves out what readers do not see yet, as after a restart.
-    const hidden = store.held?.matching(space, {}).map((id) => store.lookup(space, id)) ?? [];
+    const hidden = store.held.matching(space, {}).map((id) => store.lookup(space, id));
     if (hidden.some((found) => found.kind === 'memory' && found.memory.storedAtMs > atMs)) return false;
     const pace = paceOn(clock);
     for (let after: MemoryId | undefined; ; await pace.step()) {

@@ -1,5 +1,6 @@
-import { assert, every, nowMs, type Clock, type Log, type NodeId, type SpaceId } from '@engram/kernel';
-import type { MemoryStore, Pattern, PatternBasis } from '@engram/memory';
+import { every, nowMs, type Clock, type Log, type NodeId, type SpaceId } from '@engram/kernel';
+import type { Pattern, PatternBasis } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { LogFileSystem } from '@engram/replication';
 import { ageOf, type AgedPattern, type Consolidation } from '../../core/patterns/consolidation-record.js';
 import { RecordTable } from '../../core/patterns/record-table.js';
@@ -22,7 +23,7 @@ export interface EarlierPatterns {
 
 export interface ConsolidatorParts {
   readonly nodeId: NodeId;
-  readonly store: Pick<MemoryStore, 'generationOf' | 'patternBasis' | 'patterns' | 'space'>;
+  readonly store: Pick<CompleteStore, 'generationOf' | 'patternBasis' | 'patterns' | 'space'>;
   readonly directory: string;
   readonly files: LogFileSystem;
   readonly clock: Clock;
@@ -93,7 +94,6 @@ export class Consolidator {
 
   constructor(parts: ConsolidatorParts) {
     const { store, directory, files, wallClockMs, log } = parts;
-    assert(store.patternBasis !== undefined, 'the store is one of openMemoryStore');
     this.#parts = parts;
     this.#basis = store.patternBasis;
     const { isForgotten } = this.#basis;
@@ -276,7 +276,7 @@ export class Consolidator {
   }
 
   #generationOf(space: SpaceId): number {
-    return this.#parts.store.generationOf?.(space) ?? 0;
+    return this.#parts.store.generationOf(space);
   }
 
   /** Returns whether memories of the space were forgotten since the last time. */

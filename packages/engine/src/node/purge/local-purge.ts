@@ -12,7 +12,7 @@
 import { join } from 'node:path';
 import { EngramError, every, nowMs, type Clock, type Log } from '@engram/kernel';
 import { isDiskFull, sleep } from '@engram/kernel/node';
-import type { MemoryStore } from '@engram/memory';
+import type { CompleteStore } from '@engram/memory/internal/store';
 import type { LogFileSystem, Lsn, WriteAheadLog } from '@engram/replication';
 import type { DiskGuard } from '../disk/disk-guard.js';
 import type { CommitLog } from '../engine/commit-log.js';
@@ -21,7 +21,7 @@ import { readPurgeNotes, writePurgeNotes, type PurgeNotes } from './purge-notes.
 export interface LocalPurgeParts {
   readonly directory: string;
   readonly files: LogFileSystem;
-  readonly store: Pick<MemoryStore, 'durableApplied' | 'flush' | 'purge'>;
+  readonly store: Pick<CompleteStore, 'durableApplied' | 'flush' | 'purge'>;
   readonly log: WriteAheadLog;
   readonly commitLog: () => CommitLog;
   readonly backup: { readonly retainFrom: number | undefined; readonly hasArchive: boolean };
@@ -196,7 +196,7 @@ export class LocalPurge {
   #note(): void {
     const { store, backup, clock, wallClockMs } = this.#parts;
     if (backup.hasArchive) this.#archiveSeenAtMs = nowMs(clock);
-    const { owedSinceMs: since = store.purge?.isOwed === true ? Infinity : undefined } = this.#notes;
+    const { owedSinceMs: since = store.purge.isOwed ? Infinity : undefined } = this.#notes;
     this.#notes = {
       // A time in the future is from a clock that was wrong.
       owedSinceMs: since === undefined ? undefined : Math.min(since, wallClockMs()),
@@ -251,7 +251,7 @@ export class LocalPurge {
     signal.throwIfAborted();
     for (const step of this.#others) await step();
     await this.leftovers();
-    this.#notes = { ...this.#notes, owedSinceMs: store.purge?.isOwed === true ? beganMs : undefined };
+    this.#notes = { ...this.#notes, owedSinceMs: store.purge.isOwed ? beganMs : undefined };
     await this.#save();
     await this.#parts.disk.purged();
   }
@@ -261,7 +261,7 @@ export class LocalPurge {
     const rewrite = async (): Promise<void> => {
       await this.#save();
       signal.throwIfAborted();
-      await store.purge?.run(signal);
+      await store.purge.run(signal);
     };
     try {
       await rewrite();
