@@ -8,6 +8,7 @@ const config = library(
     'src/testing/index.ts',
     'src/node/check-ahead.ts',
     'src/node/complete-store.ts',
+    'src/core/web-assembly.ts',
   ],
   [],
   ['stemmer'],

@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { quoteCommand } from '@engram/kernel/node';
+import { quoteCommand } from '@engram/kernel/internal/node';
 import { root } from './ensure-installed.mjs';
 import { lock, lockedDependencies, pack, published } from './pack.mjs';
 import { requireBuild } from './require-build.mjs';

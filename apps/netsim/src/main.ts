@@ -1,5 +1,5 @@
 /** The entry point of `netsim`: connects the process to the command line. */
-import { isBrokenPipe } from '@engram/kernel/node';
+import { isBrokenPipe } from '@engram/kernel/internal/node';
 import { runCli } from './cli/program.js';
 
 // A closed pipe is not an error: a reader such as `head` closes it early.

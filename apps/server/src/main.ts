@@ -1,7 +1,7 @@
 /** Entry point of the `engram` command: connects the command line to the process. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Log } from '@engram/kernel';
-import { isBrokenPipe, stopSignals } from '@engram/kernel/node';
+import { isBrokenPipe, stopSignals } from '@engram/kernel/internal/node';
 import { fileURLToPath } from 'node:url';
 import { exitCodes, Interrupted, runCli, type Cli } from '@engram/cli/commands';
 import { boundYoungGeneration, keepHeapSteady, lowerPriorityOfV8Threads } from '@engram/cli/v8';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
-import { isProcessRunning } from '@engram/kernel/node';
+import { isProcessRunning } from '@engram/kernel/internal/node';
 import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { bundleProgram } from './source-program.js';
 import { createAuthority, issueCertificate } from '@engram/cli/certs';

@@ -3,7 +3,7 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
-import { removePath, replaceFile } from '@engram/kernel/node';
+import { removePath, replaceFile } from '@engram/kernel/internal/node';
 import { download } from './download.js';
 
 /** The files of a model in a folder, named as on Hugging Face. */

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { quoteCommand } from '@engram/kernel/node';
+import { quoteCommand } from '@engram/kernel/internal/node';
 import { bundle, preloading } from './bundle.js';
 
 const root = resolve(import.meta.dirname, '../../..');

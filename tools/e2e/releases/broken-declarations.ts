@@ -35,7 +35,7 @@ export function brokenDeclarations(
   });
 }
 
-function programOf(records: readonly string[], sources: readonly string[]): ts.Program {
+export function programOf(records: readonly string[], sources: readonly string[]): ts.Program {
   const options: ts.CompilerOptions = {
     target: ts.ScriptTarget.ES2023,
     lib: ['lib.es2023.d.ts'],

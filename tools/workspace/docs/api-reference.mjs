@@ -115,6 +115,9 @@ for (const name of packages) {
 }
 project.packageName = undefined;
 const complaints = app.logger.errorCount + app.logger.warningCount;
+// What is deprecated stays exported for released programs, and is no part of the reference.
+for (const each of project.children.flatMap(({ children = [] }) => children))
+  if (each.isDeprecated()) project.removeReflection(each);
 if (!values.check) await app.generateOutputs(project);
 console.log(
   `${modules.size} modules, ${complaints} complaints${values.check ? '' : `, written to ${relative(process.cwd(), join(root, 'docs/api')) || '.'}`}`,

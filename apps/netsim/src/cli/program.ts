@@ -2,7 +2,7 @@ import { Command, CommanderError, Option } from 'commander';
 import { availableParallelism } from 'node:os';
 import { faultKinds } from '@engram/cluster/internal/simulation';
 import { EngramError } from '@engram/kernel';
-import { expandHome } from '@engram/kernel/node';
+import { expandHome } from '@engram/kernel/internal/node';
 import { clusterFlaws } from '../clusters/flaws.js';
 import { clusterScenarios } from '../clusters/scenarios.js';
 import { memoryFlaws } from '../memories/flaws.js';

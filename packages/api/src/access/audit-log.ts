@@ -7,7 +7,8 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError, textStart } from '@engram/kernel';
-import { isDiskFull, nextTurn, removePath } from '@engram/kernel/node';
+import { isDiskFull, removePath } from '@engram/kernel/internal/node';
+import { nextTurn } from '@engram/kernel/node';
 import { createWhole, nodeFileSystem, writeFully, type LogFile } from '@engram/replication';
 import type { Permission } from './roles.js';
 

@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { fileIdentity, retryWhileBusy } from '@engram/kernel/node';
+import { fileIdentity, retryWhileBusy } from '@engram/kernel/internal/node';
 
 /** Where a command on the machine of a node finds the node, and the key of that machine. */
 export interface LocalAccess {

@@ -3,7 +3,7 @@
  * first key of a cluster needs no open port that trusts its first caller.
  */
 import { readFile } from 'node:fs/promises';
-import { removePath } from '@engram/kernel/node';
+import { removePath } from '@engram/kernel/internal/node';
 import { writeDurably } from '@engram/cluster/node';
 import type { ApiKey } from './api-key.js';
 import { identityOf, localAccessFile, type LocalAccess } from './local-access.js';

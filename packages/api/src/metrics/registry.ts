@@ -1,6 +1,7 @@
 import type { RamStatus } from '@engram/engine/internal/open-node';
 import type { ErrorCode, NodeId } from '@engram/kernel';
-import { within, type DiskSpace } from '@engram/kernel/node';
+import type { DiskSpace } from '@engram/kernel/internal/node';
+import { within } from '@engram/kernel/node';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import {
   operationNames,

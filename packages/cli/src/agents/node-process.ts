@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { open, readFile, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isProcessRunning, removePath, retryWhileBusy } from '@engram/kernel/node';
+import { isProcessRunning, removePath, retryWhileBusy } from '@engram/kernel/internal/node';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '@engram/api/access/local-access';
 import type { ModelNames } from '@engram/api/models/model-names';

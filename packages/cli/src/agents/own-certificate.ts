@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { access, mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { removePath, retryWhileBusy } from '@engram/kernel/node';
+import { removePath, retryWhileBusy } from '@engram/kernel/internal/node';
 
 export interface OwnCertificate {
   readonly cert: string;

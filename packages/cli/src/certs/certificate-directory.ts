@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { certificatesIn, certifiedNode, serverNames } from '@engram/cluster/node';
 import { EngramError } from '@engram/kernel';
-import { replaceFileSync } from '@engram/kernel/node';
+import { replaceFileSync } from '@engram/kernel/internal/node';
 import { createAuthority, issueCertificate, revokeCertificates, type CertificateAndKey } from './authority.js';
 
 /** A node that needs a certificate, and the names and addresses at which clients call it. */

@@ -12,7 +12,7 @@ import {
   serverNames,
 } from '@engram/cluster/node';
 import { EngramError } from '@engram/kernel';
-import { isOpenToOthers } from '@engram/kernel/node';
+import { isOpenToOthers } from '@engram/kernel/internal/node';
 
 /** One certificate of a file. */
 export interface CertificateFacts {

@@ -6,7 +6,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
-import { withAnySignal } from '@engram/kernel/node';
+import { withAnySignal } from '@engram/kernel/internal/node';
 import { partialHeader, sessionHeader, SessionTracker } from '@engram/rpc/headers';
 import type { Wire } from '@engram/api/http/types';
 import { send, tlsFaultOf, trusted } from './tls-transport.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { RunningServer } from './started-server.js';
 import { EngramError } from '@engram/kernel';
-import { removePath } from '@engram/kernel/node';
+import { removePath } from '@engram/kernel/internal/node';
 import type { BackupFiles, RestorePlan } from '@engram/backup/copies';
 import { ApiClient } from './api-client.js';
 import { jsonText, print, type Cli } from './cli.js';

@@ -2,7 +2,7 @@ import { createWriteStream } from 'node:fs';
 import { once } from 'node:events';
 import { finished } from 'node:stream/promises';
 import { EngramError } from '@engram/kernel';
-import { removePath, replaceFile } from '@engram/kernel/node';
+import { removePath, replaceFile } from '@engram/kernel/internal/node';
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from './api-client.js';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
-import { expandHome } from '@engram/kernel/node';
+import { expandHome } from '@engram/kernel/internal/node';
 import type { Command } from 'commander';
 import { print, type Cli } from './cli.js';
 

@@ -1,7 +1,7 @@
 /** Changes the file that holds the keys of a cluster. Keys are named by their ids, and never printed. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
-import { replaceFileSync } from '@engram/kernel/node';
+import { replaceFileSync } from '@engram/kernel/internal/node';
 import { generateKey, Keyring } from '@engram/swim';
 import type { Wire } from '@engram/api/http/types';
 import { UsageError } from './failures.js';

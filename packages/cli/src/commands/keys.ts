@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { replaceFile } from '@engram/kernel/node';
+import { replaceFile } from '@engram/kernel/internal/node';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { roleNames, type Role } from '@engram/api/access/roles';
 import type { Wire } from '@engram/api/http/types';

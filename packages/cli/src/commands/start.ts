@@ -1,4 +1,4 @@
-import { localShell, quoteCommand, stopSignals, type Shell, type StopSignal } from '@engram/kernel/node';
+import { localShell, quoteCommand, stopSignals, type Shell, type StopSignal } from '@engram/kernel/internal/node';
 import { Option, type Command } from 'commander';
 import type { Logger } from 'pino';
 import type { Flags, LoadedConfig } from '../config/index.js';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { formatAddress, parseAddress, type Address } from '@engram/kernel';
-import { expandHome } from '@engram/kernel/node';
+import { expandHome } from '@engram/kernel/internal/node';
 import { parsePort } from './port.js';
 import { checks } from './checks.js';
 import { isOfCluster } from './cluster-checks.js';

@@ -1,7 +1,7 @@
 /** Where each client has its configuration, and what `engram setup` writes there. */
 import { homedir } from 'node:os';
 import { posix, win32 } from 'node:path';
-import { quoteCommand } from '@engram/kernel/node';
+import { quoteCommand } from '@engram/kernel/internal/node';
 import { UsageError } from '../commands/failures.js';
 import type { ClientName } from './client-names.js';
 import { hookEntry, serverEntry, type Entry } from './entries.js';

@@ -4,7 +4,7 @@ import { chmod, chown, lstat, mkdir, readFile, readlink, realpath, stat, writeFi
 import type { Stats } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { removePath, replaceFile } from '@engram/kernel/node';
+import { removePath, replaceFile } from '@engram/kernel/internal/node';
 import { edited, type Part } from './part.js';
 
 /** Undefined stands for a file that does not exist. */

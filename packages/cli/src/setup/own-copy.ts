@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { removePath, replaceFile } from '@engram/kernel/node';
+import { removePath, replaceFile } from '@engram/kernel/internal/node';
 import { version } from '@engram/api/version';
 import { copyPackages, programDigest, programPackages } from './copy-program.js';
 

@@ -1,6 +1,6 @@
 import { EtcdClient, endOfPrefix, grantedLease, remainingTtl, type EtcdClientOptions } from '@engram/discovery';
 import { EngramError, isNodeId, OptionsError, type NodeId } from '@engram/kernel';
-import { withAnySignal } from '@engram/kernel/node';
+import { withAnySignal } from '@engram/kernel/internal/node';
 import type { ExternalAnswer, ExternalLease, ExternalRequest, ExternalView } from '../core/index.js';
 import { EtcdPatience } from './etcd-patience.js';
 import type { ExternalEngine } from './external-engine.js';

@@ -8,7 +8,7 @@ import {
   type ClusterMap,
   type MapContent,
 } from '@engram/placement';
-import { lockFileName } from '@engram/kernel/node';
+import { lockFileName } from '@engram/kernel/internal/node';
 import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
 import { formatProblem, isStoredOutside, storedOutside, type JoinedHow, type ReadableFormats } from '../core/index.js';
 import { clusterOfDirectory } from './storage/formation-file.js';

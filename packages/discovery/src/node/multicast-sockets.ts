@@ -2,7 +2,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { OptionsError, describeValue } from '@engram/kernel';
-import { ipv6Zone, multicastBindAddress } from '@engram/kernel/node';
+import { ipv6Zone, multicastBindAddress } from '@engram/kernel/internal/node';
 import type { Endpoint } from '../core/index.js';
 
 export interface MulticastSocketsOptions {

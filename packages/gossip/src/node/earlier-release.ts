@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { EngramError } from '@engram/kernel';
-import { fileIdentity, type Unlock } from '@engram/kernel/node';
+import { fileIdentity, type Unlock } from '@engram/kernel/internal/node';
 
 /**
  * On Linux, release 0.2.0 does not see the lock of a map. It looks for an abstract socket that is named after the lock

@@ -3,7 +3,7 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileIdentity } from '@engram/kernel/node';
+import { fileIdentity } from '@engram/kernel/internal/node';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openSharedMap, type LiveMap, type SharedMapOptions } from '../index.js';
 

@@ -1,7 +1,8 @@
 import { mkdir, open, readFile, type FileHandle } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
-import { isDiskFull, lockForWriting, nextTurn, removePath, replaceFile, syncDirectory } from '@engram/kernel/node';
+import { isDiskFull, lockForWriting, removePath, replaceFile, syncDirectory } from '@engram/kernel/internal/node';
+import { nextTurn } from '@engram/kernel/node';
 import type { MapRecords, MapTree } from '../core/map-records.js';
 import { excludeEarlierRelease } from './earlier-release.js';
 import { headerOf, lineOf, recordsOf } from './map-file-format.js';

@@ -1,6 +1,25 @@
-/** What our own packages need to behave inside another program. It may change in any release. */
+/** What our own packages need from the machine, and to behave inside another program. It may change in any release. */
 
 export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js';
 export { checkSignal, onAbort } from './caller-signal.js';
 export { checkSpelling } from './check-spelling.js';
 export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';
+export { withAnySignal } from './any-signal.js';
+export { isOutOfMemory, outOfMemory } from './system/out-of-memory.js';
+export { diskSpace, type DiskSpace } from './system/disk-space.js';
+export { isBrokenPipe, isDiskFull } from './system/error-codes.js';
+export {
+  fileIdentity,
+  isOpenToOthers,
+  removePath,
+  replaceFile,
+  replaceFileSync,
+  retryWhileBusy,
+  syncDirectory,
+} from './system/files.js';
+export { openLocked } from './system/lock.js';
+export { lockFileName, lockForWriting, type Unlock } from './system/writer-lock.js';
+export { ipv6Zone, multicastBindAddress } from './system/network.js';
+export { isProcessRunning, stopSignals, type StopSignal } from './system/processes.js';
+export { expandHome } from './system/paths.js';
+export { localShell, quoteCommand, type Shell } from './system/shell.js';

@@ -34,4 +34,4 @@ export { UnreadTexts, type TextReader } from './unread-texts.js';
 export { PatternIndex, type Pattern, type PatternMemory } from './patterns/pattern-index.js';
 export { analyse, searchableCharacters, type Analysis } from './text/analysis.js';
 export { resolveRecallTuning, type RecallTuning, type ResolvedRecallTuning } from './options.js';
-export { avoidWebAssembly, webAssemblyUse } from './web-assembly.js';
+export { avoidWebAssembly } from './web-assembly.js';

@@ -5,7 +5,7 @@
 import { link } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { diskSpace, removePath } from '@engram/kernel/node';
+import { diskSpace, removePath } from '@engram/kernel/internal/node';
 import type { Database as Table, Key, RootDatabase } from 'lmdb';
 
 export const dataFile = 'data.mdb';

@@ -13,7 +13,7 @@ import {
   retryWhileBusy,
   syncDirectory,
   type Unlock,
-} from '@engram/kernel/node';
+} from '@engram/kernel/internal/node';
 import { open as openLmdb, type Database as Table, type Key as AnyKey, type RootDatabase } from 'lmdb';
 import { checkedAhead } from './check-ahead.js';
 import {

@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
-import { isOutOfMemory } from '@engram/kernel/node';
+import { isOutOfMemory } from '@engram/kernel/internal/node';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr';
 import { memoryLimits, type JsonValue, type Memory } from '../core/index.js';
 import { rebuildHint } from './rebuild-hint.js';

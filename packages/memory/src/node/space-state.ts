@@ -1,5 +1,5 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { isOutOfMemory } from '@engram/kernel/node';
+import { isOutOfMemory } from '@engram/kernel/internal/node';
 import type { Memory, UnreadTexts } from '../core/index.js';
 import { LazyIndex } from '../core/lazy-index.js';
 import { MemoryTable } from '../core/memory-table.js';

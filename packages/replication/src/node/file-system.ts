@@ -9,7 +9,7 @@ import {
   replaceFile,
   retryWhileBusy,
   syncDirectory,
-} from '@engram/kernel/node';
+} from '@engram/kernel/internal/node';
 
 /** An open file. Offsets and lengths are in bytes. */
 export interface LogFile {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
-import { isDiskFull, isOutOfMemory, lockFileName, outOfMemory } from '@engram/kernel/node';
+import { isDiskFull, isOutOfMemory, lockFileName, outOfMemory } from '@engram/kernel/internal/node';
 import {
   CLEAN_SHUTDOWN_FILE,
   decodeCleanMark,

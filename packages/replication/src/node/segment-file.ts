@@ -1,4 +1,4 @@
-import { isDiskFull } from '@engram/kernel/node';
+import { isDiskFull } from '@engram/kernel/internal/node';
 import { writeAll, type LogFile } from './file-system.js';
 
 /**

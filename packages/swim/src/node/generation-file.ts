@@ -1,7 +1,7 @@
 import { mkdir, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { replaceFile, syncDirectory } from '@engram/kernel/node';
+import { replaceFile, syncDirectory } from '@engram/kernel/internal/node';
 import { generationMax, generationStepMax } from '../core/index.js';
 import { codeOf } from './udp-transport.js';
 

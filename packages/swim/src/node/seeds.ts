@@ -1,5 +1,5 @@
 import { EngramError, OptionsError, describeValue, type Clock } from '@engram/kernel';
-import { withAnySignal } from '@engram/kernel/node';
+import { withAnySignal } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import type { Address } from '../core/index.js';
 import { addressOf, canonicalHost, familyOf, parseEndpoint, type Endpoint } from './endpoint.js';

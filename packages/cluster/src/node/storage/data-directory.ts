@@ -21,7 +21,7 @@
 import { copyFile, mkdir, readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { EngramError, parseNodeId, type NodeId, type Random } from '@engram/kernel';
-import { replaceFile } from '@engram/kernel/node';
+import { replaceFile } from '@engram/kernel/internal/node';
 import type { ClusterFormat } from '@engram/placement';
 import type { LogFileSystem } from '@engram/replication';
 import { formatProblem, readableFormats, type ReadableFormats } from '../../core/index.js';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { lockFileName, lockForWriting, type Unlock } from '@engram/kernel/node';
+import { lockFileName, lockForWriting, type Unlock } from '@engram/kernel/internal/node';
 import { loadAddOn } from './lock-add-on.js';
 
 /** The byte of the lock file that every release locks on Linux. */

@@ -3,8 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { requireInstalled } from '@engram/kernel/internal/node';
-import { lockFileName } from '@engram/kernel/node';
+import { lockFileName, requireInstalled } from '@engram/kernel/internal/node';
 import { embeddedAddOns, type EmbeddedAddOn } from './embedded-add-ons.js';
 
 interface AddOn {

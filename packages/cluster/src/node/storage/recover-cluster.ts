@@ -2,7 +2,7 @@
 import { cp, mkdir, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EngramError, parseClusterId, type ClusterId, type NodeId, type Random } from '@engram/kernel';
-import { lockFileName, removePath } from '@engram/kernel/node';
+import { lockFileName, removePath } from '@engram/kernel/internal/node';
 import {
   ballotZero,
   clusterMapCodec,

@@ -1,4 +1,4 @@
-import { isOutOfMemory } from '@engram/kernel/node';
+import { isOutOfMemory } from '@engram/kernel/internal/node';
 import type { StoreStatus } from '@engram/memory';
 import type { LogStatus } from '@engram/replication';
 import type { EngineHealth } from './engine-types.js';

@@ -11,7 +11,8 @@
  */
 import { join } from 'node:path';
 import { EngramError, every, nowMs, type Clock, type Log } from '@engram/kernel';
-import { isDiskFull, sleep } from '@engram/kernel/node';
+import { isDiskFull } from '@engram/kernel/internal/node';
+import { sleep } from '@engram/kernel/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import type { LogFileSystem, Lsn, WriteAheadLog } from '@engram/replication';
 import type { DiskGuard } from '../disk/disk-guard.js';

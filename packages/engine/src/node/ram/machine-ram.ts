@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Log } from '@engram/kernel';
-import { avoidWebAssembly, webAssemblyUse } from '@engram/memory/core';
+import { avoidWebAssembly, webAssemblyUse } from '@engram/memory/internal/web-assembly';
 import type { RamReading } from '../../core/ram/ram-budget.js';
 import type { RamHost } from './ram-guard.js';
 import {

@@ -1,6 +1,6 @@
 /** Recalls from spaces on several nodes at once. */
 import { EngramError, msBetween, type Clock, type Instant, type NodeId, type SpaceId } from '@engram/kernel';
-import { withAnySignal } from '@engram/kernel/node';
+import { withAnySignal } from '@engram/kernel/internal/node';
 import { byScore } from '@engram/memory';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import { createSearch, type Search, type SearchAnswer, type Shard } from '@engram/query';

@@ -2,7 +2,7 @@ import { closeSync, openSync, readdirSync, readSync, readv } from 'node:fs';
 import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { diskSpace, removePath } from '@engram/kernel/node';
+import { diskSpace, removePath } from '@engram/kernel/internal/node';
 
 /** Fills the target with the next bytes of a file. Throws if the file ends before that. */
 export type ReadInto = (target: Uint8Array) => void;

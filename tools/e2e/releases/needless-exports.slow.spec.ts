@@ -1,0 +1,37 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { needlessExports } from './needless-exports.js';
+import { entryPointsOf, recordOf, releases, root } from './releases.js';
+
+test('a README names each new public export, or a public signature uses it', () => {
+  const records = releases.map((release) => readFileSync(recordOf(release, 'declarations.txt'), 'utf8'));
+  const today = entryPointsOf(root).map((entryPoint) => ({
+    ...entryPoint,
+    readme: readFileSync(join(root, 'packages', entryPoint.name.split('/')[1]!, 'README.md'), 'utf8'),
+  }));
+  expect(needlessExports(records, today), 'Move them to an `internal/` entry point.').toEqual([]);
+});
+
+test('code, prose and hidden members make no export needed', () => {
+  const released = `declare module 'released:@engram/tea' { export class Pot {} }`;
+  const directory = mkdtempSync(join(tmpdir(), 'engram-exports-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const source = join(directory, 'tea.ts');
+  writeFileSync(
+    source,
+    `export class Pot { lid?: Lid; #crack?: Crack; /** @internal */ stain?: Stain }
+    export interface Lid { knob: Knob }
+    export interface Knob {}
+    export interface Crack {}
+    export interface Stain {}
+    export interface Cup {}
+    export interface Sink {}
+    export function brew(): Cup { return rinse({}); }
+    export const rinse = (sink: Sink): Cup => sink;`,
+  );
+  expect(needlessExports([released], [{ name: '@engram/tea', source, readme: 'Call `brew()`, and rinse.' }])).toEqual(
+    ['Crack', 'Sink', 'Stain', 'rinse'].map((name) => `@engram/tea ${name}`),
+  );
+});
