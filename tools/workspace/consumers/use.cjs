@@ -33,12 +33,24 @@ module.exports = async function use(
 
   const log = { info() {}, warn() {}, error() {} };
   const applied = [];
-  const machine = { apply: () => void applied.push(seen()), snapshot: () => [], merge() {} };
+  const machine = {
+    apply: () => void applied.push(seen()),
+    snapshot: () => [],
+    merge() {},
+    readKey: () => Buffer.from(seen()),
+  };
   const start = () => cluster.startClusterNode({ id: 'one', dataDirectory: `${directory}/node`, log }, machine);
   const node = await tenant.run('node', start);
   await node.ready();
   await tenant.run('writer', () => node.append('key', Uint8Array.of(1)));
   assert.equal(applied.join(), 'node');
+  assert.equal(String(Buffer.from(await tenant.run('reader', () => node.read('key')))), 'node');
+  const asEach = (call) => Promise.all(['a', 'b'].map((name) => tenant.run(name, call, name))).then(String);
+  assert.equal(await asEach(() => node.lock('lock', seen)), 'a,b');
+  assert.equal(await asEach(async (name) => (await node.tryLock(name, seen)).result), 'a,b');
+  const watched = asEach(() => new Promise((resolve) => node.value('who').watch((who) => who && resolve(seen()))));
+  assert.equal(await asEach(() => node.value('who').change(seen)), 'a,b');
+  assert.equal(await watched, 'a,b');
   await assert.rejects(start(), (error) => isOurs(error) && error.code === 'data_directory_locked');
   await node.close();
 

@@ -1,3 +1,5 @@
+import { onAbort } from './caller-signal.js';
+
 /**
  * Settles like `work`, or rejects as soon as the signal is aborted. The work itself goes on.
  *
@@ -12,7 +14,6 @@ export function unlessAborted<Result>(
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(why ? why() : signal.reason);
     if (signal.aborted) abort();
-    else signal.addEventListener('abort', abort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+    work.then(resolve, reject).finally(onAbort(signal, abort));
   });
 }

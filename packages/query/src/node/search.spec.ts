@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { getEventListeners } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { ManualClock, nowMs } from '@engram/kernel';
 import { expect, test, vi } from 'vitest';
@@ -223,4 +224,22 @@ test('replicas run in the context of their search, also when a stream is read el
   const answers = await Promise.all(['a', 'b'].map((name) => tenant.run(name, () => search('', { limit: 1 }))));
   for await (const answer of stream) answers[2] = answer;
   expect(answers.map(({ hits }) => hits[0]?.id)).toEqual(['a', 'b', 'c']);
+});
+
+test('searches share one listener of their signal, and all end with it', async () => {
+  const stop = new AbortController();
+  const search = createSearch({ shards: { all: { replicas: [hangs] } }, order, key });
+  const searches = Array.from({ length: 12 }, () => search('', { limit: 1, signal: stop.signal }).catch(String));
+  expect(getEventListeners(stop.signal, 'abort')).toHaveLength(1);
+  stop.abort('stopped');
+  expect(new Set(await Promise.all(searches))).toEqual(new Set(['stopped']));
+  expect(getEventListeners(stop.signal, 'abort')).toEqual([]);
+});
+
+test('a misspelt option and a wrong signal are refused, and a larger object is not', async () => {
+  const search = createSearch({ shards: { all: { replicas: [atOnce(hit('x', 1))] } }, order, key });
+  const searchWith = (more: object) => search('', { limit: 1, ...more });
+  await expect(searchWith({ deadline: 5 })).rejects.toThrow('did you mean deadlineMs?');
+  await expect(searchWith({ signal: new AbortController() })).rejects.toThrow('must be an AbortSignal');
+  expect((await searchWith({ tenant: 'ann', deadline: 'soon', deadlineMs: 5_000 })).hits).toHaveLength(1);
 });

@@ -12,7 +12,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
-import { inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
+import { checkSignal, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { unlessAborted } from '@engram/kernel/node';
 import { withEpoch } from '../core/deprecated.js';
@@ -584,6 +584,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   }
 
   #checkOpen(signal: AbortSignal | undefined): void {
+    checkSignal(signal);
     signal?.throwIfAborted();
     if (this.#closing) throw closedError(this.name);
   }
