@@ -7,7 +7,7 @@ import {
   resolveClusterNodeOptions,
   type Host,
 } from '@engram/cluster/node';
-import type { ClusterNodeOptions, ListsMembers, RunningNode, TakesTurns } from '@engram/cluster';
+import type { ClusterNodeOptions, RunningNode, RunningNodeHandle, ValueHandle } from '@engram/cluster';
 import { CloseStack, sleep } from '@engram/kernel/node';
 import {
   checkOptions,
@@ -169,7 +169,9 @@ export interface PurgesCluster {
 }
 
 /** What `openMemoryNode` returns. Later releases may add members, so do not implement it. */
-export interface MemoryNodeHandle extends MemoryNode, ErasesMemories, PurgesCluster, ListsMembers, TakesTurns {}
+export interface MemoryNodeHandle extends MemoryNode, ErasesMemories, PurgesCluster, RunningNodeHandle {
+  value<Value>(name: string): ValueHandle<Value>;
+}
 
 /**
  * Opens the memories of a cluster in this process. Without `join`, the node is a cluster of its own.
