@@ -33,7 +33,7 @@ const unnamed = {
   '@engram/cluster': ['DeprecatedClusterEvent', 'DeprecatedReplicationInput', 'Holders', 'OldEffect'],
   '@engram/discovery': ['Failure'],
   '@engram/kernel': ['Id'],
-  '@engram/memory': ['Database', 'DeprecatedStoreMethods'],
+  '@engram/memory': ['Database'],
   '@engram/replication': ['EffectKinds', 'LegacyEvent', 'LegacyWireMessage', 'Renamed'],
   '@engram/rpc': [
     'HandlerOf',
@@ -50,7 +50,6 @@ const unnamed = {
     'WithoutMember',
     'ByEpoch',
     'DecodedPacket',
-    'DeprecatedNodeMethods',
     'GivenMessage',
     'GivenPacket',
     'HasEpoch',
