@@ -85,6 +85,7 @@ function space(ttlMs: number) {
     store: {
       lifetimes,
       expired: () => new Map(),
+      generationOf: () => 0,
       list: () => {
         state.reads++;
         return { memories: [...memories.values()] };
