@@ -75,7 +75,9 @@ export class RoutedErasure implements ErasureOperations {
     return erasing(this.#context, space, () => this.#deleteAtPrimary(space, request));
   }
 
-  #deleteAtPrimary(space: SpaceId, request: DeleteSpaceRequest): Promise<DeletedSpace> {
+  /** A forwarded attempt may arrive after its retry was acknowledged. It names the generation, so that it spares the next one. */
+  #deleteAtPrimary(space: SpaceId, asked: DeleteSpaceRequest): Promise<DeletedSpace> {
+    let request = asked;
     const context = this.#context;
     const { engine, requests, router } = context.parts;
     const refused = (error: unknown): never => {
@@ -86,7 +88,14 @@ export class RoutedErasure implements ErasureOperations {
       {
         local: async () => this.#noted(await erasureOf(engine).deleteSpace(space, request).catch(refused)),
         remote: async (node, deadlineMs) => {
-          const call = context.writing(deadlineMs, true);
+          const endsAtMs = router.nowMs() + deadlineMs;
+          if (request.generation === undefined && request.dryRun !== true) {
+            const counted = await requests
+              .forward(node, 'deleteSpace', { memorySpace: space, dryRun: true }, context.writing(deadlineMs, true))
+              .catch(refused);
+            request = { ...request, generation: counted.generation };
+          }
+          const call = context.writing(Math.max(0, endsAtMs - router.nowMs()), true);
           const message = { memorySpace: space, dryRun: request.dryRun === true, generation: request.generation };
           const { memories, generation, durability } = await requests
             .forward(node, 'deleteSpace', message, call)

@@ -1,6 +1,6 @@
 import { EngramError, parseMemoryId, Random } from '@engram/kernel';
 import { peerHeaders, sessionHeader } from '@engram/rpc';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import type { ForwardedCall } from '../requests/peer-requests.js';
 import { memoryCalls } from '../requests/memory-calls.js';
@@ -220,6 +220,16 @@ describe('a forwarded write', () => {
     await expect(at('two').store(draft)).rejects.toThrow('deleted');
     await expect(at('one', { [retryAgeHeader]: '5' }).store(draft)).rejects.toThrow('deleted');
     expect(await at('one', { [retryAgeHeader]: '5' }).storeBatch([draft])).toMatchObject([{ outcome: 'refused' }]);
+  });
+
+  test('that is a deletion spares what was stored since, when it arrives again', async () => {
+    const { at, one } = await cluster();
+    const deleteSpace = one.engine.erasure.deleteSpace.bind(one.engine.erasure);
+    const attempts = vi.spyOn(one.engine.erasure, 'deleteSpace');
+    await at('two').erasure!.deleteSpace(notes);
+    await one.store('new');
+    await deleteSpace(...attempts.mock.lastCall!);
+    expect(one.ids()).toEqual(['new']);
   });
 });
 
