@@ -289,3 +289,22 @@ test('a node takes every kind of request stream from a peer at once', async () =
   await story.run(100);
   expect(senders.filter(({ connected }) => connected)).toHaveLength(8);
 });
+
+test('a forget and a store whose answers were lost before a deletion say that they may have happened', async () => {
+  const story = await Story.formed(9);
+  const {
+    primary,
+    followers: [deaf],
+  } = story;
+  await story.store(primary, 'old');
+  story.world.network.block([primary.id], [deaf.id]);
+  const failures = [
+    deaf.request(5_000, (operations) => operations.forget(space, id)),
+    deaf.request(5_000, (operations) => operations.store({ space, content: 'new', tags: [] })),
+  ].map((asked) => asked.catch((error) => error.details));
+  await story.run(300);
+  await story.delete(primary);
+  await story.run(1_200);
+  story.world.network.heal();
+  expect(await story.settle(Promise.all(failures))).toMatchObject([{ indeterminate: true }, { indeterminate: true }]);
+});

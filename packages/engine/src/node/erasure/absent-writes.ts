@@ -1,6 +1,7 @@
 /** Erasure must reckon with provisional and diverged writes, which the primary has not seen yet. */
 import { EngramError, type NodeId, type SpaceId } from '@engram/kernel';
 import type { SpacePolicy } from '@engram/memory';
+import { refusedLater } from '../requests/forward-failures.js';
 import type { MemoryOperations } from '../routing/operations.js';
 import type { RequestContext } from '../routing/request-context.js';
 
@@ -37,16 +38,19 @@ export async function erasing<Result>(
   space: SpaceId,
   erase: () => Promise<Result>,
 ): Promise<Result> {
+  let mayBeErased = false;
   try {
     return await erase();
   } catch (error) {
     if (!isAbsent(error) || !context.isOfClient || !(await acknowledgesEarly(context, space))) throw error;
+    mayBeErased = (error as EngramError).details['indeterminate'] === true;
   }
   const { router } = context.parts;
   const primary = router.cluster.map()?.table[router.partitionOf(space)]?.primary;
   const missingNodes = await collectWrites(context, space, primary, context.budgetMs());
   return erase().catch((error: unknown) => {
-    throw missingNodes.length > 0 && isAbsent(error) ? mayBeElsewhere(space, missingNodes) : error;
+    const refusal = missingNodes.length > 0 && isAbsent(error) ? mayBeElsewhere(space, missingNodes) : error;
+    throw mayBeErased && refusal instanceof EngramError ? refusedLater(refusal) : refusal;
   });
 }
 

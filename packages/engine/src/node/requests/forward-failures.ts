@@ -1,4 +1,4 @@
-import { EngramError, type ErrorCode, type NodeId } from '@engram/kernel';
+import { EngramError, type NodeId } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
 import { indeterminate, repeatHint } from '../engine/refusals.js';
 import type { CircuitBreaker } from './circuit-breaker.js';
@@ -53,12 +53,12 @@ export function clientCancelled(failed: FailedAttempt): EngramError {
   return new EngramError('unavailable', 'The client disconnected before the response arrived.', optionsOf(failed));
 }
 
-/** Refusals that say what is stored under the id now. They hold for the first attempt as well. */
-const final: ReadonlySet<ErrorCode> = new Set(['id_conflict', 'id_forgotten', 'memory_not_found'] as const);
-
-/** The refusal of a write that was sent before, to a node that did not answer. That attempt may have succeeded. */
+/**
+ * The refusal of a write that was sent before, to a node that did not answer. That attempt may have succeeded, even if the memory
+ * is gone by now. Only a conflict holds for it as well.
+ */
 export function refusedLater(error: EngramError): EngramError {
-  return final.has(error.code) ? error : indeterminate(error);
+  return error.code === 'id_conflict' ? error : indeterminate(error);
 }
 
 /**
