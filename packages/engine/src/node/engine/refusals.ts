@@ -11,6 +11,13 @@ export function refusal(error: unknown): { readonly outcome: 'refused'; readonly
   return { outcome: 'refused', error: expected };
 }
 
+/** Whether the write may have taken effect although it failed. */
+export function isIndeterminate(
+  error: unknown,
+): error is EngramError & { readonly details: { readonly indeterminate: true } } {
+  return error instanceof EngramError && error.details['indeterminate'] === true;
+}
+
 export function shuttingDown(): EngramError {
   return new EngramError('shutting_down', 'This node is shutting down.', { hint: 'Try again when it is back.' });
 }

@@ -1,6 +1,7 @@
 /** Erasure must reckon with provisional and diverged writes, which the primary has not seen yet. */
 import { EngramError, type NodeId, type SpaceId } from '@engram/kernel';
 import type { SpacePolicy } from '@engram/memory';
+import { isIndeterminate } from '../engine/refusals.js';
 import { refusedLater } from '../requests/forward-failures.js';
 import type { MemoryOperations } from '../routing/operations.js';
 import type { RequestContext } from '../routing/request-context.js';
@@ -43,7 +44,7 @@ export async function erasing<Result>(
     return await erase();
   } catch (error) {
     if (!isAbsent(error) || !context.isOfClient || !(await acknowledgesEarly(context, space))) throw error;
-    mayBeErased = (error as EngramError).details['indeterminate'] === true;
+    mayBeErased = isIndeterminate(error);
   }
   const { router } = context.parts;
   const primary = router.cluster.map()?.table[router.partitionOf(space)]?.primary;

@@ -5,7 +5,7 @@ import type { CommitLog } from '../engine/commit-log.js';
 import type { AckLevel, Durability } from '../engine/engine-types.js';
 import { idLock, policyLock, type KeyLocks } from '../engine/key-locks.js';
 import { checkNotProvisional } from '../engine/provisional-primary.js';
-import { indeterminate, spaceNotFound } from '../engine/refusals.js';
+import { indeterminate, isIndeterminate, spaceNotFound } from '../engine/refusals.js';
 import { newWrite, writeOf, type Write } from '../engine/store-planner.js';
 import { newIntent } from './deletion-intent.js';
 import {
@@ -179,8 +179,4 @@ function nothingDeleted(error: unknown): never {
   const { indeterminate: _, ...details } = error.details;
   const hint = 'Nothing was deleted. Try again once most replicas of the space can be reached.';
   throw new EngramError(error.code, error.message, { hint, details, cause: error });
-}
-
-function isIndeterminate(error: unknown): error is EngramError {
-  return error instanceof EngramError && error.details['indeterminate'] === true;
 }

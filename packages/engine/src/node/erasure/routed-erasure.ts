@@ -89,17 +89,18 @@ export class RoutedErasure implements ErasureOperations {
         local: async () => this.#noted(await erasureOf(engine).deleteSpace(space, request).catch(refused)),
         remote: async (node, deadlineMs) => {
           const endsAtMs = router.nowMs() + deadlineMs;
-          if (request.generation === undefined && request.dryRun !== true) {
-            const counted = await requests
-              .forward(node, 'deleteSpace', { memorySpace: space, dryRun: true }, context.writing(deadlineMs, true))
+          const send = ({ dryRun, generation }: DeleteSpaceRequest, leftMs: number) =>
+            requests
+              .forward(
+                node,
+                'deleteSpace',
+                { memorySpace: space, dryRun: dryRun === true, generation },
+                context.writing(leftMs, true),
+              )
               .catch(refused);
-            request = { ...request, generation: counted.generation };
-          }
-          const call = context.writing(Math.max(0, endsAtMs - router.nowMs()), true);
-          const message = { memorySpace: space, dryRun: request.dryRun === true, generation: request.generation };
-          const { memories, generation, durability } = await requests
-            .forward(node, 'deleteSpace', message, call)
-            .catch(refused);
+          if (request.generation === undefined && request.dryRun !== true)
+            request = { ...request, generation: (await send({ dryRun: true }, deadlineMs)).generation };
+          const { memories, generation, durability } = await send(request, Math.max(0, endsAtMs - router.nowMs()));
           return { memories, generation, ...(durability && { durability: durabilityOf(durability) }) };
         },
       },

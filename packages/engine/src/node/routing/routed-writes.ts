@@ -3,7 +3,7 @@ import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/k
 import { completeDraft, type MemoryDraft } from '@engram/memory';
 import { itemKey } from '../engine/idempotency-key.js';
 import type { BatchResult, StoreResult, WriteOptions } from '../engine/index.js';
-import { refusal } from '../engine/refusals.js';
+import { isIndeterminate, refusal } from '../engine/refusals.js';
 import type { WithoutPrimary } from '../engine/without-primary.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { storeResultOf } from '../messages/from-message.js';
@@ -349,8 +349,4 @@ function wouldBeAccepted(error: EngramError): EngramError {
     details: error.details,
     cause: error,
   });
-}
-
-function isIndeterminate(error: unknown): boolean {
-  return error instanceof EngramError && error.details['indeterminate'] === true;
 }
