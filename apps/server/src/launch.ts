@@ -29,11 +29,17 @@ if (!argv.includes('--help') && !argv.includes('-h')) {
 }
 
 // Node.js 22 cannot require an ES module before 22.12. A static import would come before `postponeMemoryReducer`.
+const [kernel, forNode, internal, realms] = await Promise.all([
+  import('@engram/kernel'),
+  import('@engram/kernel/node'),
+  import('@engram/kernel/internal/node'),
+  import('@engram/kernel/internal/realms'),
+]);
 const imported: Record<string, unknown> = {
-  '@engram/kernel': await import('@engram/kernel'),
-  '@engram/kernel/node': await import('@engram/kernel/node'),
-  '@engram/kernel/internal/node': await import('@engram/kernel/internal/node'),
-  '@engram/kernel/internal/realms': await import('@engram/kernel/internal/realms'),
+  '@engram/kernel': kernel,
+  '@engram/kernel/node': forNode,
+  '@engram/kernel/internal/node': internal,
+  '@engram/kernel/internal/realms': realms,
 };
 const requireFile = createRequire(import.meta.url);
 const requireAny = Object.assign((name: string) => imported[name] ?? requireFile(name), requireFile);
