@@ -48,9 +48,10 @@ type Move = readonly [
 
 /** A recall from several spaces may be answered by a replica that has heard from its primary within this time. */
 const searchStaleMs = 2_000;
-/** How often a client repeats a request whose outcome is unknown, or a filter that has missed a node. */
+/** A store that has no response after this time hangs. */
 const hangMs = 100;
 const destructive: readonly Habit[] = ['forgets', 'filters', 'policies', 'diary', 'expiry', 'deletes'];
+/** How often a client repeats a request whose outcome is unknown, or a filter that has missed a node. */
 const triesMax = 6;
 
 export class Clients {
