@@ -1,5 +1,5 @@
 import type { BinaryReader } from '@bufbuild/protobuf/wire';
-import { EngramError, type NodeId } from '@engram/kernel';
+import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { wallClockMs as machineWallClockMs } from '@engram/kernel/node';
 import type { ServedCall } from './call-context.js';
 import { decodeMessage, encodeMessage } from './codec.js';
@@ -8,6 +8,7 @@ import type { FrameListener, FrameStream } from './frame-stream.js';
 import { ForwardedAnswers, ForwardedCalls, type ForwardedAnswer, type ForwardedCall } from './gen/engram/v1/peer.js';
 import type { CallHandler } from './grpc-service.js';
 import { FrameBatcher } from './frame-batcher.js';
+import { TransitDelay } from './transit-delay.js';
 
 /** Options for serving the calls of another node. */
 export interface ServeForwardedOptions {
@@ -37,6 +38,7 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
   const { peer, answer, metadata, stopping, callsMax = 1_024, wallClockMs = machineWallClockMs } = options;
   const { answerBytesMax = 64 * 1024 * 1024 } = options;
   const atWork = new Map<number, ReceivedCall>();
+  const delay = new TransitDelay(nowMs(stream.clock));
   let waitingBytes = 0;
   const say = (answers: ForwardedAnswer[], isStopping = false): void => {
     const outcome = stream.send(
@@ -71,8 +73,10 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
     waitingBytes += sizeOf(sent);
     parcels.add(sent);
   };
-  const serve = async (call: ForwardedCall): Promise<void> => {
-    const served = new ReceivedCall(call, peer, metadata, wallClockMs() + call.timeoutMs);
+  const serve = async (call: ForwardedCall, lateMs: number): Promise<void> => {
+    // Its client was told of a timeout, and may have deleted the space or changed its policy since.
+    if (lateMs > call.timeoutMs) return reply(refusal(call.id, tooLate(lateMs)));
+    const served = new ReceivedCall(call, peer, metadata, wallClockMs() + call.timeoutMs - lateMs);
     atWork.set(call.id, served);
     const { request } = call;
     const answered = await answer(
@@ -98,16 +102,18 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
     received(payload) {
       let calls: readonly ForwardedCall[];
       let cancelled: readonly number[];
+      let sentAtMs: number | undefined;
       try {
-        ({ calls, cancelled } = callsIn(payload, callsMax));
+        ({ calls, cancelled, sentAtMs } = callsIn(payload, callsMax));
       } catch (error) {
         return stream.fail(statusToError(error));
       }
+      const lateMs = Number.isFinite(sentAtMs) ? delay.of(sentAtMs!, nowMs(stream.clock)) : 0;
       for (const id of cancelled) atWork.get(id)?.cancel();
       for (const call of calls) {
         if (atWork.has(call.id))
           return stream.fail(new EngramError('invalid_argument', `Two calls have the number ${call.id}.`));
-        if (atWork.size < callsMax) void serve(call);
+        if (atWork.size < callsMax) void serve(call, lateMs);
         else
           reply(
             refusal(
@@ -131,16 +137,26 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
 /** Millions of empty calls fit into one frame. They are counted before they are decoded, which would take minutes. */
 function callsIn(payload: Uint8Array, callsMax: number): ForwardedCalls {
   const fields = decodeMessage({ decode: (input) => fieldsOf(input as BinaryReader, callsMax) }, payload, 'a frame');
-  // The numbers of cancelled calls are one more field.
-  if (fields > callsMax + 1)
+  // The numbers of cancelled calls and the time of sending are two more fields.
+  if (fields > callsMax + 2)
     throw new EngramError('invalid_argument', `A frame has more than ${callsMax} calls, which no node sends.`);
   return decodeMessage(ForwardedCalls, payload, 'calls of another node');
 }
 
 function fieldsOf(reader: BinaryReader, callsMax: number): number {
   let fields = 0;
-  for (; reader.pos < reader.len && fields <= callsMax + 1; fields += 1) reader.skip(reader.tag()[1]);
+  for (; reader.pos < reader.len && fields <= callsMax + 2; fields += 1) reader.skip(reader.tag()[1]);
   return fields;
+}
+
+function tooLate(lateMs: number): EngramError {
+  return new EngramError(
+    'unavailable',
+    'The request reached the other node after its deadline, and was not processed.',
+    {
+      details: { lateMs: Math.round(lateMs) },
+    },
+  );
 }
 
 function tooManyAnswers(peer: NodeId): EngramError {

@@ -1,4 +1,4 @@
-import { assert, EngramError, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { assert, EngramError, msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { decodeMessage, encodeMessage } from './codec.js';
 import { detailToError, statusToError } from './error-detail.js';
 import type { CloseReason, FrameListener, FrameStream } from './frame-stream.js';
@@ -38,7 +38,8 @@ export interface CallSenderOptions {
 }
 
 interface Waiting {
-  readonly call: ForwardedCall;
+  /** Its timeout is set when it leaves. */
+  readonly call: Omit<ForwardedCall, 'timeoutMs'> & { timeoutMs: number };
   readonly deadline: Instant;
   written: boolean;
   settle(outcome: CallOutcome): void;
@@ -53,6 +54,7 @@ const timeoutMsMax = 0xffff_ffff;
 export class CallSender {
   readonly #options: CallSenderOptions;
   readonly #stream: FrameStream;
+  readonly #beganAt: Instant;
   readonly #waiting = new Map<number, Waiting>();
   readonly #parcels: FrameBatcher<Waiting>;
   /** One timer serves all calls. It is due at the earliest deadline, or before if that call was answered. */
@@ -80,6 +82,7 @@ export class CallSender {
       received: (payload) => this.#received(payload),
       closed: (end) => this.#closed(end),
     });
+    this.#beganAt = this.#stream.clock.now();
   }
 
   /** Whether the handshake with the other node was completed. */
@@ -113,13 +116,7 @@ export class CallSender {
         waiting.settle({ kind: 'cancelled', written: waiting.written });
       };
       const waiting: Waiting = {
-        call: {
-          id,
-          method,
-          request,
-          timeoutMs: Math.min(Math.max(1, Math.ceil(timeoutMs)), timeoutMsMax),
-          metadata: metadata as Map<string, string>,
-        },
+        call: { id, method, request, timeoutMs, metadata: metadata as Map<string, string> },
         deadline: plusMs(this.#stream.clock.now(), Math.min(Math.max(0, timeoutMs), timeoutMsMax)),
         written: false,
         settle: (outcome) => {
@@ -168,11 +165,13 @@ export class CallSender {
   #send(calls: readonly Waiting[]): void {
     const leaving = calls.filter(({ call }) => this.#waiting.has(call.id));
     if (leaving.length === 0) return;
+    const now = this.#stream.clock.now();
     for (const waiting of leaving) waiting.written = true;
+    for (const { call, deadline } of leaving) call.timeoutMs = Math.max(1, Math.ceil(msBetween(now, deadline)));
     const outcome = this.#stream.send(
       encodeMessage(
         ForwardedCalls,
-        { calls: leaving.map(({ call }) => call), cancelled: [] },
+        { calls: leaving.map(({ call }) => call), cancelled: [], sentAtMs: msBetween(this.#beganAt, now) },
         'calls for another node',
       ),
     );
@@ -198,14 +197,17 @@ export class CallSender {
     for (const { id, result, metadata } of message.answers) {
       // The call may have ended before its answer arrives. The answer is then ignored.
       const waiting = this.#waiting.get(id);
-      if (result === undefined) continue;
-      waiting?.settle(
-        result.$case === 'response'
-          ? { kind: 'answered', response: result.value, metadata }
-          : { kind: 'refused', error: detailToError(result.value) },
-      );
+      if (waiting === undefined || result === undefined) continue;
+      if (result.$case === 'response') waiting.settle({ kind: 'answered', response: result.value, metadata });
+      else this.#refused(waiting, detailToError(result.value));
     }
     if (message.stopping) this.close('the other node is stopping');
+  }
+
+  #refused(waiting: Waiting, error: EngramError): void {
+    waiting.settle({ kind: 'refused', error });
+    // If the clock of this node has stood still, every call on this stream looks late.
+    if ('lateMs' in error.details && waiting.deadline > this.#stream.clock.now()) this.close('a clock has paused');
   }
 
   #retire(): void {

@@ -58,6 +58,8 @@ export interface ForwardedCalls {
   calls: ForwardedCall[];
   /** Ids of earlier calls whose answers nobody waits for any more. */
   cancelled: number[];
+  /** Milliseconds since the caller began to open the stream. With it, a delay on the way counts against the timeouts of the calls. */
+  sentAtMs?: number | undefined;
 }
 
 /** ForwardedCall is one call of the service Memory. */
@@ -68,7 +70,7 @@ export interface ForwardedCall {
   method: string;
   /** The encoded request of that method. */
   request: Uint8Array;
-  /** How long the caller waits for the answer, counted from when the call arrives. */
+  /** How long the caller waits for the answer, counted from when the call leaves. */
   timeoutMs: number;
   /** What of the metadata of the client means something to the node that answers. */
   metadata: Map<string, string>;
@@ -392,7 +394,7 @@ export const Farewell: MessageFns<Farewell> = {
 };
 
 function createBaseForwardedCalls(): ForwardedCalls {
-  return { calls: [], cancelled: [] };
+  return { calls: [], cancelled: [], sentAtMs: undefined };
 }
 
 export const ForwardedCalls: MessageFns<ForwardedCalls> = {
@@ -406,6 +408,9 @@ export const ForwardedCalls: MessageFns<ForwardedCalls> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.sentAtMs !== undefined) {
+      writer.uint32(25).double(message.sentAtMs);
     }
     return writer;
   },
@@ -449,6 +454,14 @@ export const ForwardedCalls: MessageFns<ForwardedCalls> = {
 
             break;
           }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.sentAtMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -468,6 +481,7 @@ export const ForwardedCalls: MessageFns<ForwardedCalls> = {
     const message = createBaseForwardedCalls();
     message.calls = object.calls?.map((e) => ForwardedCall.fromPartial(e)) || [];
     message.cancelled = object.cancelled?.map((e) => e) || [];
+    message.sentAtMs = object.sentAtMs ?? undefined;
     return message;
   },
 };
