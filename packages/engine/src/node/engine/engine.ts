@@ -284,6 +284,7 @@ export class Engine {
     });
     const erasure = new Erasure({
       unfinished: deletions,
+      waitingStores: this.#writes.waitingStores,
       store,
       locks: this.#locks,
       commitLog: () => this.#commitLog,

@@ -75,3 +75,11 @@ test('forgetting a store that no quorum has forgets that memory only, and a conf
   await node.handOver();
   expect(node.primary.log).toMatchObject([{ id: expect.stringMatching(/^:forgotten:.*:tea$/) }, { id: 'confirmed' }]);
 });
+
+test('a provisional write holds up the barrier of a filter before it is on the disk', async () => {
+  const provisional = (await cutOff()).engine.withoutPrimary!;
+  const storing = provisional.store(draft);
+  expect([notes, 'default', undefined].map((space) => provisional.outstandingIn(space))).toEqual([1, 0, 1]);
+  await storing;
+  expect(provisional.outstandingIn(notes)).toBe(1);
+});

@@ -8,8 +8,9 @@ import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { AckLevel, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
 import { idLock, type KeyLocks } from './key-locks.js';
+import { PendingWrites } from './pending-writes.js';
 import type { ProvisionalOperation, ProvisionalWrites } from './provisional-writes.js';
-import { indeterminate, needsPrimary } from './refusals.js';
+import { deletedMeanwhile, indeterminate, needsPrimary } from './refusals.js';
 import { encodeChunk } from './snapshot-chunk.js';
 import { newWrite, type StorePlan, type Write } from './store-planner.js';
 import type { UnconfirmedWrites } from './unconfirmed-writes.js';
@@ -56,6 +57,7 @@ const bytesAtOnce = 2 ** 20;
  */
 export class WithoutPrimary {
   readonly #parts: WithoutPrimaryParts;
+  readonly #pending = new PendingWrites();
   /** Cancels the next round. Undefined while none is planned. */
   #cancelRound: (() => void) | undefined;
   #round: Promise<void> | undefined;
@@ -105,9 +107,10 @@ export class WithoutPrimary {
     return this.#parts.writes.count > 0 && this.#parts.writes.has(space);
   }
 
-  /** Number of those writes. @internal */
-  waitingIn(space: SpaceId): number {
-    return this.#parts.writes.countOf(space);
+  /** Number of the writes to one space, or to all, that wait for their primary or still for the disk. @internal */
+  outstandingIn(space: SpaceId | undefined): number {
+    const { writes } = this.#parts;
+    return (space === undefined ? writes.count : writes.countOf(space)) + this.#pending.of(space).length;
   }
 
   /** Whether this node may take writes of a space. */
@@ -139,10 +142,16 @@ export class WithoutPrimary {
   }
 
   /** @throws EngramError as `Engine.store`, and `unavailable` if the policy of the space does not allow it */
-  async store(draft: MemoryDraft, { idempotencyKey, retryAgeMs }: WriteOptions = {}): Promise<StoreResult> {
+  store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
+    return this.#pending.track(draft.space, this.#store(draft, options));
+  }
+
+  async #store(draft: MemoryDraft, { idempotencyKey, retryAgeMs }: WriteOptions): Promise<StoreResult> {
     this.#check(draft.space);
     this.#followDeletions(draft.space);
+    const generation = this.#parts.store.generationOf(draft.space);
     for (;;) {
+      if (generation !== this.#parts.store.generationOf(draft.space)) throw deletedMeanwhile(draft.space);
       const planned = this.#parts.plan(draft, idempotencyKey, this.#termsOf(draft.space) ?? {}, retryAgeMs);
       if (planned.kind === 'wait') {
         await planned.until;

@@ -16,6 +16,7 @@ import { checkLifetime, type ExpiryReason } from './expiry.js';
 import { itemKey } from './idempotency-key.js';
 import { idLock, type KeyLocks, lockOf, policyLock } from './key-locks.js';
 import type { MemoryState } from './memory-state.js';
+import { PendingWrites } from './pending-writes.js';
 import { deletedMeanwhile, memoryNotFound, refusal, spaceNotFound } from './refusals.js';
 import { lastingLevel, levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
 import { checkNotProvisional, isProvisional } from './provisional-primary.js';
@@ -59,6 +60,8 @@ interface AcceptedItem {
 
 /** Takes each write of an `Engine` from its checks and locks to the commit log, and waits for its ack level. */
 export class WritePath {
+  /** The stores that had to wait for another write. */
+  readonly waitingStores = new PendingWrites();
   readonly #parts: WritePathParts;
   readonly #store: CompleteStore;
   readonly #locks: KeyLocks;
@@ -91,7 +94,8 @@ export class WritePath {
             durability: await this.confirm(draft.space, level),
           };
         case 'wait':
-          generation = this.#generationOf(draft.space);
+          if (generation === undefined)
+            return this.waitingStores.track(draft.space, this.store(draft, options, this.#generationOf(draft.space)));
           await prepared.until;
           break;
         case 'append': {
@@ -132,7 +136,7 @@ export class WritePath {
         results[index] = refusal(error);
       }
     }
-    await Promise.all(
+    let done: Promise<unknown> = Promise.all(
       splitBatches(accepted).map(async (part) => {
         const settled = await this.commit(
           part.map(({ write }) => write),
@@ -146,12 +150,11 @@ export class WritePath {
     // An item whose id or key is being written, by this batch or another request, is decided after that write.
     for (const [index, generation] of later) {
       const idempotencyKey = itemKey(options.idempotencyKey, firstItem + index);
-      results[index] = await this.store(
-        drafts[index]!,
-        idempotencyKey === undefined ? options : { ...options, idempotencyKey },
-        generation,
-      ).catch(refusal);
+      const [draft, ofItem] = [drafts[index]!, idempotencyKey === undefined ? options : { ...options, idempotencyKey }];
+      const decide = async () => (results[index] = await this.store(draft, ofItem, generation).catch(refusal));
+      done = this.waitingStores.track(draft.space, done.then(decide));
     }
+    await done;
     return results;
   }
 

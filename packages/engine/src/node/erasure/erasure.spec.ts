@@ -152,6 +152,22 @@ describe('forgetting by a filter', () => {
     expect(ids()).toEqual(['kept']);
   });
 
+  test.each(['store', 'batch'])('takes a %s that waits for the lock of another write', async (kind) => {
+    const { engine, replicas, store, ids } = await filled();
+    const embedding = Float32Array.of(1, 0);
+    let confirm;
+    replicas.answers = (call) => call !== 'store at quorum' || new Promise((resolve) => (confirm = resolve));
+    const first = store('first', { embedding }, { ack: 'quorum' });
+    const draft = { space: notes, content: 'second', tags: ['private'], embedding };
+    const second = kind === 'store' ? engine.store(draft) : engine.storeBatch([draft]);
+    await expect.poll(() => confirm, { interval: 1 }).toBeDefined();
+    const filter = engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true });
+    await new Promise(setImmediate);
+    confirm(true);
+    await Promise.all([first, second, filter]);
+    expect(ids()).toEqual(['first', 'kept']);
+  });
+
   test('takes the stores that readers do not see yet, and waits for those that may have been acknowledged', async () => {
     const { engine, replicas, store, ids } = await filled();
     replicas.answers = () => false;

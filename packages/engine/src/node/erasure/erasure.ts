@@ -5,6 +5,7 @@ import type { CompleteStore } from '@engram/memory/internal/store';
 import type { CommitLog } from '../engine/commit-log.js';
 import type { AckLevel, Durability } from '../engine/engine-types.js';
 import { idLock, policyLock, type KeyLocks } from '../engine/key-locks.js';
+import type { PendingWrites } from '../engine/pending-writes.js';
 import { checkNotProvisional } from '../engine/provisional-primary.js';
 import { indeterminate, isIndeterminate, spaceNotFound } from '../engine/refusals.js';
 import { newWrite, writeOf, type Write } from '../engine/store-planner.js';
@@ -26,6 +27,7 @@ export interface ErasureParts {
     'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'lookup' | 'space' | 'versionTombstones'
   >;
   readonly locks: KeyLocks;
+  readonly waitingStores: PendingWrites;
   readonly unfinished: UnfinishedDeletions;
   readonly commitLog: () => CommitLog;
   readonly partitionOf: (space: SpaceId) => number;
@@ -58,8 +60,11 @@ export class Erasure implements ErasureOperations {
     const { confirm, cursor, ...filter } = request;
     checkForgetFilter(filter);
     this.#checkWritable(space);
-    // A store that still waits for the disk is in no list, and its client may have given up long ago.
-    if (confirm === true) await commit(space, [], 'local');
+    if (confirm === true) {
+      // A store that still waits for a lock or the disk is in no list, and its client may have given up long ago.
+      await Promise.allSettled(this.#parts.waitingStores.of(space));
+      await commit(space, [], 'local');
+    }
     if (this.#parts.hasDoubts(space)) throw inDoubt(space);
     if (store.space(space) === undefined) throw spaceNotFound(space);
     const { ids, next } = nextMatching(store, space, {

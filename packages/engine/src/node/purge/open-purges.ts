@@ -14,7 +14,7 @@ export function openPurges(engine: Engine, driver: ClusterDriver | undefined, { 
     driver,
     handOver: (space) => {
       const { withoutPrimary } = engine;
-      const count = (space === undefined ? withoutPrimary?.waiting : withoutPrimary?.waitingIn(space)) ?? 0;
+      const count = withoutPrimary?.outstandingIn(space) ?? 0;
       if (count > 0) withoutPrimary?.hurry();
       return count;
     },

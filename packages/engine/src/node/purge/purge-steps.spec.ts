@@ -80,3 +80,11 @@ test('a disk is purged after the forgets are applied, or a replica that has move
   Object.assign(disk, { ended: 2, leftovers: 'damaged files' });
   expect(await stateOf('purge')).toBe('blocked');
 });
+
+test('a node has not settled while an entry waits for its disk', async () => {
+  const { state, ask, stateOf } = node();
+  Object.assign(state, { queued: { epoch: 1, seq: 6 }, committed: 9 });
+  expect(await stateOf('settle')).toBe('waiting');
+  Object.assign(state, { queued: { epoch: 1, seq: 7 }, seq: 6 });
+  expect(await ask('settle')).toEqual({ state: 'done', positions: [[0, 1, 6]] });
+});

@@ -100,7 +100,9 @@ export class PurgeSteps {
       let known = positions.get(partition);
       if (known?.isSettled === true) continue;
       const {
-        position = { epoch: 0, seq: 0 },
+        position: durable = { epoch: 0, seq: 0 },
+        // An entry that waits for a hung disk is handed over when the disk returns.
+        queued: position = durable,
         committed = 0,
         entriesSetAside = 0,
       } = driver?.core?.partition(partition) ?? {};
@@ -110,7 +112,7 @@ export class PurgeSteps {
       if (entriesSetAside > 0) positions.delete(partition);
       // A follower often knows of a quorum before its primary reports it.
       const confirmed = Math.max(committed, driver?.progress(partition)?.reached.quorum ?? 0);
-      known.isSettled = entriesSetAside === 0 && confirmed >= known.position[2];
+      known.isSettled = entriesSetAside === 0 && Math.min(confirmed, durable.seq) >= known.position[2];
       if (!known.isSettled) unsettled.push(partition);
     }
     if (unsettled.length > 0) return waiting(`no quorum has its latest entries of ${named(unsettled)}`);

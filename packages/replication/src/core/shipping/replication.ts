@@ -75,6 +75,8 @@ export interface PartitionStatus {
   /** When the last message from the primary arrived. */
   readonly heardAt: Instant | undefined;
   readonly entriesSetAside: number;
+  /** The end of the log, with the entries that still wait for the disk. @internal */
+  readonly queued?: Position;
 }
 
 /** State of replication on this node. */
@@ -337,6 +339,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       primarySeq: copy.reign === undefined ? copy.primarySeq : copy.durable,
       heardAt,
       entriesSetAside: copy.diverged.entries,
+      ...(!copy.isIdle && { queued: { epoch: copy.lineage.epoch, seq: copy.lineage.seq } }),
     };
   }
 
