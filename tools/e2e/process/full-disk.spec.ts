@@ -1,6 +1,6 @@
 /** A node on a real disk that is full: stores are refused, and forgetting, deleting and purging give it its room back. */
 import { randomUUID } from 'node:crypto';
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startServerProcess, type ServerProcess } from '../harness/server-process.js';
@@ -139,17 +139,20 @@ describe.runIf(missingSmallDisk === undefined)('a full node', { meta: { skipReas
     await node.expectRoomAfterDeletion();
   });
 
-  test('says what a purge lacks if its store is larger than all the room that it can make', async () => {
+  test('purges in place if its store is larger than all the room that it can make', async () => {
     const node = await new SmallNode(96).start();
+    await node.ask('POST', '/memory', { content: 'the password is hunter2', tags: ['leak'] });
     await node.fill('kept', 20_000, 2);
     await node.fill('bulk', 20_000, 40);
     expect(await node.purge()).toMatchObject({ state: 'done' });
     node.fillWithOtherFiles();
     await expect.poll(node.storeOne, soon).toBe(507);
-    expect(await node.forgetOne('bulk')).toBe(204);
-    expect((await node.purge()).nodes[0]!.reason).toMatch(
-      /no room for a copy of the store: \d+ MiB are needed, \d+ are free; forget more/,
-    );
+    const file = join(node.disk.directory, 'data/store/data.mdb');
+    const { ino } = statSync(file);
+    expect(readFileSync(file).includes('hunter2')).toBe(true);
+    expect((await node.ask('POST', '/spaces/default/forget', { tag: 'leak', confirm: true })).body.matched).toBe(1);
+    expect(await node.purge()).toMatchObject({ state: 'done' });
+    expect([readFileSync(file).includes('hunter2'), statSync(file).ino]).toEqual([false, ino]);
     await node.expectRoomAfterDeletion();
   });
 });

@@ -28,6 +28,7 @@ import {
   removeCopy,
   usedBytesOf,
 } from './database-copy.js';
+import { overwriteRemains } from './database-overwrite.js';
 import type { DatabaseKeys, KeyRepair, KeyWatcher } from './keys/key-guard.js';
 import { KeyLedger, type TableWriter } from './keys/key-ledger.js';
 import { copyWithKeys } from './keys/key-repair.js';
@@ -107,6 +108,8 @@ export class Database {
   #deletionTables!: DeletionTables;
   #unfinished: UnfinishedDeletions = new Map();
   #hasRemains = false;
+  /** Counts the commits that have left remains. */
+  #removals = 0;
   /** The new file while it is being written. It gets every commit too. */
   #copy: Database | undefined;
   #copyFailure: unknown;
@@ -429,6 +432,7 @@ export class Database {
       if (this.#isRenameUnsynced) await this.#syncRename();
       const step = given ?? nextDeletionStep(this.#deletionTables, this.#unfinished, overlay);
       this.#hasRemains ||= step.stale.length > 0;
+      if (step.stale.length > 0 || overlay.leavesRemains) this.#removals++;
       const keys = this.#keys?.clone();
       await this.#unmapped.during(() =>
         this.#root.batch(() => {
@@ -473,20 +477,37 @@ export class Database {
    * Replaces the file by a copy of its records. Reads and commits go on meanwhile, but no iterator may be kept across turns of the
    * event loop. One call at a time.
    *
+   * @param mayOverwrite Whether removed text is overwritten in place if the disk has no room for the copy.
    * @throws EngramError `disk_full`, `internal`, `shutting_down`; the reason of the signal
    */
-  async rewrite(given: AbortSignal): Promise<void> {
+  async rewrite(given: AbortSignal, mayOverwrite = false): Promise<void> {
     const signal = AbortSignal.any([given, this.#closing.signal]);
     signal.throwIfAborted();
-    const rewriting = this.#rewrite(signal)
-      .finally(() => removeCopy(this.directory))
-      .finally(() => (this.#hasTwoFiles = false));
-    this.#rewriting = rewriting.catch(() => undefined);
-    try {
-      await rewriting;
-    } catch (error) {
+    const fail = async (error: unknown): Promise<never> => {
       throw error instanceof EngramError || error === signal.reason ? error : await this.#commitFailure(error, 0);
-    }
+    };
+    const rewriting = this.#rewrite(signal)
+      .catch(fail)
+      .finally(() => removeCopy(this.directory))
+      .finally(() => (this.#hasTwoFiles = false))
+      .catch(async (error: unknown) => {
+        if (!mayOverwrite || codeOf(error) !== 'disk_full' || !(await this.#areKeysIntact(signal))) throw error;
+        await this.#overwrite(signal);
+      });
+    this.#rewriting = rewriting.catch(() => undefined);
+    await rewriting.catch(fail);
+  }
+
+  async #overwrite(signal: AbortSignal): Promise<void> {
+    const { pin, removals } = await this.#inOrder(async () => {
+      if (this.#isRenameUnsynced) await this.#syncRename();
+      this.#root.resetReadTxn();
+      return { pin: this.#root.useReadTransaction(), removals: this.#removals };
+    });
+    const path = join(this.directory, dataFile);
+    await overwriteRemains(path, (work) => this.#inOrder(work), signal).finally(() => pin.done());
+    // The next commit records that. A restart before it only repeats the purge.
+    if (this.#removals === removals) this.#hasRemains = false;
   }
 
   async #rewrite(signal: AbortSignal): Promise<void> {

@@ -69,8 +69,8 @@ export interface Memories {
 /** Memories that can remove what is left of forgotten ones. */
 export interface Purges {
   /**
-   * Rewrites the file without the text of the memories that were forgotten so far, while other calls go on. Needs free disk space for
-   * the remaining memories, or rejects with `disk_full`. A crash meanwhile loses nothing.
+   * Rewrites the file without the text of the memories that were forgotten so far, while other calls go on. The file shrinks if the
+   * disk has room for a copy of the remaining memories. A crash meanwhile loses nothing.
    */
   purge(): Promise<void>;
 }

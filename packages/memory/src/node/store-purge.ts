@@ -23,11 +23,12 @@ export interface StorePurge {
   readonly isOwed: boolean;
   /**
    * Rewrites the file of the store without what has been forgotten so far, and rebuilds the indexes that are mostly empty. A crash at
-   * any point loses nothing. Needs free disk space for the memories that remain.
+   * any point loses nothing. Without room for a copy of the remaining memories, the file is cleared in place and does not shrink.
    *
+   * @param mustShrink Fails with `disk_full` instead, for a caller that can make room.
    * @throws EngramError `disk_full`, `internal`, `shutting_down`; the reason of the signal
    */
-  run(signal?: AbortSignal): Promise<void>;
+  run(signal?: AbortSignal, mustShrink?: boolean): Promise<void>;
   /** Undefined if the database cannot tell. @internal */
   usage?(): StoreUsage | undefined;
 }
@@ -51,11 +52,11 @@ const spacesPerTurn = 4_096;
 export function storePurgeOf(parts: StorePurgeParts): StorePurge {
   const { database } = parts;
   let latest: Promise<unknown> = Promise.resolve();
-  const run = async (signal: AbortSignal): Promise<void> => {
+  const run = async (signal: AbortSignal, mustShrink: boolean): Promise<void> => {
     await finishDeletions(parts, signal);
     // First, because the rewrite ends the debt.
     await parts.segments?.purge();
-    const rewrite = async (): Promise<void> => database.rewrite?.(signal);
+    const rewrite = async (): Promise<void> => database.rewrite?.(signal, !mustShrink);
     await (parts.pool?.withFileClosed(rewrite) ?? rewrite());
     await rebuildIndexes(parts, signal);
     await parts.pool?.endThreads();
@@ -65,8 +66,8 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
       return database.hasRemains === true;
     },
     usage: () => database.usage?.(),
-    run(signal = new AbortController().signal) {
-      const next = latest.then(() => run(signal));
+    run(signal = new AbortController().signal, mustShrink = false) {
+      const next = latest.then(() => run(signal, mustShrink));
       latest = next.catch(() => undefined);
       return next;
     },

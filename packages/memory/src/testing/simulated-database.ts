@@ -237,17 +237,18 @@ class SimulatedDatabase implements StoreDatabase {
   }
 
   /** Takes as long as ten commits. A process that dies before its end has changed nothing. */
-  async rewrite(signal: AbortSignal): Promise<void> {
+  async rewrite(signal: AbortSignal, mayOverwrite = false): Promise<void> {
     const { clock, commitMs = () => 1, isFull = () => false } = this.#options;
     const [freed, removals] = [this.#tables.freed.length, this.#tables.removals];
     await sleep(clock, 10 * commitMs(), signal);
     signal.throwIfAborted();
     const { usedBytes } = this.#tables;
-    if (isFull() || usedBytes > this.#freeBytes)
+    const fits = usedBytes <= this.#freeBytes;
+    if (isFull() || !(fits || mayOverwrite))
       throw new EngramError('disk_full', `${this.directory} has no room for a copy of the store`, {
         details: { needed: usedBytes, free: this.#freeBytes },
       });
-    this.#tables.fileBytes = usedBytes;
+    if (fits) this.#tables.fileBytes = usedBytes;
     this.#tables.freed = this.#tables.freed.slice(freed);
     this.#tables.removals -= removals;
   }

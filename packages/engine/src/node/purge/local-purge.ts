@@ -7,7 +7,7 @@
  *
  * The log comes after the store: what is forgotten once the rewrite has begun is a new debt of the store, so nothing can fall
  * between the two. Every step may be repeated, and a crash repeats them all. If the disk has no room for the rewrite, the reserve
- * and the log that the store has applied are deleted first.
+ * and the log that the store has applied are deleted first. If that is not enough, the store is cleared in place.
  */
 import { join } from 'node:path';
 import { EngramError, every, nowMs, type Clock, type Log } from '@engram/kernel';
@@ -259,16 +259,17 @@ export class LocalPurge {
 
   async #rewriteStore(signal: AbortSignal): Promise<void> {
     const { store, disk } = this.#parts;
-    const rewrite = async (): Promise<void> => {
+    const rewrite = async (mustShrink = false): Promise<void> => {
       await this.#save();
       signal.throwIfAborted();
-      await store.purge.run(signal);
+      await store.purge.run(signal, mustShrink);
     };
     try {
-      await rewrite();
+      await rewrite(true);
     } catch (error) {
       const bytes = lackingBytes(error);
-      if (bytes === undefined || !disk.canFree(bytes)) throw error;
+      if (bytes === undefined) throw error;
+      if (!disk.canFree(bytes)) return rewrite();
       await disk.lend(async () => {
         await this.trimLog();
         await rewrite();
