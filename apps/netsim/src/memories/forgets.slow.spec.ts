@@ -308,3 +308,24 @@ test('a forget and a store whose answers were lost before a deletion say that th
   story.world.network.heal();
   expect(await story.settle(Promise.all(failures))).toMatchObject([{ indeterminate: true }, { indeterminate: true }]);
 });
+
+test.each([
+  ['a replica', 3],
+  ['a node without a replica', 5],
+])('a deletion that %s has not heard of drops only its earlier provisional writes', async (_, nodes) => {
+  const story = await Story.formed(18, nodes);
+  const away = story.running.find((node) => !story.holders(space).includes(node)) ?? story.followers[0];
+  const store = (content, options) => story.ask(away, (memory) => memory.store({ space, content, tags: [] }, options));
+  await store('repeated', keyed);
+  story.cutOff(away);
+  await story.run(8_000);
+  await store('before');
+  await story.delete(story.primary);
+  await story.run(500);
+  await store('repeated', keyed);
+  await store('retried', { retryAgeMs: () => 3_000 });
+  await store('after');
+  await story.store(away, 'taken back');
+  await story.forget(away);
+  expect(await story.healed()).toEqual(onEach('after'));
+});

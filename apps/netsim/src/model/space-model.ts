@@ -113,7 +113,7 @@ export class SpaceModel {
       this.mayBeGone(version, during) ||
       this.#forgets.has(version.id) ||
       this.rivalsOf(version).some((rival) => this.mayBeGone(rival, ever)) ||
-      // A node that has not heard of a deletion writes to the generation that it knows.
+      // A node that has not heard of a deletion cannot always tell that its write is the later one.
       (isProvisional && this.#deletions.some((span) => overlap(span, ever)))
     );
   }

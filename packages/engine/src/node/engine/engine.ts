@@ -374,7 +374,7 @@ export class Engine {
         partitionOf: (space) => this.#partitions.of(space),
         primaries,
         defaultLevel: () => this.#commitLog.defaultLevel,
-        onDeleted: (space, generation) => this.#deletions.note(space, generation),
+        deletions: this.#deletions,
         plan: (draft, idempotencyKey, terms = {}, retryAgeMs) => {
           const plan = this.#writes.plan(draft, idempotencyKey, terms, retryAgeMs);
           if (plan.kind === 'append') this.disk.admit(plan.write.payload.length, 1);

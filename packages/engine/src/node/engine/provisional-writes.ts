@@ -71,6 +71,12 @@ export class ProvisionalWrites {
     return bytes && (decodeOperation(bytes) as ProvisionalOperation);
   }
 
+  /** Whether exactly this operation still waits. @internal */
+  includes(operation: ProvisionalOperation): boolean {
+    const known = this.#encoded.get(nameOf(operation));
+    return known !== undefined && Buffer.compare(known, encodeOperation(operation)) === 0;
+  }
+
   /** Replaces an earlier write to the same memory. Resolves once it is durable. @throws EngramError `capacity_exhausted` */
   async add(operation: ProvisionalOperation): Promise<void> {
     // Forgets have room beyond the limit, because they take back the stores that wait.
@@ -166,7 +172,7 @@ export class ProvisionalWrites {
 }
 
 /** The memory that an operation changes. */
-function nameOf(operation: ProvisionalOperation): string {
+export function nameOf(operation: ProvisionalOperation): string {
   const { space, id } = operation.kind === 'store' ? operation.memory : operation;
   return `${space} ${id}`;
 }

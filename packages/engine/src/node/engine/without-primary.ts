@@ -1,17 +1,18 @@
 import type { ClusterDriver, Primaries } from '@engram/cluster/internal/node';
-import { after, assert, EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
+import { assert, EngramError, nowMs, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { LoggedOperation, MemoryDraft, StoreOperation } from '@engram/memory';
 import { spaceOfOperation } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
+import type { RecentDeletions } from '../erasure/recent-deletions.js';
+import { HandOver } from '../provisional/hand-over.js';
 import type { HeardListings } from '../provisional/heard-listings.js';
 import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { AckLevel, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
 import { idLock, type KeyLocks } from './key-locks.js';
 import { PendingWrites } from './pending-writes.js';
-import type { ProvisionalOperation, ProvisionalWrites } from './provisional-writes.js';
+import type { ProvisionalWrites } from './provisional-writes.js';
 import { deletedMeanwhile, indeterminate, needsPrimary } from './refusals.js';
-import { encodeChunk } from './snapshot-chunk.js';
 import { newWrite, type StorePlan, type Write } from './store-planner.js';
 import type { UnconfirmedWrites } from './unconfirmed-writes.js';
 
@@ -31,8 +32,8 @@ export interface WithoutPrimaryParts {
     terms?: SpaceTerms,
     retryAgeMs?: () => number,
   ) => StorePlan;
-  /** A primary has told of a deletion in a partition of which this node has no replica. @internal */
-  readonly onDeleted?: (space: SpaceId, generation: number) => void;
+  /** @internal */
+  readonly deletions?: Pick<RecentDeletions, 'ageOf' | 'note'>;
   /** A provisional write has reached its level, even if the same write in the log has not. */
   readonly unconfirmed: Pick<UnconfirmedWrites, 'hides' | 'show'>;
   /** Whether the log has a store of this id that no quorum is known to have. @internal */
@@ -44,12 +45,6 @@ export interface WithoutPrimaryParts {
   readonly log: EngineLog | undefined;
 }
 
-/** How long after a write, or after the last attempt, writes are handed over. */
-const handOverAfterMs = 1_000;
-/** Operations of one partition that are handed over together, and about how many bytes they have. */
-const operationsAtOnce = 256;
-const bytesAtOnce = 2 ** 20;
-
 /**
  * Takes writes while no primary can be reached, for spaces with the policy `available`. They are visible on this node at
  * once. As soon as their primary can be reached, it appends them to its log. A write that it receives twice changes nothing,
@@ -58,29 +53,27 @@ const bytesAtOnce = 2 ** 20;
 export class WithoutPrimary {
   readonly #parts: WithoutPrimaryParts;
   readonly #pending = new PendingWrites();
-  /** Cancels the next round. Undefined while none is planned. */
-  #cancelRound: (() => void) | undefined;
-  #round: Promise<void> | undefined;
+  readonly #handOver: HandOver;
   /** Undefined for an engine that was opened without a node around it. It takes writes only for its own spaces. */
   #cluster: ProvisionalCluster | undefined;
-  #isClosed = false;
 
   /** @internal */
   constructor(parts: WithoutPrimaryParts) {
     this.#parts = parts;
-    this.#planRound();
+    this.#handOver = new HandOver(parts, () => this.#cluster);
+    this.#handOver.planRound();
   }
 
   /** Begins to exchange the terms of spaces with the other nodes. @internal */
   join(driver: ClusterDriver, heard: HeardListings): void {
-    const { store, clock, onDeleted } = this.#parts;
+    const { store, clock, deletions } = this.#parts;
     const own = {
       spacesOf: (partition: number) => [
         ...new Set([...store.spaceDirectory.spacesOf(partition), ...store.deletedSpaces.spacesOf(partition)]),
       ],
       termsOf: (space: SpaceId) => this.#ownTermsOf(space),
     };
-    this.#cluster = new ProvisionalCluster({ driver, own, heard, clock, onDeleted, waiting: () => this.waiting });
+    this.#cluster = new ProvisionalCluster({ driver, own, heard, clock, deletions, waiting: () => this.waiting });
   }
 
   /** What this node knows of the others. @internal */
@@ -148,8 +141,9 @@ export class WithoutPrimary {
 
   async #store(draft: MemoryDraft, { idempotencyKey, retryAgeMs }: WriteOptions): Promise<StoreResult> {
     this.#check(draft.space);
-    this.#followDeletions(draft.space);
+    this.#handOver.followDeletions(draft.space, this.#termsOf(draft.space)?.generation ?? 0);
     const generation = this.#parts.store.generationOf(draft.space);
+    const beganMs = nowMs(this.#parts.clock) - (retryAgeMs?.() ?? 0);
     for (;;) {
       if (generation !== this.#parts.store.generationOf(draft.space)) throw deletedMeanwhile(draft.space);
       const planned = this.#parts.plan(draft, idempotencyKey, this.#termsOf(draft.space) ?? {}, retryAgeMs);
@@ -166,7 +160,8 @@ export class WithoutPrimary {
         outcome === 'already-stored' &&
         !this.#parts.unconfirmed.hides(memory.space, memory.id) &&
         this.#parts.writes.get(memory.space, memory.id) === undefined;
-      return { outcome, memory, durability: isKnown ? this.#durability() : await this.#keep(write) };
+      if (isKnown) return { outcome, memory, durability: this.#durability() };
+      return { outcome, memory, durability: await this.#keep(write, outcome === 'stored' ? beganMs : undefined) };
     }
   }
 
@@ -177,7 +172,7 @@ export class WithoutPrimary {
    * @throws EngramError as `Engine.forget`, and `unavailable` if the policy of the space does not allow it
    */
   async forget(space: SpaceId, id: MemoryId): Promise<{ readonly durability: Durability }> {
-    const { store, writes, locks, checkOpen, isInLogTail, wallClockMs } = this.#parts;
+    const { store, locks, checkOpen, isInLogTail, wallClockMs } = this.#parts;
     this.#check(space);
     checkOpen();
     const isInTail = this.#waitingStore(space, id) !== undefined || (await isInLogTail?.(space, id).catch(() => true));
@@ -194,9 +189,11 @@ export class WithoutPrimary {
     const forget = { kind: 'forget', space, id: (isUnconfirmed && version) || id, atMs: wallClockMs() } as const;
     // The store is not handed over, so the forget carries its key.
     const key = waiting?.idempotency && { idempotency: waiting.idempotency };
-    const durability = await this.#keep(newWrite(store, { ...forget, ...key }, [idLock(id)]));
+    const write = newWrite(store, { ...forget, ...key }, [idLock(id)]);
+    // In a later generation, the id may belong to another memory.
+    const durability = await this.#keep(write, forget.id === id ? undefined : nowMs(this.#parts.clock));
     // If the store cannot be taken back, it is handed over, and its tombstone keeps it out.
-    if (waiting) await writes.replicated([waiting]).catch(() => undefined);
+    if (waiting) await this.#handOver.remove([waiting]).catch(() => undefined);
     return { durability };
   }
 
@@ -209,9 +206,7 @@ export class WithoutPrimary {
 
   /** Begins to hand over what waits, without the usual pause. @internal */
   hurry(): void {
-    this.#cancelRound?.();
-    this.#cancelRound = undefined;
-    this.#planRound(0);
+    this.#handOver.hurry();
   }
 
   /** Resolves when the files of provisional writes have no text. @throws EngramError while writes wait @internal */
@@ -221,18 +216,8 @@ export class WithoutPrimary {
 
   /** Ends the hand-over in progress after its present step. What is left stays on disk until the next start. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#cancelRound?.();
-    await this.#cluster?.close();
-    await this.#round;
+    await Promise.all([this.#handOver.close(), this.#cluster?.close()]);
     await this.#parts.writes.close();
-  }
-
-  /** A node without a replica must write in the generation that it has heard of, or the primary would drop the write. */
-  #followDeletions(space: SpaceId): void {
-    const { store } = this.#parts;
-    const { generation = 0 } = this.#termsOf(space) ?? {};
-    if (generation > store.generationOf(space)) store.merge([{ kind: 'delete-space', space, generation, atMs: 0 }]);
   }
 
   #termsOf(space: SpaceId): SpaceTerms | undefined {
@@ -254,13 +239,16 @@ export class WithoutPrimary {
       throw new EngramError('unavailable', `This node cannot store anything now: ${status.reason}.`);
   }
 
-  async #keep({ operation, locks }: Write): Promise<Durability> {
+  /** @param beganMs Given for a write that also applies if its space was deleted before that moment. */
+  async #keep({ operation, locks }: Write, beganMs: number | undefined): Promise<Durability> {
     assert(operation.kind === 'store' || operation.kind === 'forget', 'only memories are written provisionally');
     const { store, writes } = this.#parts;
     const release = this.#parts.locks.acquire(locks);
     try {
       await writes.add(operation);
-      this.#planRound();
+      if (beganMs !== undefined) this.#handOver.ages.note(operation, nowMs(this.#parts.clock) - beganMs);
+      else if (operation.kind === 'forget') this.#handOver.ages.delete(operation);
+      this.#handOver.planRound();
       store.merge([operation]);
       this.#parts.unconfirmed.show(operation);
       await store.flush().catch((error: EngramError) => {
@@ -274,74 +262,6 @@ export class WithoutPrimary {
 
   #durability(): Durability {
     return { requested: this.#parts.defaultLevel(), reached: 'provisional', copies: 1 };
-  }
-
-  /** Only while writes wait, so that a node without any is not woken for them. */
-  #planRound(inMs = handOverAfterMs): void {
-    const { writes, clock } = this.#parts;
-    if (this.#isClosed || this.#cancelRound || this.#round || writes.count === 0) return;
-    this.#cancelRound = after(clock, inMs, () => {
-      this.#cancelRound = undefined;
-      this.#round = this.#handOver().finally(() => {
-        this.#round = undefined;
-        this.#planRound();
-      });
-    });
-  }
-
-  async #handOver(): Promise<void> {
-    const { writes, partitionOf, primaries, log } = this.#parts;
-    const refused = new Set<number>();
-    let adopted = 0;
-    while (!this.#isClosed) {
-      const next = this.#nextOf((partition) => !refused.has(partition) && this.#mayHandOver(partition));
-      if (next.length === 0) break;
-      const partition = partitionOf(spaceOfOperation(next[0]!));
-      try {
-        await primaries.append(partition, encodeChunk(next));
-        await this.#dropMemories(partition, next);
-        await writes.replicated(next);
-        await this.#dropSpaces(next.map(spaceOfOperation));
-        adopted += next.length;
-      } catch (error) {
-        // Tried again in the next round. Other partitions may have a primary that answers.
-        refused.add(partition);
-        log?.info({ partition, err: error }, 'provisional writes could not be handed to their primary yet');
-      }
-    }
-    if (adopted > 0) log?.info({ adopted, left: writes.count }, 'provisional writes are replicated now');
-  }
-
-  #mayHandOver(partition: number): boolean {
-    const { primaries, defaultLevel } = this.#parts;
-    return primaries.canReach(partition) && this.#cluster?.leadsInVain(partition, defaultLevel()) !== true;
-  }
-
-  /** A node without a replica would never hear that these memories are forgotten, so it must not keep them. */
-  async #dropMemories(partition: number, operations: readonly ProvisionalOperation[]): Promise<void> {
-    const { store } = this.#parts;
-    if (this.#cluster?.keeps(partition) !== false) return;
-    for (const operation of operations)
-      if (operation.kind === 'store') store.withdraw(operation.memory.space, operation.memory.id);
-    await store.flush();
-  }
-
-  /** Removes the spaces that were in the store only for writes that wait no more. */
-  async #dropSpaces(spaces: readonly SpaceId[]): Promise<void> {
-    const { store, writes, partitionOf } = this.#parts;
-    for (const space of new Set(spaces))
-      if (!writes.has(space) && this.#cluster?.keeps(partitionOf(space)) === false) await store.removeSpace(space);
-  }
-
-  /** The oldest operations of one partition. */
-  #nextOf(isPossible: (partition: number) => boolean): readonly ProvisionalOperation[] {
-    const { writes, partitionOf } = this.#parts;
-    let chosen: number | undefined;
-    return writes.first(operationsAtOnce, bytesAtOnce, (space) => {
-      const partition = partitionOf(space);
-      if (chosen === undefined && isPossible(partition)) chosen = partition;
-      return partition === chosen;
-    });
   }
 }
 

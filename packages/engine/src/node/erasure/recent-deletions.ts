@@ -8,6 +8,12 @@ export interface RecentDeletionsParts {
   readonly wallClockMs: () => number;
 }
 
+/** The generation that a deletion has begun, and a lower bound of the time since. */
+export interface DeletionAge {
+  readonly generation: number;
+  readonly ageMs: number;
+}
+
 const rememberedMax = 10_000;
 
 /**
@@ -25,9 +31,13 @@ export class RecentDeletions {
 
   /** Must be called before the store applies the entries. */
   applying(entries: readonly LoggedOperation[]): void {
-    for (const { operation } of entries)
-      if (operation?.kind === 'delete-space' && operation.generation > this.#generationOf(operation.space))
+    for (const { operation } of entries) {
+      if (operation?.kind !== 'delete-space') continue;
+      const { generation = 0, atMs } = this.#parts.store.deletedSpaces.get(operation.space) ?? {};
+      // After a failover, a later request may have deleted the same generation.
+      if (operation.generation > generation || (operation.generation === generation && operation.atMs !== atMs))
         this.note(operation.space, operation.generation);
+    }
   }
 
   /** This node has just learned that a space was deleted. */
@@ -47,7 +57,9 @@ export class RecentDeletions {
     return agoMs <= ageMs;
   }
 
-  #generationOf(space: SpaceId): number {
-    return this.#parts.store.deletedSpaces.get(space)?.generation ?? 0;
+  /** Of the last deletion of a space, if this process has seen it. */
+  ageOf(space: SpaceId): DeletionAge | undefined {
+    const seen = this.#seen.get(space);
+    return seen && { generation: seen.generation, ageMs: nowMs(this.#parts.clock) - seen.atMs };
   }
 }

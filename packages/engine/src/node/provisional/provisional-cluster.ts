@@ -1,12 +1,13 @@
 import type { ClusterDriver } from '@engram/cluster/internal/node';
-import type { Clock, NodeId, SpaceId } from '@engram/kernel';
+import { EngramError, type Clock, type NodeId, type SpaceId } from '@engram/kernel';
 import { replicasOf } from '@engram/placement';
 import type { AckLevel } from '../engine/engine-types.js';
+import type { DeletionAge, RecentDeletions } from '../erasure/recent-deletions.js';
 import type { HeardListings } from './heard-listings.js';
 import type { OwnSpaces } from './listing-outbox.js';
 import { PeerCalls } from './peer-calls.js';
 import { termsIn, type PartitionPolicy, type SpaceTerms } from './space-terms.js';
-import { TermsExchange, type TermsExchangeParts } from './terms-exchange.js';
+import { TermsExchange } from './terms-exchange.js';
 
 export interface ProvisionalClusterParts {
   readonly driver: ClusterDriver;
@@ -14,11 +15,12 @@ export interface ProvisionalClusterParts {
   readonly heard: HeardListings;
   /** Number of provisional writes on this node. */
   readonly waiting: () => number;
-  readonly onDeleted?: TermsExchangeParts['onDeleted'];
+  readonly deletions: Pick<RecentDeletions, 'ageOf' | 'note'> | undefined;
   readonly clock: Clock;
 }
 
 const countMethod = 'CountProvisionalWrites';
+const deletionsMethod = 'DateDeletions';
 
 /** What a node that takes provisional writes knows of the others, and tells them. */
 export class ProvisionalCluster {
@@ -29,7 +31,9 @@ export class ProvisionalCluster {
   constructor(parts: ProvisionalClusterParts) {
     this.#parts = parts;
     this.#calls = new PeerCalls(parts.driver, parts.clock);
-    this.#exchange = new TermsExchange({ ...parts, calls: this.#calls });
+    const onDeleted = (space: SpaceId, generation: number): void => parts.deletions?.note(space, generation);
+    this.#exchange = new TermsExchange({ ...parts, onDeleted, calls: this.#calls });
+    this.#calls.answer(deletionsMethod, (spaces) => this.#deletionsHere(spaces as SpaceId[]));
     this.#calls.answer(countMethod, parts.waiting);
   }
 
@@ -40,7 +44,7 @@ export class ProvisionalCluster {
 
   /** From the local replica, or as the primary has told them. Undefined if this node cannot know. */
   termsOf(partition: number, space: SpaceId): SpaceTerms | undefined {
-    if (this.#hasReplica(partition)) return this.#parts.own.termsOf(space);
+    if (this.hasReplica(partition)) return this.#parts.own.termsOf(space);
     const listing = this.#parts.heard.get(partition);
     return listing && termsIn(listing, space);
   }
@@ -49,8 +53,8 @@ export class ProvisionalCluster {
   hasAvailableSpaces(partition: number): boolean {
     const { own, heard } = this.#parts;
     const listing = heard.get(partition);
-    if (!this.#hasReplica(partition) && listing === undefined) return false;
-    const all = this.#hasReplica(partition)
+    if (!this.hasReplica(partition) && listing === undefined) return false;
+    const all = this.hasReplica(partition)
       ? own.spacesOf(partition).map((space) => own.termsOf(space))
       : [...listing!.spaces.values()];
     return all.length === 0
@@ -93,12 +97,29 @@ export class ProvisionalCluster {
     return answer.kind === 'answered' && Number.isSafeInteger(answer.json) ? (answer.json as number) : undefined;
   }
 
+  /** The last deletions of some spaces, as the primary of their partition has seen them. @throws EngramError `unavailable` */
+  async deletionsOf(partition: number, spaces: readonly SpaceId[]): Promise<ReadonlyMap<SpaceId, DeletionAge>> {
+    const { driver } = this.#parts;
+    const primary = driver.map()?.table[partition]?.primary ?? driver.card.id;
+    if (primary === driver.card.id) return new Map(this.#deletionsHere(spaces));
+    const answer = await this.#calls.ask(primary, deletionsMethod, JSON.stringify(spaces));
+    if (answer.kind === 'silent') throw new EngramError('unavailable', `The primary ${primary} does not respond.`);
+    return new Map(answer.kind === 'answered' ? (answer.json as [SpaceId, DeletionAge][]) : []);
+  }
+
+  #deletionsHere(spaces: readonly SpaceId[]): (readonly [SpaceId, DeletionAge])[] {
+    return spaces.flatMap((space) => {
+      const age = this.#parts.deletions?.ageOf(space);
+      return age ? [[space, age] as const] : [];
+    });
+  }
+
   async close(): Promise<void> {
     await Promise.all([this.#exchange.close(), this.#calls.close()]);
   }
 
   /** After a restart without a map, the listings say of which partitions this node had no replica. */
-  #hasReplica(partition: number): boolean {
+  hasReplica(partition: number): boolean {
     const { driver, heard } = this.#parts;
     const placement = driver.map()?.table[partition];
     if (placement === undefined) return heard.get(partition) === undefined;
