@@ -18,11 +18,14 @@ export function fromHere(listening: string): Address {
   return { host: address.host.includes(':') ? '::1' : '127.0.0.1', port: address.port };
 }
 
+/** Connections that wait to be accepted. Beyond them, a client tries again only after a second. Linux allows this many by default. */
+const backlog = 4_096;
+
 /** @returns `host:port` with the port that was bound. */
 export async function listenHttp(http: HttpServer, bind: Address): Promise<string> {
   try {
     const listenTextResolver = (): string => `HTTP listens on ${formatAddress(bind)}`;
-    await http.listen({ host: bind.host, port: bind.port, listenTextResolver });
+    await http.listen({ host: bind.host, port: bind.port, backlog, listenTextResolver });
   } catch (cause) {
     throw cannotListen(formatAddress(bind), cause);
   }

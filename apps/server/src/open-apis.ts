@@ -10,9 +10,9 @@ import type { NodeCertificates } from '@engram/api/tls';
 import type { Tracing } from '@engram/api/tracing';
 import { printableConfig, type Config, type LoadedConfig } from '@engram/cli/config';
 import type { OpenedNode } from '@engram/engine/internal/open-node';
-import { operationsAlone, type OperationsFor } from '@engram/engine/internal/node';
+import { admitted, operationsAlone, RequestQueues, type OperationsFor } from '@engram/engine/internal/node';
 import { formatAddress, isLoopback, parseAddress } from '@engram/kernel';
-import type { CloseStack } from '@engram/kernel/node';
+import { systemClock, turnForShortWork, type CloseStack } from '@engram/kernel/node';
 import type { Logger } from 'pino';
 import { listenHttp } from './listen.js';
 import type { OpenedBackups } from './open-backups.js';
@@ -48,15 +48,16 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
   const { node, access, admitClient, models, backup, certificates, metrics, tracing, log } = parts;
   const { engine, membership, replicated, routed } = node;
 
-  // A request passes the keys, the models and tracing, and then reaches the router or the engine.
+  // A request passes the keys, its queue, the models and tracing, and then reaches the router or the engine.
   const ofNode: OperationsFor = routed
     ? (caller) => routed.for(caller)
     : operationsAlone(tracing?.followRecalls(engine) ?? engine);
   const traced = tracing?.beside(ofNode) ?? ofNode;
-  const withModels = models.addTo(traced);
+  const queues = new RequestQueues(systemClock);
+  const ofClients = admitted(models.addTo(traced), { queues, turn: turnForShortWork });
   const shared = {
     engine,
-    operationsFor: access ? access.forClients(withModels) : withModels,
+    operationsFor: access ? access.forClients(ofClients) : ofClients,
     admission: new Admission(config.limits.stores_in_flight, config.limits.request_bytes_in_flight),
     answers: new Admission(Infinity, config.limits.request_bytes_in_flight),
     log,
@@ -67,6 +68,7 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
   const connections = connectionLimit(config.limits.connections);
   const http = createHttpServer({
     ...shared,
+    queues,
     access,
     membership,
     limits: httpLimits(config, connections),
@@ -98,7 +100,7 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     authorize: access ? (path, authorization) => access.authorizeCall(path, authorization) : admitClient,
     isReady: () => !parts.isStopping() && readinessOf(engine.ready(), membership, replicated ?? unplaced).ready,
     cluster: { membership, placement: replicated ?? unplaced, operator: replicated, access },
-    forwardedFor: forNodes(traced, access),
+    forwardedFor: forNodes(admitted(traced, { queues, turn: turnForShortWork, areForwarded: true }), access),
     limits: {
       maxMessageBytes: config.network.max_message_size,
       connectionsMax: connections,

@@ -2,7 +2,14 @@ import { agreedRecord, copiesOf, NodesOfCluster, Restores } from '@engram/backup
 import { formationBlocker, settingsOfOptions, type NodeSettings } from '@engram/cluster/internal/membership';
 import { messageBytesMax, resolveClusterNodeOptions } from '@engram/cluster/internal/node';
 import { closeInTime, leaveCluster, openNode, type NodeHost, type OpenedNode } from '@engram/engine/internal/open-node';
-import { memoryCalls, type Caller, type MemoryOperations } from '@engram/engine/internal/node';
+import {
+  admitted,
+  memoryCalls,
+  RequestQueues,
+  type Caller,
+  type LaneLimits,
+  type MemoryOperations,
+} from '@engram/engine/internal/node';
 import {
   EngramError,
   nowMs,
@@ -55,6 +62,7 @@ export class EngramProcess {
   /** Its disk. */
   files!: NodeHost['files'];
   #serving: Serving | undefined;
+  #queues: RequestQueues;
   readonly #env: SimEnv;
   /** Requests of clients that have no answer yet. */
   readonly #requests = new Set<unknown>();
@@ -62,6 +70,7 @@ export class EngramProcess {
   constructor(env: SimEnv, machine: Machine) {
     this.id = machine.id;
     this.#env = env;
+    this.#queues = new RequestQueues(env.clock);
     this.#start(machine).catch((error: Error) => {
       machine.startFailure = error.message;
       machine.giveUp(env, error);
@@ -70,6 +79,11 @@ export class EngramProcess {
 
   get backups(): BackupParts | undefined {
     return this.#serving?.backups;
+  }
+
+  /** Gives further requests these limits, or with `undefined` those of a server. */
+  limitQueues(limits: LaneLimits | undefined): void {
+    this.#queues = new RequestQueues(this.#env.clock, limits);
   }
 
   /** Handles SIGTERM: hands over, leaves the cluster, finishes its requests and exits. */
@@ -107,7 +121,8 @@ export class EngramProcess {
       requestId: '',
     };
     const { routed, engine } = this.node;
-    const answer = Promise.resolve(ask(routed?.for(caller) ?? engine));
+    const operationsFor = admitted(() => routed?.for(caller) ?? engine, { queues: this.#queues });
+    const answer = Promise.resolve(ask(operationsFor(caller)));
     this.#requests.add(answer);
     return answer.finally(() => this.#requests.delete(answer));
   }
@@ -153,7 +168,8 @@ export class EngramProcess {
     if (!cluster || !routed) return { node, closeGrpc: async () => undefined };
     const calls = memoryCalls({
       areForwarded: true,
-      operationsFor: (caller) => routed.for(caller),
+      operationsFor: (caller) =>
+        admitted(() => routed.for(caller), { queues: this.#queues, areForwarded: true })(caller),
       recallTimeoutMs: engine.recallTimeoutMs,
       messageBytesMax,
     });

@@ -24,6 +24,7 @@ import { runRestore, type RestoreRun } from './restore-run.js';
 import { faultsFromMs, yearMs } from './scenarios.js';
 import { SimulatedBackups } from './simulated-backups.js';
 import { SimulatedTarget } from './simulated-target.js';
+import { surge } from './surge.js';
 
 const formMs = 30_000;
 /** The time after the last fault within which every replica must be correct. */
@@ -159,7 +160,12 @@ export class MemoryRun {
     this.#nemesis.schedule(this.#plan.schedule, laterMs);
     this.#watch.start();
     if (habits.includes('backups')) void this.#backups.archive();
-    const working = Promise.all([early ?? work(), this.#operator.work(this.#quietAtMs - cluster.nowMs, isQuiet)]);
+    const surging = habits.includes('surge') && surge(cluster, this.#clients, this.#quietAtMs - cluster.nowMs);
+    const working = Promise.all([
+      early ?? work(),
+      surging,
+      this.#operator.work(this.#quietAtMs - cluster.nowMs, isQuiet),
+    ]);
     await this.#run(this.#quietAtMs + 1 - cluster.nowMs, () => this.#hasShown(), 1_000);
     if (this.#hasShown()) throw hasShown;
     this.#nemesis.repair();

@@ -41,6 +41,7 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
       'acknowledged',
       'unknown deadline_exceeded',
       'refused unavailable',
+      'refused overloaded',
       'power-cut',
       'kill',
       'blackout',

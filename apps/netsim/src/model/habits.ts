@@ -30,6 +30,7 @@ export const habits = {
   zones: 'the nodes are in zones of different sizes, and one zone loses its power or its network',
   'broken-link': 'the link between two nodes fails for the whole storm, in one direction or both',
   'bad-disk': 'the disk of one node is very slow, or hangs, for the whole storm',
+  surge: 'crowds of clients send more than the nodes admit, so requests wait in their queues or are refused',
 } as const;
 
 export type Habit = keyof typeof habits;

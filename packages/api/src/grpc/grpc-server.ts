@@ -13,7 +13,7 @@ import { ClusterDefinition, limitReadAhead, toCallHandler } from '@engram/rpc/in
 import type { Accept, ClusterDriver, PeerLinks, PeerTls } from '@engram/cluster/internal/node';
 import { logVerbosity, ServerCredentials, setLogVerbosity, type Server, type ServerOptions } from '@grpc/grpc-js';
 import { Admission } from '../http/admission.js';
-import { LongWork, turnForShortWork } from '@engram/kernel/node';
+import { LongWork } from '@engram/kernel/node';
 import {
   fromClient,
   memoryCalls,
@@ -133,7 +133,6 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const calls = {
     recallTimeoutMs: engine.recallTimeoutMs,
     messageBytesMax: limits.maxMessageBytes,
-    ...(!ports && { turn: turnForShortWork }),
   };
   const handlers = memoryService({
     ...calls,

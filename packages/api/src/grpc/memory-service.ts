@@ -37,8 +37,6 @@ export interface MemoryServiceOptions {
   readonly stopping: AbortSignal;
   /** @default nothing is traced */
   readonly tracing?: Tracing | undefined;
-  /** Awaited before a list or a recall, so that many of them let other work run. @default no waiting */
-  readonly turn?: () => Promise<void>;
 }
 
 /**

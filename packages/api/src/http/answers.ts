@@ -1,15 +1,12 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { OperationName } from '@engram/engine/internal/node';
-import { turnForShortWork } from '@engram/kernel/node';
 import { largeAnswerBytes, type Admission } from './admission.js';
 import type { HttpServer } from './context.js';
 
 /**
  * Limits the memory that answers use, because a client may request much and read nothing. Pipelined requests on one
  * connection run one after the other, each after the previous answer was sent. Large answers of reads count toward
- * the limit until they are sent. A client that reads nothing for `bodyTimeoutMs` loses its connection. Simultaneous
- * reads take turns.
+ * the limit until they are sent. A client that reads nothing for `bodyTimeoutMs` loses its connection.
  */
 export function boundAnswers(server: HttpServer, waiting: Admission, bodyTimeoutMs: number): void {
   const latest = new WeakMap<Socket, ServerResponse>();
@@ -19,10 +16,6 @@ export function boundAnswers(server: HttpServer, waiting: Admission, bodyTimeout
     if (before === undefined || before.writableFinished) done();
     // Without a connection there is no client to answer.
     else before.once('close', () => void (socket.destroyed || done()));
-  });
-  server.addHook('preHandler', (request, _reply, done) => {
-    if (takesTurns(request.routeOptions.config.operation)) void turnForShortWork().then(() => done());
-    else done();
   });
   server.addHook('onSend', (request, { raw: answer }, payload, done) => {
     const bytes = typeof payload === 'string' || Buffer.isBuffer(payload) ? payload.length : 0;
@@ -40,6 +33,3 @@ export function boundAnswers(server: HttpServer, waiting: Admission, bodyTimeout
     }
   });
 }
-
-export const takesTurns = (operation: OperationName | undefined): boolean =>
-  operation === 'list' || operation === 'recall';

@@ -4,10 +4,9 @@ import { fromClient, type Caller } from '@engram/engine/internal/node';
 /**
  * The metadata of a request.
  *
- * @param signal Aborts when the client does not wait for the answer any more. Without it, this is noticed when the answer is
- *   written.
+ * @param signal Aborts when the client does not wait for the answer any more. Without it, work that has begun goes on.
  */
-export function callerOf({ headers, id }: FastifyRequest, signal?: AbortSignal): Caller {
+export function callerOf({ headers, id, raw }: FastifyRequest, signal?: AbortSignal): Caller {
   return fromClient({
     header(name) {
       const value = headers[name];
@@ -17,5 +16,6 @@ export function callerOf({ headers, id }: FastifyRequest, signal?: AbortSignal):
     remainingMs: () => Infinity,
     requestId: id,
     signal,
+    isGone: () => raw.socket?.writable === false,
   });
 }

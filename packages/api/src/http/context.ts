@@ -13,7 +13,7 @@ import type { Access } from '../access/access.js';
 import type { KeyAdmin } from '../access/key-admin.js';
 import type { Permission } from '../access/roles.js';
 import type { Membership } from '@engram/cluster/internal/membership';
-import type { Engine, MemoryOperations, OperationName } from '@engram/engine/internal/node';
+import type { Engine, MemoryOperations, OperationName, RequestQueues } from '@engram/engine/internal/node';
 import type { OpenedNode } from '@engram/engine/internal/open-node';
 import type { ModelStatus } from '../models/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
@@ -81,6 +81,7 @@ export interface RouteContext {
   readonly engine: HttpEngine;
   /** The operations on memories for one request: those of this node, or of the whole cluster. */
   readonly memoryFor: (request: FastifyRequest, signal?: AbortSignal) => MemoryOperations;
+  readonly queues: RequestQueues;
   readonly membership: Membership;
   readonly placement: PlacementView;
   readonly primaries: PrimaryHeader;

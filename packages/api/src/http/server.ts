@@ -24,9 +24,10 @@ import { SingleNodeMembership, peersOf, type Membership } from '@engram/cluster/
 import { noClusterAdmin } from '../health/cluster-admin.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import { publishOpenApi } from '../openapi/openapi.js';
-import { operationsAlone, type OperationsFor } from '@engram/engine/internal/node';
-import { wallClockMs } from '@engram/kernel/node';
+import { admitted, operationsAlone, RequestQueues, type OperationsFor } from '@engram/engine/internal/node';
+import { systemClock, turnForShortWork, wallClockMs } from '@engram/kernel/node';
 import { givenRequestId, requestIdHeader } from '@engram/rpc/headers';
+import { acceptFirst } from './accept-first.js';
 import { Admission } from './admission.js';
 import { boundAnswers } from './answers.js';
 import { authorize } from './authorize.js';
@@ -55,6 +56,8 @@ export interface HttpServerOptions {
   readonly engine: HttpEngine;
   /** Executes requests about memories. @default the engine */
   readonly operationsFor?: OperationsFor;
+  /** Those in which the requests of `operationsFor` wait. @default separate ones */
+  readonly queues?: RequestQueues;
   /** Checks the keys of clients. `operationsFor` must check them as well. @default everybody may do everything */
   readonly access?: Access | undefined;
   /** @default a node that runs alone */
@@ -142,7 +145,8 @@ export const unplaced: PlacementView = {
 export function createHttpServer(options: HttpServerOptions): HttpServer {
   const {
     engine,
-    operationsFor = operationsAlone(engine),
+    queues = new RequestQueues(systemClock),
+    operationsFor = admitted(operationsAlone(engine), { queues, turn: turnForShortWork }),
     log,
     metrics,
     effectiveConfig = () => [],
@@ -206,6 +210,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   server.server.on('connection', (socket) => {
     if (!open.admit(socket, Infinity, Math.ceil(limits.connectionsMax * 0.9))) socket.destroy();
   });
+  acceptFirst(server.server, queues);
   server.server.maxRequestsPerSocket = 0;
   server.server.on('request', onRequest);
   // Expectations other than 100-continue are ignored, as RFC 9110 allows. By default Node.js answers a 417 without a
@@ -214,6 +219,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   metrics.observe({
     status: () => engine.status(),
     pendingStores: () => admission.stores,
+    lanes: () => queues.status(),
     swim: () => membership.metrics(),
     peers: () => peersOf(membership),
     discovery: () => membership.discoveryMetrics(),
@@ -295,6 +301,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   const context: RouteContext = {
     engine,
     memoryFor,
+    queues,
     membership,
     placement,
     primaries: new PrimaryHeader(engine.nodeId, placement, options.addressOf ?? (() => undefined)),

@@ -24,6 +24,7 @@ export interface MetricDefinition {
 export const refusedKeys = ['missing', 'malformed', 'unknown', 'expired', 'outdated'] as const;
 
 const sourceLabel = { source: 'static, dns, consul, etcd, kubernetes, aws, multicast' };
+const laneLabel = { lane: 'write, read, recall, mcp, forwarded_write, forwarded_read, forwarded_recall' };
 const operationLabel = { operation: operationNames.join(', ') };
 /** In seconds. */
 export const operationBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
@@ -92,6 +93,12 @@ export const metricDefinitions = {
     labels: { outcome: batchOutcomes.join(', ') },
   },
   engram_store_pending_operations: { type: 'gauge', help: 'HTTP store requests in flight.' },
+  engram_queued_requests: { type: 'gauge', help: 'Requests that wait for admission.', labels: laneLabel },
+  engram_queue_delay_seconds: {
+    type: 'gauge',
+    help: 'How long the oldest request has waited for admission.',
+    labels: laneLabel,
+  },
 
   engram_http_refused_hosts_total: {
     type: 'counter',

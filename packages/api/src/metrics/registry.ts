@@ -8,6 +8,7 @@ import {
   requestRoutes,
   type BatchResult,
   type EngineStatus,
+  type LaneStatus,
   type OperationName,
   type RequestRoute,
 } from '@engram/engine/internal/node';
@@ -45,6 +46,7 @@ type BatchResultOutcome = BatchResult['outcome'];
 /** The sources that the registry reads at each scrape. */
 export interface MetricSources {
   readonly status: () => EngineStatus;
+  readonly lanes: () => readonly LaneStatus[];
   readonly pendingStores: () => number;
   /** Undefined on a node that runs alone. */
   readonly swim: () => SwimMetrics | undefined;
@@ -250,6 +252,10 @@ export class ServerMetrics {
     gauges.engram_purge_owed_seconds.set(this.#sources.purgeOwedSeconds?.() ?? 0);
     for (const [name, text] of this.#sources.warnings?.() ?? [])
       gauges.engram_warning.set({ name }, text === undefined ? 0 : 1);
+    for (const { lane, waiting, delayMs } of this.#sources.lanes?.() ?? []) {
+      gauges.engram_queued_requests.set({ lane }, waiting);
+      gauges.engram_queue_delay_seconds.set({ lane }, delayMs / 1_000);
+    }
     if (pendingStores) gauges.engram_store_pending_operations.set(pendingStores());
     if (!status) return;
     const { health, memories, spaces, conflicts, provisional, consolidation, damaged, log, store, ...applied } =

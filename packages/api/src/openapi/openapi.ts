@@ -114,6 +114,7 @@ function withErrors(schema: FastifySchema, route: RouteOptions): FastifySchema {
     ...(needsKey ? keyErrors : []),
     ...(route.config?.errors ?? []),
     ...(readsBody ? bodyErrors : []),
+    ...(route.config?.operation ? (['overloaded'] as const) : []),
   ])) {
     const { http } = errorStatus[code];
     byStatus.set(http, [...(byStatus.get(http) ?? []), code]);

@@ -14,6 +14,11 @@ export type { PurgedNode, PurgeReport } from './purge/purge-report.js';
 export * from './routing/index.js';
 export * from './requests/index.js';
 
+// Which requests run, wait or are refused under load.
+export type { LaneLimits } from '../core/admission/lane.js';
+export { admitted } from './admission/admitted-operations.js';
+export { notAdmitted, RequestQueues, type LaneStatus } from './admission/request-queues.js';
+
 // Conversions between the types of the engine and the messages of `@engram/rpc`.
 export { draftOf, writeOptionsOf } from './messages/from-message.js';
 export { searchablePart } from './engine/searchable-part.js';

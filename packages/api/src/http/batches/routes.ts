@@ -1,5 +1,11 @@
 import { Readable } from 'node:stream';
-import type { BatchResult, MemoryDraft, MemoryOperations, WriteOptions } from '@engram/engine/internal/node';
+import {
+  notAdmitted,
+  type BatchResult,
+  type MemoryDraft,
+  type MemoryOperations,
+  type WriteOptions,
+} from '@engram/engine/internal/node';
 import { EngramError, type SpaceId } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/node';
 import { SessionTracker } from '@engram/rpc';
@@ -110,6 +116,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
     if (groupEnd(items, 0) === items.length) {
       const memory = memoryFor(request);
       const results = await storeGroup(memory, items, options);
+      if (results.length > 0 && results.every((result) => result.outcome === 'refused' && result.error === notAdmitted))
+        throw notAdmitted;
       return { fields: results.map((result) => batchFields(result, request.id)), session: memory.session };
     }
     const fields: Results['fields'] = [];

@@ -1,9 +1,11 @@
 import { EngramError } from '@engram/kernel';
+import { turnForShortWork } from '@engram/kernel/node';
 import type { createMcpHandler } from '@modelcontextprotocol/server';
 import type { FastifyRequest } from 'fastify';
 import { Type } from 'typebox';
 import { noBatches, withObjectArguments } from '../../mcp/messages.js';
 import { wellFormedJson } from '../../well-formed-json.js';
+import { callerOf } from '../caller.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { spaceOfRequest } from '../fields.js';
 import { readJson } from '../json-body.js';
@@ -85,13 +87,20 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
       const gone = new AbortController();
       reply.raw.once('close', () => gone.abort());
       const signal = AbortSignal.any([gone.signal, AbortSignal.timeout(callMsMax)]);
-      const answer = await (await load)(request as FastifyRequest, signal).fetch(webRequestOf(request, signal), {
-        parsedBody,
-        ...(client && { authInfo: { clientId: client.name, token: '', scopes: [] } }),
-      });
-      reply.code(answer.status as 200).serializer(String);
-      for (const [name, value] of answer.headers) if (name !== 'content-length') void reply.header(name, value);
-      return wellFormedJson(await answer.text());
+      const handlerFor = await load;
+      const run = async (): Promise<string> => {
+        const answer = await handlerFor(request as FastifyRequest, signal).fetch(webRequestOf(request, signal), {
+          parsedBody,
+          ...(client && { authInfo: { clientId: client.name, token: '', scopes: [] } }),
+        });
+        reply.code(answer.status as 200).serializer(String);
+        for (const [name, value] of answer.headers) if (name !== 'content-length') void reply.header(name, value);
+        return wellFormedJson(await answer.text());
+      };
+      // The protocol costs more than most operations, so a message is admitted as a whole first.
+      const space = request.headers['x-memory-space'] ?? request.query.space ?? '';
+      const caller = callerOf(request as FastifyRequest, signal);
+      return context.queues.admit('mcp', { space, items: 1, caller, run: () => turnForShortWork().then(run) });
     },
   );
 }

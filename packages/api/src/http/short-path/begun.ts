@@ -18,6 +18,8 @@ export interface Begun {
   readonly result: Promise<unknown>;
   /** Undefined if the ordinary path must send it. */
   responseTo(result: unknown): ShortResponse | undefined;
+  /** Defined only for overload, whose refusals must cost less than the work. */
+  refusalFor(error: unknown): ShortResponse | undefined;
   /** Waits for the result, and passes on what the handler has set on its reply. */
   finishWith(reply: FastifyReply): Promise<unknown>;
   /** Releases its share of the limits. */

@@ -97,7 +97,8 @@ class ShortConnection {
       else
         begun.result.then(
           (result) => this.#begun === begun && this.#respond(begun.responseTo(result)),
-          () => this.#begun === begun && this.#handOver(),
+          (error: unknown) =>
+            this.#begun === begun && this.#respond(this.#socket.writable ? begun.refusalFor(error) : undefined),
         );
     }
     return true;

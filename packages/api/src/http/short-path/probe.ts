@@ -28,6 +28,7 @@ export async function faultOfShortPath(server: Server = createServer()): Promise
     id: '',
     result: new Promise<void>((resolve) => (answer = resolve)),
     responseTo: () => ({ status: 201, headerLines: '', json: '1' }),
+    refusalFor: () => undefined,
     finishWith: () => Promise.resolve(),
     leave: () => undefined,
     abandon: () => undefined,

@@ -3,19 +3,18 @@
  * a request that fails one goes to that path, which alone defines errors.
  */
 import type { IncomingMessage } from 'node:http';
-import type { OperationName } from '@engram/engine/internal/node';
+import { notAdmitted, type OperationName } from '@engram/engine/internal/node';
 import type { Log } from '@engram/kernel';
-import { turnForShortWork } from '@engram/kernel/node';
 import { requestIdHeader } from '@engram/rpc/headers';
 import type { FastifyReply, RouteOptions } from 'fastify';
 import type { Access } from '../../access/access.js';
 import type { Permission } from '../../access/roles.js';
 import { jsonOf } from '../../well-formed-json.js';
 import { largeAnswerBytes, type Admission } from '../admission.js';
-import { takesTurns } from '../answers.js';
 import { kindOf } from '../bodies.js';
 import type { HttpServer } from '../context.js';
 import { faultOfEmbedding } from '../cross-origin.js';
+import type { ErrorResponse } from '../errors.js';
 import { readShortJson, scanBytes } from '../json-body.js';
 import type { KnownHosts } from '../known-hosts.js';
 import { permissionOf } from '../resources.js';
@@ -36,8 +35,8 @@ export interface ShortPathParts {
   readonly idOf: (request: IncomingMessage) => string;
   /** Called for each request whose handler runs. */
   readonly onRequest: () => void;
-  /** Called for a failure that no client waits for. */
-  readonly onFailed: (error: unknown, request: FailedRequest) => void;
+  /** Counts and logs a failure that the ordinary path does not see. */
+  readonly onFailed: (error: unknown, request: FailedRequest) => ErrorResponse;
 }
 
 export interface FailedRequest {
@@ -119,11 +118,9 @@ function shortRoute(server: HttpServer, route: RouteOptions, parts: ShortPathPar
     parts.onRequest();
     const id = parts.idOf(raw);
     const call = new ShortCall(id, leave, (error) => parts.onFailed(error, { id, method: 'POST', url, operation }));
-    const request = { id, headers, query, body };
+    const request = { id, headers, query, body, raw };
     try {
-      call.result = takesTurns(operation)
-        ? turnForShortWork().then(() => handler(request, call))
-        : handler(request, call);
+      call.result = handler(request, call);
     } catch (error) {
       call.result = Promise.reject(error);
     }
@@ -136,12 +133,12 @@ class ShortCall implements Begun {
   readonly id: string;
   readonly leave: () => void;
   result!: Promise<unknown>;
-  readonly #onFailed: (error: unknown) => void;
+  readonly #onFailed: (error: unknown) => ErrorResponse;
   readonly #headers: [name: string, value: string][] = [];
   #status = 200;
   #serializer: ((value: unknown) => string) | undefined;
 
-  constructor(id: string, leave: () => void, onFailed: (error: unknown) => void) {
+  constructor(id: string, leave: () => void, onFailed: (error: unknown) => ErrorResponse) {
     this.id = id;
     this.leave = leave;
     this.#onFailed = onFailed;
@@ -175,6 +172,14 @@ class ShortCall implements Begun {
       headerLines += `${name}: ${value}\r\n`;
     }
     return { status: this.#status, headerLines, json };
+  }
+
+  refusalFor(error: unknown): ShortResponse | undefined {
+    if (error !== notAdmitted) return undefined;
+    const { status, headers, body } = this.#onFailed(error);
+    let headerLines = '';
+    for (const name in headers) headerLines += `${name}: ${headers[name]}\r\n`;
+    return { status, headerLines, json: JSON.stringify(body) };
   }
 
   async finishWith(reply: FastifyReply): Promise<unknown> {

@@ -71,6 +71,10 @@ class CallerWithHeader implements Caller {
     return this.#caller.remainingMs();
   }
 
+  isGone(): boolean {
+    return this.#caller.isGone?.() === true;
+  }
+
   /** A caller makes its signal when it is first read. */
   get signal(): AbortSignal | undefined {
     return this.#caller.signal;

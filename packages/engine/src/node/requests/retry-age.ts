@@ -26,8 +26,8 @@ export function retryAgeOf(caller: Pick<Caller, 'header'>, isOfClient = true): n
 export function retrying(operations: MemoryOperations, ageMs: number): MemoryOperations {
   const retryAgeMs = (): number => ageMs;
   const stores: Pick<MemoryOperations, 'store' | 'storeBatch'> = {
-    store: (draft, options) => operations.store(draft, { ...options, retryAgeMs }),
-    storeBatch: (drafts, options) => operations.storeBatch(drafts, { ...options, retryAgeMs }),
+    store: (draft, options) => operations.store(draft, { retryAgeMs, ...options }),
+    storeBatch: (drafts, options) => operations.storeBatch(drafts, { retryAgeMs, ...options }),
   };
   return new Proxy(operations, {
     get(target, name) {

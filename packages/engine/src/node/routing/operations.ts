@@ -112,6 +112,8 @@ export interface Caller {
   readonly requestId: string;
   /** Aborts when the client disconnects. */
   readonly signal?: AbortSignal | undefined;
+  /** Whether the client has disconnected, where a signal for each request would cost too much. */
+  isGone?(): boolean;
 }
 
 /** Returns the operations for one request. */

@@ -1,0 +1,167 @@
+/**
+ * Decides which requests of one kind run, wait or are refused. It measures time and not counts, so it fits any machine and any
+ * cost of a request. `docs/design/overload.md` has the reasons.
+ */
+import { FairQueue, type Queued } from './fair-queue.js';
+
+export interface LaneLimits {
+  /** This many requests may always run, and as many may always wait. A batch counts as up to eight. */
+  readonly requestsLeast: number;
+  /** More may run, as long as they delay each other by no more than this. */
+  readonly runMs: number;
+  /** Nothing is refused until a request has waited this long. From then on, the queue is kept at a third of it. */
+  readonly waitMs: number;
+  /** A request that runs this much longer than four usual ones waits for something else, such as a primary, and frees its place. */
+  readonly stalledMs: number;
+}
+
+export interface Ticket extends Queued {
+  /** When it began to wait or to run. The lane sets this and the next. */
+  sinceMs: number;
+  /** Whether it started in a nearly empty lane, so that its latency is that of the disks and the network. */
+  isUnhindered: boolean;
+}
+
+/** Rates are averages over about this time. */
+const averageMs = 500;
+/** A longer time without any event was a pause of the process, which says nothing about the load. */
+const stepMsMax = 250;
+const baseMsMax = 500;
+/** In units of `waitMs`: the longest wait of a burst that nothing follows. */
+const burstWaits = 10;
+
+const weightOf = ({ items }: Queued): number => Math.min(items, 8);
+
+export class Lane<Request extends Ticket> {
+  readonly #limits: LaneLimits;
+  readonly #waiting = new FairQueue<Request>();
+  #waitingWeight = 0;
+  /** Oldest first, and without those that have stalled. */
+  readonly #running = new Set<Request>();
+  #runningItems = 0;
+  #runningWeight = 0;
+  /** The time without the pauses of the process. */
+  #ms = 0;
+  #lastNowMs = 0;
+  #startedPerMs = 0;
+  #servedPerMs = 0;
+  #latencyMs = 0;
+  /** The latency without load. */
+  #baseMs = 0;
+  /** The weight of the arrivals that the present overload has refused. */
+  #refusedWeight = 0;
+  #refusedAtNowMs = -Infinity;
+
+  constructor(limits: LaneLimits) {
+    this.#limits = limits;
+  }
+
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /** How long the oldest request has waited. */
+  get delayMs(): number {
+    return this.#ms - (this.#waiting.oldest?.sinceMs ?? this.#ms);
+  }
+
+  /** A request with less time left is not worth starting. */
+  get neededMs(): number {
+    return Math.min(this.#latencyMs, this.#limits.runMs);
+  }
+
+  /** @param mayStart False while the node has something more urgent to do. */
+  arrive(request: Request, nowMs: number, mayStart = true): 'run' | 'wait' | 'refuse' {
+    this.#advance(nowMs);
+    if (mayStart && this.#waiting.size === 0 && this.#hasRoom()) {
+      request.isUnhindered = this.#runningWeight < this.#limits.requestsLeast / 4;
+      this.#start(request);
+      return 'run';
+    }
+    if (this.#wouldWaitTooLong(request)) {
+      this.#refusedWeight += weightOf(request);
+      this.#refusedAtNowMs = nowMs;
+      return 'refuse';
+    }
+    request.sinceMs = this.#ms;
+    this.#waiting.add(request);
+    this.#waitingWeight += weightOf(request);
+    return 'wait';
+  }
+
+  /** Takes a waiting request that may run now. */
+  nextToRun(nowMs: number): Request | undefined {
+    this.#advance(nowMs);
+    if (this.#waiting.size === 0 || !this.#hasRoom()) return undefined;
+    return this.#start(this.#dequeue(this.#waiting.next()!));
+  }
+
+  /** Takes a request that has waited too long. A burst is worked off, unless many others are refused because of it. */
+  nextToRefuse(nowMs: number): Request | undefined {
+    this.#advance(nowMs);
+    const { requestsLeast, waitMs } = this.#limits;
+    const limitMs = this.#refusedWeight >= requestsLeast ? waitMs : burstWaits * waitMs;
+    if (this.#waitingWeight <= requestsLeast || this.delayMs < limitMs) return undefined;
+    return this.#dequeue(this.#waiting.oldest!);
+  }
+
+  /** @param isServed False if it failed for now, which says nothing about how fast the node works. */
+  end(request: Request, nowMs: number, isServed: boolean): void {
+    this.#advance(nowMs);
+    this.#release(request);
+    if (!isServed) return;
+    const tookMs = this.#ms - request.sinceMs;
+    this.#servedPerMs += request.items / averageMs;
+    this.#latencyMs += (tookMs - this.#latencyMs) / 16;
+    if (request.isUnhindered) this.#baseMs += (Math.min(tookMs, baseMsMax) - this.#baseMs) / 8;
+  }
+
+  #wouldWaitTooLong(request: Request): boolean {
+    const { requestsLeast, waitMs } = this.#limits;
+    if (this.#waitingWeight < requestsLeast || (this.#refusedWeight === 0 && this.delayMs < waitMs)) return false;
+    return this.#waiting.itemsBefore(request) > (this.#startedPerMs * waitMs) / 3;
+  }
+
+  #hasRoom(): boolean {
+    const { requestsLeast, runMs, stalledMs } = this.#limits;
+    // Little's law: what is in progress is the rate times the latency.
+    const itemsMax = this.#servedPerMs * (this.#baseMs + runMs);
+    while (this.#runningWeight >= requestsLeast && this.#runningItems >= itemsMax) {
+      const oldest = this.#running.values().next().value!;
+      if (this.#ms - oldest.sinceMs < 4 * this.#latencyMs + stalledMs) return false;
+      this.#release(oldest);
+    }
+    return true;
+  }
+
+  #start(request: Request): Request {
+    request.sinceMs = this.#ms;
+    this.#running.add(request);
+    this.#runningItems += request.items;
+    this.#runningWeight += weightOf(request);
+    this.#startedPerMs += request.items / averageMs;
+    return request;
+  }
+
+  #release(request: Request): void {
+    if (!this.#running.delete(request)) return;
+    this.#runningItems -= request.items;
+    this.#runningWeight -= weightOf(request);
+  }
+
+  #dequeue(request: Request): Request {
+    this.#waiting.delete(request);
+    this.#waitingWeight -= weightOf(request);
+    return request;
+  }
+
+  #advance(nowMs: number): void {
+    const stepMs = Math.min(nowMs - this.#lastNowMs, stepMsMax);
+    const kept = averageMs / (averageMs + stepMs);
+    this.#lastNowMs = nowMs;
+    this.#ms += stepMs;
+    this.#startedPerMs *= kept;
+    this.#servedPerMs *= kept;
+    if (nowMs - this.#refusedAtNowMs > this.#limits.waitMs) this.#refusedWeight = 0;
+  }
+}

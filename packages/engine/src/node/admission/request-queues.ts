@@ -1,0 +1,170 @@
+/** Drives the lanes of a node: starts the requests that they admit, and rejects the others. */
+import { after, EngramError, nowMs, type Clock } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
+import type { Queued } from '../../core/admission/fair-queue.js';
+import { Lane, type LaneLimits, type Ticket } from '../../core/admission/lane.js';
+import type { Caller } from '../routing/operations.js';
+
+const cheap: LaneLimits = { requestsLeast: 64, runMs: 200, waitMs: 1_000, stalledMs: 25 };
+const costly: LaneLimits = { ...cheap, requestsLeast: 16, stalledMs: 500 };
+
+/**
+ * A forwarded request has lanes of its own, or two nodes could fill theirs with requests that wait for each other. It was admitted
+ * once already, so it is refused later.
+ */
+const laneLimits = {
+  write: cheap,
+  read: cheap,
+  recall: costly,
+  mcp: { ...costly, requestsLeast: 32 },
+  forwarded_write: { ...cheap, requestsLeast: 512, waitMs: 2_000 },
+  forwarded_read: { ...cheap, requestsLeast: 128, waitMs: 2_000 },
+  forwarded_recall: { ...costly, requestsLeast: 64, waitMs: 2_000 },
+} satisfies Record<string, LaneLimits>;
+
+export type LaneName = keyof typeof laneLimits;
+
+/** How often waiting requests are looked at while none ends. */
+const tickMs = 25;
+/** The queues yield for at most this part of each second, so that an endless stream of connections does not stop all work. */
+const yieldMsMax = 800;
+
+/** The refusal of a request that was never started. There is only one, because a stack trace costs more than the rest of a refusal. */
+export const notAdmitted = new EngramError(
+  'overloaded',
+  'This node gets more requests than it can serve in time; this one was not processed.',
+  { details: { retryAfterMs: 500 } },
+);
+
+export interface Work<Result> extends Queued {
+  readonly caller: Caller;
+  run(waitedMs: number): Result | Promise<Result>;
+  /** False for a result that stands for a failure. @default true */
+  readonly isServed?: ((result: Result) => boolean) | undefined;
+}
+
+interface Request extends Ticket {
+  readonly caller: Caller;
+  /** Set while it waits. */
+  resume: ((isAdmitted: boolean) => void) | undefined;
+}
+
+export interface LaneStatus {
+  readonly lane: LaneName;
+  readonly waiting: number;
+  readonly delayMs: number;
+}
+
+/** Whether a request failed for the state of the cluster, and not for what it asked. */
+export function failsForNow(error: unknown): boolean {
+  return error instanceof EngramError && (error.retryable || error.code === 'deadline_exceeded');
+}
+
+export class RequestQueues {
+  readonly #clock: Clock;
+  readonly #lanes = new Map<LaneName, Lane<Request>>();
+  #yieldsSinceMs: number | undefined;
+  #isDrainDue = false;
+  #isTicking = false;
+
+  /** @param limits Replace those of every lane, so that a simulation reaches them with few requests. */
+  constructor(clock: Clock, limits?: LaneLimits) {
+    this.#clock = clock;
+    for (const [name, own] of Object.entries(laneLimits)) this.#lanes.set(name as LaneName, new Lane(limits ?? own));
+  }
+
+  nowMs(): number {
+    return nowMs(this.#clock);
+  }
+
+  status(): readonly LaneStatus[] {
+    return [...this.#lanes].map(([lane, { waiting, delayMs }]) => ({ lane, waiting, delayMs }));
+  }
+
+  /** Lets requests wait until the returned function is called, which keeps the turns of the event loop short. */
+  yield(): () => void {
+    this.#yieldsSinceMs = this.nowMs();
+    return () => {
+      this.#yieldsSinceMs = undefined;
+      this.#drainSoon();
+    };
+  }
+
+  /** Runs the work at once if its lane has room, and otherwise in its turn. Rejects with `notAdmitted` if it never ran. */
+  admit<Result>(name: LaneName, work: Work<Result>): Promise<Result> {
+    const lane = this.#lanes.get(name)!;
+    const { space, items, caller } = work;
+    const request: Request = { space, items, caller, sinceMs: 0, isUnhindered: false, resume: undefined };
+    const arrivedMs = this.nowMs();
+    const verdict = lane.arrive(request, arrivedMs, this.#mayStart(arrivedMs));
+    if (verdict === 'run') return this.#run(lane, request, work, 0);
+    if (verdict === 'refuse') return Promise.reject(notAdmitted);
+    this.#keepTicking();
+    return new Promise((resolve, reject) => {
+      // A trace follows its request by the context.
+      request.resume = inContextOfCaller((isAdmitted) =>
+        isAdmitted ? resolve(this.#run(lane, request, work, this.nowMs() - arrivedMs)) : reject(notAdmitted),
+      );
+    });
+  }
+
+  #run<Result>(lane: Lane<Request>, request: Request, work: Work<Result>, waitedMs: number): Promise<Result> {
+    let result: Promise<Result>;
+    try {
+      result = Promise.resolve(work.run(waitedMs));
+    } catch (error) {
+      result = Promise.reject(error);
+    }
+    result.then(
+      (value) => this.#end(lane, request, work.isServed?.(value) ?? true),
+      (error: unknown) => this.#end(lane, request, !failsForNow(error)),
+    );
+    return result;
+  }
+
+  #end(lane: Lane<Request>, request: Request, isServed: boolean): void {
+    lane.end(request, this.nowMs(), isServed);
+    if (lane.waiting > 0) this.#drainSoon();
+  }
+
+  /** Waiting requests start after the event loop has served its sockets and timers, and so after leases, replication and probes. */
+  #drainSoon(): void {
+    if (this.#isDrainDue) return;
+    this.#isDrainDue = true;
+    this.#clock.soon(() => {
+      this.#isDrainDue = false;
+      this.#drain(this.nowMs());
+    });
+  }
+
+  #keepTicking(): void {
+    if (this.#isTicking) return;
+    this.#isTicking = true;
+    after(this.#clock, tickMs, () => {
+      this.#isTicking = false;
+      this.#drainSoon();
+    });
+  }
+
+  #mayStart(atMs: number): boolean {
+    return this.#yieldsSinceMs === undefined || (atMs - this.#yieldsSinceMs) % 1_000 >= yieldMsMax;
+  }
+
+  #drain(atMs: number): void {
+    const mayStart = this.#mayStart(atMs);
+    for (const lane of this.#lanes.values()) {
+      for (let late; (late = lane.nextToRefuse(atMs)); ) late.resume!(false);
+      if (mayStart) startWaiting(lane, atMs);
+      if (lane.waiting > 0) this.#keepTicking();
+    }
+  }
+}
+
+function startWaiting(lane: Lane<Request>, atMs: number): void {
+  for (let request; (request = lane.nextToRun(atMs)); ) {
+    const { caller } = request;
+    const isAwaited = !caller.isGone?.() && !caller.signal?.aborted && caller.remainingMs() > lane.neededMs;
+    if (!isAwaited) lane.end(request, atMs, false);
+    request.resume!(isAwaited);
+  }
+}
