@@ -159,6 +159,10 @@ export class MemoryRun {
     this.#quietAtMs = this.#plan.quietAtMs + laterMs;
     this.#nemesis.schedule(this.#plan.schedule, laterMs);
     this.#watch.start();
+    if (habits.includes('haste')) {
+      const random = cluster.world.random('haste');
+      this.#target.hasteMs = () => (!isQuiet() && random.chance(0.5) ? 50 + random.below(400) : undefined);
+    }
     if (habits.includes('backups')) void this.#backups.archive();
     const surging = habits.includes('surge') && surge(cluster, this.#clients, this.#quietAtMs - cluster.nowMs);
     const working = Promise.all([

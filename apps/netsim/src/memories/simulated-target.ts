@@ -26,6 +26,8 @@ export class SimulatedTarget implements Target {
   readonly epochMs = epochMs;
   /** Makes a backup on a node. */
   backUp: (process: EngramProcess) => Promise<unknown> = async () => undefined;
+  /** The deadline of the next request, if it is to be shorter than usual. */
+  hasteMs: () => number | undefined = () => undefined;
   readonly #cluster: MemoryCluster;
   readonly #laterMs: number;
   /** Ends the requests that a node has not answered, by its id. */
@@ -79,7 +81,7 @@ export class SimulatedTarget implements Target {
     });
     const responded = process
       .request(
-        budgetMs,
+        this.hasteMs() ?? budgetMs,
         (operations) => request(operations, process),
         consistency && { 'x-engram-consistency': consistency },
       )

@@ -7,6 +7,7 @@ export const habits = {
   batches: 'clients store up to 150 memories in one request',
   corrections: 'memories supersede earlier ones',
   vectors: 'memories have vectors, now and then of the wrong dimension',
+  haste: 'during the faults, half of the requests have a deadline of a few hundred milliseconds',
   levels: 'some writes ask only for the level local',
   forgets: 'clients forget memories by id',
   filters: 'clients forget by tag or metadata, until no node is missing',

@@ -33,7 +33,7 @@ export interface RoundOptions {
 const patienceMs = 300_000;
 const spaces = ['alpha', 'beta', 'gamma', 'delta'];
 /** These need a simulation. */
-const simulatedOnly: readonly Habit[] = ['early', 'full-disks', 'liar', 'clocks', 'takeovers', 'surge'];
+const simulatedOnly: readonly Habit[] = ['early', 'full-disks', 'liar', 'clocks', 'takeovers', 'surge', 'haste'];
 /** The cut of a backup lasts up to a second. */
 const cutMs = 1_500;
 
