@@ -3,6 +3,7 @@ import { backgroundClock } from '@engram/kernel/node';
 import { defaultMessageBytesMax } from './codec.js';
 import { detailToError, statusToError } from './error-detail.js';
 import { toFrame, type FrameSocket, type Signal } from './frame-socket.js';
+import { afterRunning } from './running-time.js';
 import { SendQueue } from './send-queue.js';
 
 /** Limits and timeouts of a frame stream. */
@@ -165,7 +166,7 @@ export class FrameStream {
     const { idleTimeoutMs, handshakeMs, clock } = this.#options;
     this.#stopTicker = inStep(clock, Math.ceil(idleTimeoutMs / ticksOfSilence), () => this.#tick());
     if (greeted) {
-      this.#cancelDeadline = after(clock, handshakeMs, () =>
+      this.#cancelDeadline = afterRunning(clock, handshakeMs, () =>
         this.fail(
           new EngramError('deadline_exceeded', `The other node did not identify itself within ${handshakeMs} ms.`),
         ),

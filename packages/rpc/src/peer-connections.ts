@@ -1,9 +1,10 @@
-import { after, assert, EngramError, isNodeId, type NodeId } from '@engram/kernel';
+import { assert, EngramError, isNodeId, type NodeId } from '@engram/kernel';
 import { FrameSocket, type ByteStream, type FrameReceiver, type Signal } from './frame-socket.js';
 import { FrameStream, resolveFrameStreamOptions, type FrameListener, type FrameStreamOptions } from './frame-stream.js';
 import type { Greeting } from './gen/engram/v1/peer.js';
 import { greetingOf, peerOf, type PeerIdentity } from './peer-identity.js';
 import type { PeerStatement } from './peer-keys.js';
+import { afterRunning } from './running-time.js';
 
 /** What connections between nodes are for. `replication` and `forwarding` must not have gaps; `register` may lose frames. */
 export type FrameChannel = 'replication' | 'register' | 'forwarding';
@@ -107,7 +108,7 @@ class Doorway implements FrameReceiver {
     const { clock, closeGraceMs, handshakeMs } = resolveFrameStreamOptions(options.stream?.('register'));
     this.#socket = new FrameSocket(connection, clock, closeGraceMs);
     this.#socket.receiver = this;
-    this.#cancelDeadline = after(clock, handshakeMs, () =>
+    this.#cancelDeadline = afterRunning(clock, handshakeMs, () =>
       this.broken(new EngramError('deadline_exceeded', `The caller did not authenticate within ${handshakeMs} ms.`)),
     );
   }

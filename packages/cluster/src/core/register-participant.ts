@@ -1,4 +1,4 @@
-import { assert, unreachable, type Instant, type NodeId, type Random, type Wake } from '@engram/kernel';
+import { assert, msBetween, unreachable, type Instant, type NodeId, type Random, type Wake } from '@engram/kernel';
 import {
   Acceptor,
   clusterMapCodec,
@@ -20,6 +20,7 @@ import {
   voterKey,
 } from '@engram/placement/core';
 import type { RegisterOutcome } from './coordinator.js';
+import { RegisterTimeout } from './register-timeout.js';
 
 /** What the participant needs from the cluster node. Messages to this node itself are delivered internally. */
 export interface RegisterPorts {
@@ -48,6 +49,8 @@ export class RegisterParticipant {
    * lose its lease. Nor does a change wait behind a patient read.
    */
   #proposers: readonly [reader: Proposer<MapContent>, writer: Proposer<MapContent>] | undefined;
+  readonly #readTimeout = new RegisterTimeout();
+  readonly #changeTimeout = new RegisterTimeout();
   #nextRequest = 1;
   readonly #waiting = new Map<number, (outcome: RegisterOutcome, now: Instant) => void>();
   /** The first state of a register, while it is being written to disk. */
@@ -151,8 +154,8 @@ export class RegisterParticipant {
     { patientMs = 0, settles = false }: { readonly patientMs?: number; readonly settles?: boolean } = {},
   ): void {
     const [proposer] = this.#known();
-    const request = this.#await(then);
-    this.#propose(proposer.handle({ kind: 'read', request, patientMs, settles }, now), now);
+    const request = this.#await(proposer, this.#readTimeout, then, now);
+    this.#propose(proposer.handle({ kind: 'read', ...request, patientMs, settles }, now), now);
   }
 
   change(
@@ -166,9 +169,9 @@ export class RegisterParticipant {
     const problem = mapProblem(value);
     if (problem !== undefined) return then({ kind: 'invalid', problem }, now);
     const [, proposer] = this.#known();
-    const request = this.#await(then);
+    const request = this.#await(proposer, this.#changeTimeout, then, now);
     this.#propose(
-      proposer.handle({ kind: 'change', request, expectedVersion, value, ...(voters && { voters }) }, now),
+      proposer.handle({ kind: 'change', ...request, expectedVersion, value, ...(voters && { voters }) }, now),
       now,
     );
   }
@@ -221,18 +224,28 @@ export class RegisterParticipant {
     return this.#proposers;
   }
 
-  #await(then: (outcome: RegisterOutcome, now: Instant) => void): number {
-    const request = this.#nextRequest++;
-    this.#waiting.set(request, then);
-    return request;
+  #await(
+    proposer: Proposer<MapContent>,
+    timeout: RegisterTimeout,
+    then: (outcome: RegisterOutcome, now: Instant) => void,
+    now: Instant,
+  ): { readonly request: number; readonly timeoutMs: number } {
+    const [request, timeoutMs] = [this.#nextRequest++, timeout.begin()];
+    this.#waiting.set(request, (outcome, at) => {
+      timeout.ended(msBetween(now, at), timeoutMs, proposer.known.voters);
+      then(outcome, at);
+    });
+    return { request, timeoutMs };
   }
 
   #deliver(from: NodeId, message: RegisterMessage<MapContent>, now: Instant): void {
     if (message.to === 'acceptor')
-      this.#vote(this.#acceptor.handle({ kind: 'request-received', from, request: message.request }, now), now);
-    else
-      for (const proposer of this.#proposers ?? [])
-        this.#propose(proposer.handle({ kind: 'reply-received', from, reply: message.reply }, now), now);
+      return this.#vote(this.#acceptor.handle({ kind: 'request-received', from, request: message.request }, now), now);
+    this.#readTimeout.replied(from);
+    // A voter whose disk is full or hangs still answers reads.
+    if (message.reply.kind !== 'readout') this.#changeTimeout.replied(from);
+    for (const proposer of this.#proposers ?? [])
+      this.#propose(proposer.handle({ kind: 'reply-received', from, reply: message.reply }, now), now);
   }
 
   #vote(effects: readonly AcceptorEffect<MapContent>[], now: Instant): void {

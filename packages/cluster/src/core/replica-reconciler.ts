@@ -9,6 +9,7 @@ import {
 } from '@engram/placement/core';
 import { comparePositions, type AckLevel, type Position } from '@engram/replication/core';
 import type { LackOfRoom } from './cluster-messages.js';
+import { HandoverTimeout } from './handover-timeout.js';
 import { MoveWatch } from './move-watch.js';
 
 /** What the reconciler needs from the cluster node. */
@@ -56,11 +57,6 @@ interface Handover {
   readonly answers: Map<NodeId, Position>;
 }
 
-/**
- * Writes are held meanwhile. A handover that is given up stops them for longer than a slow one, and is begun again, so this must
- * suffice for a busy machine.
- */
-const handoverMs = 2_000;
 const askAgainMs = 150;
 /**
  * How long a replica that will be removed may still offer its diverged entries. They are offered at every heartbeat.
@@ -70,7 +66,7 @@ const partingMs = 2_000;
 const unreportedMs = 30_000;
 const confirmRetryMs = 1_500;
 /** Pause before the next automatic handover of the same partition. A partition accepts no writes during a handover. */
-const handoverPauseMs = handoverMs + 1_500;
+const handoverPauseMs = 1_500;
 /**
  * Maximum number of confirmations in flight, and of handovers in progress. A stopping node hands over everything at
  * once: with fewer map changes it is done sooner.
@@ -113,6 +109,7 @@ export class ReplicaReconciler {
   /** When the last handover of each partition was started. */
   readonly #handedOverAt = new Map<number, Instant>();
   readonly #moves = new MoveWatch();
+  readonly #timeout = new HandoverTimeout();
   #nextRequest = -1;
   /** The last map of which this node has asked whether its table leaves anything to do, and the answer. */
   #looked: { readonly map: ClusterMap; readonly isDone: boolean } | undefined;
@@ -159,7 +156,8 @@ export class ReplicaReconciler {
 
   /** Starts a handover of the primary role to `to`, or to the most advanced replica. At most 64 run at once. */
   handOver(map: ClusterMap, partition: number, to: NodeId | undefined, now: Instant): void {
-    if (this.#handovers.size < underWayMax) this.#beginHandOver(map, partition, to, plusMs(now, handoverMs), now);
+    if (this.#handovers.size < underWayMax)
+      this.#beginHandOver(map, partition, to, plusMs(now, this.#timeout.ms(now)), now);
   }
 
   /** Hands over every partition of this node, each to its most advanced replica. Is called repeatedly until `until`. */
@@ -209,7 +207,7 @@ export class ReplicaReconciler {
 
   #wasHandedOver(partition: number, now: Instant): boolean {
     const at = this.#handedOverAt.get(partition);
-    return at !== undefined && msBetween(at, now) < handoverPauseMs;
+    return at !== undefined && msBetween(at, now) < this.#timeout.ms(now) + handoverPauseMs;
   }
 
   /**
@@ -217,6 +215,7 @@ export class ReplicaReconciler {
    * all.
    */
   fenced(map: ClusterMap, partition: number, epoch: number, node: NodeId, position: Position): boolean {
+    this.#timeout.answered(partition, epoch);
     const handover = this.#handovers.get(partition);
     if (handover?.epoch !== epoch) return false;
     handover.answers.set(node, position);
@@ -481,6 +480,7 @@ export class ReplicaReconciler {
     this.#moves.dropStale(isPast);
     for (const [partition, { epoch, until }] of this.#handovers) {
       if (!isPast(partition, epoch - 1) && now < until) continue;
+      if (!isPast(partition, epoch - 1)) this.#timeout.expired(partition, epoch, now);
       this.#handovers.delete(partition);
       this.#decided.delete(partition);
     }

@@ -14,6 +14,7 @@ import type { ByteStream } from '@engram/rpc';
 import { peerTlsMark, refusePeer } from '@engram/rpc/internal/node';
 import type { NodeCertificateFiles } from '../cluster-node-options.js';
 import type { Host } from '../host.js';
+import { handshakeMsMax } from '../transport/handshake-timeouts.js';
 import { connectTcp, type Accept, type Connect } from '../transport/tcp.js';
 import {
   CertificateFiles,
@@ -41,8 +42,8 @@ export interface PeerTlsOptions {
   readonly reloadEveryMs?: number | undefined;
 }
 
-/** How long a caller may take to prove who it is. */
-const handshakeMs = 5_000;
+/** How long `isCertifiedAt` waits. */
+const checkMs = 5_000;
 /** How long a node that did not speak TLS is called without it, if TLS is optional. */
 const plainForMs = 10_000;
 const plainMax = 1_000;
@@ -122,7 +123,7 @@ export class PeerTls {
         socket.destroy();
       };
       socket.once('secureConnect', answer(true)).on('error', answer(false)).once('close', answer(false));
-      socket.setTimeout(handshakeMs, answer(false));
+      socket.setTimeout(checkMs, answer(false));
     });
   }
 
@@ -152,7 +153,7 @@ export class PeerTls {
       requestCert: true,
       // The certificate is checked below, so that both ends learn what is wrong with it.
       rejectUnauthorized: false,
-      handshakeTimeout: handshakeMs,
+      handshakeTimeout: handshakeMsMax,
     });
     this.files.use((certificate) => server.setSecureContext(contextOf(certificate)));
     server.on('secureConnection', (socket) => {
@@ -170,7 +171,7 @@ export class PeerTls {
       socket.destroy();
     });
     return (connection, from) =>
-      onFirstBytes(connection, handshakeMs, (first) => {
+      onFirstBytes(connection, handshakeMsMax, (first) => {
         if (first[0] !== peerTlsMark && this.isOptional) return accept(connection, from);
         if (first[0] !== peerTlsMark) return this.#refuse(connection, from, 'the caller does not speak TLS');
         connection.read(1);

@@ -1,8 +1,8 @@
 import { nowMs, type Clock } from '@engram/kernel';
 
-const timeoutMsMax = 30_000;
+export const handshakeMsMax = 30_000;
 /** What a handshake has shown holds for so long. */
-const holdsMs = 2 * timeoutMsMax;
+const holdsMs = 2 * handshakeMsMax;
 
 /**
  * Lengthens the timeout of handshakes with a peer that is slow. A handshake takes four messages, and on a starved machine each
@@ -34,6 +34,6 @@ export class HandshakeTimeouts<Peer> {
   }
 
   #set(peer: Peer, ms: number): void {
-    this.#needed.set(peer, { ms: Math.min(Math.ceil(ms), timeoutMsMax), atMs: nowMs(this.#clock) });
+    this.#needed.set(peer, { ms: Math.min(Math.ceil(ms), handshakeMsMax), atMs: nowMs(this.#clock) });
   }
 }

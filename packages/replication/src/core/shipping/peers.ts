@@ -76,6 +76,9 @@ export class Peers {
   readonly #unidentifiedStreams = new Map<number, Instant>();
   /** Called when a stream has ended for any reason, after it was removed from its peer. */
   readonly #lost: (peer: Peer, stream: number) => void;
+  #tickedAt: Instant | undefined;
+  /** No stream counts as silent before this time. */
+  #readUntil: Instant | undefined;
 
   constructor(shared: ReplicationContext, lost: (peer: Peer, stream: number) => void) {
     this.#shared = shared;
@@ -241,7 +244,10 @@ export class Peers {
 
   /** Opens streams that are due. Closes streams on which nothing arrived for too long. */
   tick(now: Instant): void {
-    const { peerTimeoutMs } = this.#shared.options;
+    const { peerTimeoutMs, heartbeatMs } = this.#shared.options;
+    // Heartbeats cause ticks, so a gap is a stall of this process. What arrived in it has not been read yet.
+    if (plusMs(this.#tickedAt ?? now, 2 * heartbeatMs) < now) this.#readUntil = plusMs(now, peerTimeoutMs);
+    this.#tickedAt = now;
     const silent: number[] = [];
     for (const peer of this.#peers.values()) {
       if (peer.retryAt !== undefined && peer.retryAt <= now && peer.stream === undefined && !peer.connecting) {
@@ -253,6 +259,7 @@ export class Peers {
     }
     for (const [stream, since] of this.#unidentifiedStreams)
       if (plusMs(since, peerTimeoutMs) <= now) silent.push(stream);
+    if (now < (this.#readUntil ?? now)) return;
     for (const stream of silent) this.drop(stream, `nothing was received for ${peerTimeoutMs} ms`, now);
   }
 
