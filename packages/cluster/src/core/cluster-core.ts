@@ -196,8 +196,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#failovers = new Failovers({
       inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
       fence: (copy, partition, epoch, now) => {
-        // A follower that cannot write either is no successor for this node: it would hand the partition back.
-        if (this.#room.cannotWrite(copy) && this.#map?.table[partition]?.primary === this.#id) return;
+        // A follower whose disk is no better is no successor for this node: it would hand the partition back.
+        const isUnfit = this.#room.cannotWrite(copy) || (this.#hasSlowDisk(copy) && !this.#room.cannotWrite(this.#id));
+        if (isUnfit && this.#map?.table[partition]?.primary === this.#id) return;
         this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes: [copy] }, now);
       },
       change: (expectedVersion, content, then, now) =>
@@ -284,6 +285,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       targets: this.#targets,
       failovers: this.#failovers,
       writer: this.#writer,
+      hasSlowDisk: (node) => this.#hasSlowDisk(node),
       handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
     });
     this.#turns = new Turns(random.fork('turns'), lease, {
@@ -621,7 +623,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (silentAt !== undefined && silentAt < this.#ticks.next) this.#ticks.dueAt(silentAt);
     this.#neighbours.watch(now);
     this.#commands.expire(now);
-    const unwritable = this.#room.toHandOver(this.#map);
+    const unwritable = this.#toAbdicate(this.#map);
     if (unwritable.size > 0) this.#failovers.abdicate(this.#id, unwritable, this.#map, now);
     if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
     if (!this.#writer.isReady(now)) return;
@@ -643,6 +645,19 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (standIn) return this.#writer.change(standIn.content, standIn.voters, now);
     this.#duties.perform(this.#map, now);
     this.#turns.propose(this.#map, now);
+  }
+
+  /** The partitions that this primary gives up because of its disk, while it keeps its lease. */
+  #toAbdicate(map: ClusterMap): ReadonlySet<number> {
+    const slow = this.#disk.toHandOver;
+    if (slow.length === 0 || this.#room.cannotWrite(this.#id)) return this.#room.toHandOver(map);
+    // A controller of an earlier release would hand them back.
+    const mayGiveUp = this.#neighbours.allKnowSlowDisks && this.#room.mayChange(map) && this.#lease.isHeld(this.#now);
+    return new Set(mayGiveUp ? slow : []);
+  }
+
+  #hasSlowDisk(node: NodeId): boolean {
+    return node === this.#id ? this.#disk.condition.state === 'slow' : this.#neighbours.hasSlowDisk(node);
   }
 
   /** Starts the failover of partitions whose primary is alive, but unreachable for most of their replicas. */

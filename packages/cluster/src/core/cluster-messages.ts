@@ -34,6 +34,8 @@ export interface SeenNode {
   readonly canRelay?: boolean;
   /** About how long a sync of its log takes, in milliseconds. Absent while that is short. @internal */
   readonly syncMs?: number;
+  /** Whether it says that its disk is far slower than those of the other nodes. @internal */
+  readonly hasSlowDisk?: boolean;
   /** Rises with each start of its process. */
   readonly generation?: number;
   /** Absent while it has room, and for a release that does not announce it. */

@@ -26,6 +26,7 @@ interface DutyPorts {
   readonly targets: Pick<MoveTargets, 'standingOf'>;
   readonly failovers: Pick<Failovers, 'startFor'>;
   readonly writer: Pick<MapWriter, 'change'>;
+  hasSlowDisk(node: NodeId): boolean;
   handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId, now: Instant): void;
 }
 
@@ -83,7 +84,10 @@ export class ControllerDuties {
     const { neighbours, targets, writer } = this.#ports;
     const { stabilizationMs, founding } = this.#options;
     const isThere = (id: NodeId): boolean => this.#canStore(id);
-    const standingOf = (id: NodeId): TargetStanding | undefined => targets.standingOf(id, now);
+    const standingOf = (id: NodeId): TargetStanding | undefined => {
+      const standing = targets.standingOf(id, now);
+      return (standing ?? 'doubtful') === 'doubtful' && this.#ports.hasSlowDisk(id) ? 'repairs-only' : standing;
+    };
     // While a node is being decommissioned, moves do not wait for stable membership.
     const mayBalance =
       map.roster.some(({ state }) => state === 'decommissioning') || neighbours.isStable(stabilizationMs, now);

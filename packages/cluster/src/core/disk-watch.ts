@@ -52,6 +52,7 @@ export class DiskWatch {
   #slow: { readonly forMs: number; until: Instant; syncMs: number } | undefined;
   #isSlow = false;
   #announcedMs = usualSyncMs;
+  #toHandOver: readonly number[] = [];
 
   constructor(ports: DiskWatchPorts) {
     this.#ports = ports;
@@ -62,6 +63,11 @@ export class DiskWatch {
       state: this.#stalledAt !== undefined ? 'stalled' : this.#isSlow ? 'slow' : 'ok',
       syncMs: this.#announcedMs > usualSyncMs ? this.#announcedMs : undefined,
     };
+  }
+
+  /** While a slow node is needed for some partitions and so keeps its lease: those that it leads and faster nodes can take. */
+  get toHandOver(): readonly number[] {
+    return this.#toHandOver;
   }
 
   appendBegan(now: Instant): void {
@@ -92,8 +98,21 @@ export class DiskWatch {
     const syncMs = this.#stalledAt !== undefined ? logStalledMs : this.#isSlow ? this.#slow!.syncMs : typicalMs;
     if (syncMs < usualSyncMs) this.#announcedMs = usualSyncMs;
     else if (syncMs >= 2 * this.#announcedMs || 2 * syncMs <= this.#announcedMs) this.#announcedMs = Math.round(syncMs);
+    this.#toHandOver = [];
     if (this.#stalledAt !== undefined) return others.length === 0 || fasterThan(syncMs).length > 0;
-    return this.#isSlow && this.#canBeSpared(map, new Set(fasterThan(syncMs)));
+    if (!this.#isSlow) return false;
+    const [self, faster] = [this.#ports.id, new Set(fasterThan(syncMs))];
+    // By partition, the share of replicas on faster nodes. Without a majority there, writes wait for this disk whoever leads.
+    const shares = map.table
+      .map(replicasOf)
+      .map((replicas) =>
+        replicas.includes(self) ? replicas.filter((id) => faster.has(id)).length / replicas.length : 1,
+      );
+    if (shares.every((share) => share > 0.5)) return true;
+    // If all replicas of a partition are slow, the other nodes may seem fast only because they write nothing.
+    if (!shares.includes(0))
+      this.#toHandOver = map.table.flatMap(({ primary }, at) => (primary === self && shares[at]! > 0.5 ? [at] : []));
+    return false;
   }
 
   #watchStall(now: Instant): void {
@@ -131,15 +150,5 @@ export class DiskWatch {
         syncMs: Math.round(syncMs),
       });
     }
-  }
-
-  /** Whether each partition of this node has a majority of its replicas on faster nodes. Otherwise it may be needed as a primary. */
-  #canBeSpared({ table }: ClusterMap, faster: ReadonlySet<NodeId>): boolean {
-    return table
-      .map(replicasOf)
-      .every(
-        (replicas) =>
-          !replicas.includes(this.#ports.id) || 2 * replicas.filter((id) => faster.has(id)).length > replicas.length,
-      );
   }
 }

@@ -103,11 +103,11 @@ export class Failovers {
   }
 
   /**
-   * Starts a failover of these partitions of this very node, because it cannot write. A handover would need a promise on
+   * Starts a failover of these partitions of this very node, because it cannot write, or only slowly. A handover would need a promise on
    * its disk, and a failover needs none.
    */
   abdicate(self: NodeId, partitions: ReadonlySet<number>, map: ClusterMap, now: Instant): void {
-    this.#begin(self, map, now, partitions, 'this node cannot write, so its followers take over');
+    this.#begin(self, map, now, partitions, 'the disk of this node is full or slow, so its followers take over');
   }
 
   /** Cancels failovers of nodes that are no longer primary of any partition. */

@@ -62,6 +62,14 @@ export class NodeDirectory {
   syncMsOf(id: NodeId): number | undefined {
     return this.#seen.get(id)?.syncMs;
   }
+  /** Whether another node says that its disk is far slower than the rest. @internal */
+  hasSlowDisk(id: NodeId): boolean {
+    return this.#seen.get(id)?.hasSlowDisk === true;
+  }
+  /** Whether every live node knows what that means. It came with the same release as relays. @internal */
+  get allKnowSlowDisks(): boolean {
+    return [...this.#seen.values()].every(({ alive, canRelay }) => !alive || canRelay === true);
+  }
   /** The generation of another node, while it is alive. */
   generationOf(id: NodeId): number | undefined {
     const seen = this.#seen.get(id);

@@ -155,6 +155,7 @@ export class ClusterMembership {
           ...(metadata?.version === '1' && { lacksTurnLeases: true }),
           ...(metadata && canRelay(metadata.version) && { canRelay: true }),
           ...(metadata?.syncMs !== undefined && { syncMs: metadata.syncMs }),
+          ...(metadata?.slowDisk && { hasSlowDisk: true }),
           ...(metadata?.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),
         };
       }),

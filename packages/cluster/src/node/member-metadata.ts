@@ -27,6 +27,8 @@ export interface NodeCondition {
   readonly warnings?: readonly string[];
   /** About how long a sync of its log takes, in milliseconds. Absent while that is short. */
   readonly syncMs?: number;
+  /** Whether its disk is far slower than those of the other nodes. */
+  readonly slowDisk?: boolean;
 }
 
 /** What a node publishes about itself through SWIM. */
@@ -57,7 +59,7 @@ export interface MemberMetadata extends NodeServices, NodeCondition {
 export const memberMetadata: MetadataCodec<MemberMetadata> = jsonMetadata((value) => {
   const fields = (value ?? {}) as Record<string, unknown>;
   const { http, grpc, version, clusterId, expect, storageId, zone, rack, minorityMode, keyIds, newestFormat } = fields;
-  const { problems, warnings, syncMs } = fields;
+  const { problems, warnings, syncMs, slowDisk } = fields;
   const { reason, cannotWrite } = (fields['lackOfRoom'] ?? {}) as Record<string, unknown>;
   if ((http !== undefined && !isHostAndPort(http)) || !isHostAndPort(grpc) || !isShortText(version))
     throw new TypeError('this is not the metadata of an Engram node');
@@ -77,6 +79,7 @@ export const memberMetadata: MetadataCodec<MemberMetadata> = jsonMetadata((value
     ...(areShortTexts(problems) && { problems }),
     ...(areShortTexts(warnings) && { warnings }),
     ...(typeof syncMs === 'number' && syncMs > 0 && { syncMs }),
+    ...(slowDisk === true && { slowDisk }),
   };
 });
 

@@ -1,4 +1,5 @@
 import { applyFaults } from '@engram/kernel/sim';
+import { replicasOf } from '@engram/placement';
 import { expect, test } from 'vitest';
 import { seeds } from '../../../../../test-tier.js';
 import { MemoryCluster } from '../cluster.js';
@@ -91,6 +92,31 @@ test('a node whose disk is far slower hands over within 30 seconds, and leads ag
     await reach(cluster, 'n1 leads again', () => primariesOf(cluster, 'n1') > 0 && problemsIn(cluster).length === 0);
   });
   await cluster.run(1_000);
+  expect(writes.counts()).toMatchObject({ lost: 0, doubled: 0 });
+});
+
+test('while another node is down, a slow one keeps only the partitions that need it, and gets no others back', async () => {
+  const cluster = new MemoryCluster({ seed: seeds(6)[0]!, nodes: 5, partitions: 20, movesSoon: true });
+  await reach(cluster, 'the cluster forms', () => cluster.isReady);
+  await cluster.run(1_000);
+  const { table } = cluster.map!;
+  const led = replicasOf(table.find(({ primary }) => primary === 'n1')!);
+  const down = table
+    .filter(({ followers }) => followers.includes(led[0]!))
+    .flatMap(replicasOf)
+    .find((id) => !led.includes(id))!;
+  const leadsNeedlessly = (): boolean =>
+    cluster.map!.table.some(({ primary, followers }) => primary === 'n1' && !followers.includes(down));
+  expect(leadsNeedlessly()).toBe(true);
+  cluster.machines.find(({ id }) => id === down)!.kill('power');
+  await cluster.run(3_000);
+  const writes = await written(cluster, 500, async () => {
+    cluster.machines[0]!.diskSyncMs = 600;
+    expect(await cluster.run(30_000, () => !leadsNeedlessly())).toBe(true);
+    expect(await cluster.run(10_000, leadsNeedlessly)).toBe(false);
+    expect(cluster.isFailingOver).toBe(false);
+  });
+  await cluster.run(3_000);
   expect(writes.counts()).toMatchObject({ lost: 0, doubled: 0 });
 });
 

@@ -78,6 +78,7 @@ export class ConditionWatch {
       ...(problems.length > 0 && { problems }),
       ...(warnings.length > 0 && { warnings }),
       ...(syncMs !== undefined && { syncMs }),
+      ...(state === 'slow' && { slowDisk: true }),
     };
     if (JSON.stringify(condition) === JSON.stringify(this.#condition)) return;
     this.#condition = condition;
