@@ -1,32 +1,25 @@
 /** The store as our own packages know it. This may change in any release. */
-import { OptionsError } from '@engram/kernel';
+import type { SpaceId } from '@engram/kernel';
 import type { DeprecatedStoreMethods } from './deprecated.js';
+import { substitutesFor } from './substitute-members.js';
 import type { MemoryStore } from './store-contract.js';
+
+export { lacksMember } from './substitute-members.js';
 
 /** A store with the members that `MemoryStore` gained after its release, and therefore cannot require. */
 export type CompleteStore = Required<Omit<MemoryStore, keyof DeprecatedStoreMethods>>;
 
-type Gained = {
-  [Name in keyof CompleteStore]: undefined extends MemoryStore[Name] ? Name : never;
-}[keyof CompleteStore];
-
-const gained: Readonly<Record<Gained, true>> = {
-  deletedSpaces: true,
-  generationOf: true,
-  held: true,
-  indexes: true,
-  integrity: true,
-  patternBasis: true,
-  purge: true,
-  recallConcurrently: true,
-  spaceDirectory: true,
-  versionTombstones: true,
-  withDimension: true,
-};
-
-/** @throws OptionsError if the store lacks a member, without which a node would skip a deletion or a purge */
-export function checkComplete(store: MemoryStore): asserts store is MemoryStore & CompleteStore {
-  const missing = (Object.keys(gained) as Gained[]).filter((name) => store[name] === undefined);
-  if (missing.length > 0)
-    throw new OptionsError('store', `lacks ${missing.join(', ')}; pass one that openMemoryStore has returned`);
+/** Adapts a store that was written against an earlier release. A store of this package is returned as it is. */
+export function completeStore(store: MemoryStore, partitionOf: (space: SpaceId) => number): CompleteStore {
+  const missing = new Map<PropertyKey, unknown>(
+    Object.entries(substitutesFor(store, partitionOf)).filter(([name]) => Reflect.get(store, name) === undefined),
+  );
+  if (missing.size === 0) return store as CompleteStore;
+  return new Proxy({} as CompleteStore, {
+    get(_, name) {
+      const member: unknown = missing.get(name) ?? Reflect.get(store, name);
+      // The methods of the store may use private fields.
+      return typeof member === 'function' ? member.bind(store) : member;
+    },
+  });
 }

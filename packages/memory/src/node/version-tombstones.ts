@@ -36,6 +36,12 @@ const headLength = prefix.length + hashLength + 1;
 const stemLength = 128 - headLength;
 const pattern = new RegExp(`^${prefix}[0-9a-f]{${hashLength}}:.`);
 
+/** The time and the vector are left out, because a node may fill them in differently for each attempt of a request. */
+export function versionTombstoneOf({ space, id, content, tags, confidence, metadata }: Memory): MemoryId {
+  const hash = fingerprintOf({ space, id, content, tags, confidence, ...(metadata && { metadata }) });
+  return `${prefix}${hash.slice(0, hashLength)}:${stemOf(id)}` as MemoryId;
+}
+
 export class VersionTombstoneTable implements VersionTombstones {
   readonly #parts: VersionTombstonesParts;
   /** By space and stem of the id, so that other memories need not be hashed. */
@@ -45,11 +51,7 @@ export class VersionTombstoneTable implements VersionTombstones {
     this.#parts = parts;
   }
 
-  /** The time and the vector are left out, because a node may fill them in differently for each attempt of a request. */
-  idOf({ space, id, content, tags, confidence, metadata }: Memory): MemoryId {
-    const hash = fingerprintOf({ space, id, content, tags, confidence, ...(metadata && { metadata }) });
-    return `${prefix}${hash.slice(0, hashLength)}:${stemOf(id)}` as MemoryId;
-  }
+  readonly idOf = versionTombstoneOf;
 
   has(memory: Memory): boolean {
     return this.#spaces.get(memory.space)?.get(stemOf(memory.id))?.has(this.idOf(memory)) === true;

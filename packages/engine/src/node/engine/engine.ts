@@ -36,7 +36,7 @@ import type {
   SpaceSummary,
 } from '@engram/memory';
 import { memoryDamaged } from '@engram/memory/internal/node';
-import { checkComplete, type CompleteStore } from '@engram/memory/internal/store';
+import { completeStore, lacksMember, type CompleteStore } from '@engram/memory/internal/store';
 import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/replication';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
@@ -152,10 +152,10 @@ export class Engine {
     options: EngineOptions,
     directory: DataDirectory,
     log: WriteAheadLog,
-    store: MemoryStore,
+    given: MemoryStore,
     partitions: SpacePartitions,
   ) {
-    checkComplete(store);
+    const store = completeStore(given, (space) => partitions.of(space));
     this.#wallClockMs = () => this.wallClock.nowMs();
     this.#isSimulated = options.clock !== undefined;
     this.catalog = catalogOf(store, options.clock);
@@ -298,7 +298,10 @@ export class Engine {
     });
     this.erasure = {
       forgetMatching: (space, request) => this.disk.wayOut(() => erasure.forgetMatching(space, request)),
-      deleteSpace: (space, request) => this.disk.wayOut(() => erasure.deleteSpace(space, request)),
+      deleteSpace: (space, request) =>
+        given.deletedSpaces
+          ? this.disk.wayOut(() => erasure.deleteSpace(space, request))
+          : Promise.reject(lacksMember('Deleting a space', 'deletedSpaces')),
     };
     this.#startedAt = this.#time.now();
     this.restoreWatch = new RestoreWatch(directory.path, fileSystem);
