@@ -9,7 +9,7 @@ import {
   type Instant,
   type Random,
 } from '@engram/kernel';
-import { checkSignal, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
+import { checkSignal, checkSpelling, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import { wallClockMs } from '@engram/kernel/node';
 import {
   DiscoveryCore,
@@ -105,7 +105,9 @@ export class DiscoveryDriver implements Discovery {
     this.#driver.dispatch({ kind: 'start' });
   }
 
-  async discover({ signal, timeoutMs = this.#longestLimitMs() }: DiscoverOptions = {}): Promise<EndpointSet> {
+  async discover(options: DiscoverOptions = {}): Promise<EndpointSet> {
+    checkSpelling('discover', options, ['signal', 'timeoutMs']);
+    const { signal, timeoutMs = this.#longestLimitMs() } = options;
     signal?.throwIfAborted();
     this.#checkRunning();
     this.#driver.dispatch({ kind: 'refresh' });

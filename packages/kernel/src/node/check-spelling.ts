@@ -1,22 +1,29 @@
 import { describeValue } from '../describe-value.js';
-import { EngramError, OptionsError } from '../errors.js';
+
+/** Names of options may come from a request, so the warnings are bounded. */
+const warningsMax = 100;
+const warned = new Set<string>();
+
+/** Warns once of an argument that a released call has always ignored. To refuse it would break programs that pass it. */
+export function warnIgnored(call: string, what: string): void {
+  const message = `${call} ignores ${what}`;
+  if (warned.has(message) || warned.size >= warningsMax) return;
+  warned.add(message);
+  process.emitWarning(message, { code: 'ENGRAM_IGNORED_OPTION' });
+}
 
 /**
- * Checks the options of a released call that has always ignored unknown ones. Programs may pass a larger object, so this refuses
- * only a name that stands for an absent option: one that differs from it in case, or lacks the unit `Ms`.
- *
- * @throws EngramError `invalid_options`
+ * Checks the options of a released call that ignores unknown ones. Programs may pass a larger object, so this warns only of a
+ * name that stands for an absent option: one that differs from it in case, or lacks the unit `Ms`.
  */
 export function checkSpelling(call: string, options: unknown, known: readonly string[]): void {
-  if (options === undefined) return;
-  if (typeof options !== 'object' || options === null)
-    throw new EngramError('invalid_options', `${call} takes an object of options, not ${describeValue(options)}`, {
-      hint: `Its options are ${known.join(', ')}.`,
-    });
+  if (options === undefined || options === null) return;
+  if (typeof options !== 'object')
+    return warnIgnored(call, `${describeValue(options)}; it takes an object with ${known.join(', ')}`);
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
     const meant = known.find((each) => stemOf(each) === stemOf(name) && !(each in options));
-    if (meant !== undefined) throw new OptionsError(name, `is unknown to ${call}; did you mean ${meant}?`);
+    if (meant !== undefined) warnIgnored(call, `the option ${name}; did you mean ${meant}?`);
   }
 }
 

@@ -2,7 +2,7 @@
 
 export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js';
 export { checkSignal, onAbort } from './caller-signal.js';
-export { checkSpelling } from './check-spelling.js';
+export { checkSpelling, warnIgnored } from './check-spelling.js';
 export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';
 export { withAnySignal } from './any-signal.js';
 export { isOutOfMemory, outOfMemory } from './system/out-of-memory.js';

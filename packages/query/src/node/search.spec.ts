@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { ManualClock, nowMs } from '@engram/kernel';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createSearch, type Ask, type Replica } from '../index.js';
 
 interface Hit {
@@ -181,7 +181,6 @@ test.each([
   [undefined, 'limit'],
   [{ limit: 1, deadlineMs: 0 }, 'deadlineMs'],
   [{ limit: 1, partial: 'yes' }, 'partial'],
-  [{ limit: 1, offset: 10 }, 'offset'],
 ])('the request %j is refused', async (request, name) => {
   const search = createSearch({ shards: { a: { replicas: [after(0)] } }, order, key });
   await expect(search('tea', request as never)).rejects.toThrow(name);
@@ -244,10 +243,17 @@ test('searches share one listener of their signal, and all end with it', async (
   expect(getEventListeners(stop.signal, 'abort')).toEqual([]);
 });
 
-test('a misspelt option and a wrong signal are refused, and a larger object is not', async () => {
+test('an ignored option warns once, a larger object does not, and a wrong signal is refused', async () => {
   const search = createSearch({ shards: { all: { replicas: [atOnce(hit('x', 1))] } }, order, key });
   const searchWith = (more: object) => search('', { limit: 1, ...more });
-  await expect(searchWith({ deadline: 5 })).rejects.toThrow('did you mean deadlineMs?');
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  for (const more of [{ deadline: 5 }, { deadline: 6 }, { offset: 10 }])
+    expect((await searchWith(more)).hits).toHaveLength(1);
   await expect(searchWith({ signal: new AbortController() })).rejects.toThrow('must be an AbortSignal');
   expect((await searchWith({ tenant: 'ann', deadline: 'soon', deadlineMs: 5_000 })).hits).toHaveLength(1);
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    'search ignores the option deadline; did you mean deadlineMs?',
+    'search ignores the option offset; to page, put a cursor into your query',
+  ]);
 });

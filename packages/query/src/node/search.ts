@@ -8,7 +8,7 @@ import {
   type Instant,
   type Wake,
 } from '@engram/kernel';
-import { checkSignal, checkSpelling, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
+import { checkSignal, checkSpelling, inContextOfCaller, onAbort, warnIgnored } from '@engram/kernel/internal/node';
 import { systemClock } from '@engram/kernel/node';
 import { ReplicaTimes, SearchCore, type SearchAnswer, type SearchEffect, type SearchEvent } from '../core/index.js';
 
@@ -263,8 +263,8 @@ class Running<Query, Hit> {
 }
 
 function checkOptions<Query, Hit>(options: SearchOptions<Query, Hit>): void {
-  checkSpelling('createSearch', options ?? null, ['shards', 'order', 'key', 'deadlineMs', 'hedge', 'clock']);
-  const { shards, order, key, deadlineMs } = options;
+  checkSpelling('createSearch', options, ['shards', 'order', 'key', 'deadlineMs', 'hedge', 'clock']);
+  const { shards, order, key, deadlineMs } = options ?? {};
   if (typeof order !== 'function') throw new OptionsError('order', 'must be a function that compares two hits');
   if (typeof key !== 'function') throw new OptionsError('key', 'must be a function that returns the key of a hit');
   if (deadlineMs !== undefined) checkDeadline(deadlineMs);
@@ -298,7 +298,7 @@ function checkRequest(request: SearchRequest): void {
     throw new OptionsError('limit', `must be a whole number from 1 to ${limitMax}, not ${describeValue(limit)}`);
   checkSpelling('search', request, ['limit', 'deadlineMs', 'signal', 'partial']);
   checkSignal(request.signal);
-  if (offset) throw new OptionsError('offset', 'does not exist; to page, put a cursor into your query');
+  if (offset) warnIgnored('search', 'the option offset; to page, put a cursor into your query');
   if (deadlineMs !== undefined) checkDeadline(deadlineMs);
   if (partial !== undefined && partial !== 'allow' && partial !== 'refuse')
     throw new OptionsError('partial', `must be 'allow' or 'refuse', not ${describeValue(partial)}`);
