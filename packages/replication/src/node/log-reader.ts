@@ -77,6 +77,11 @@ export async function* readLog(
   places = new KnownPlaces(),
   buffer?: Uint8Array,
 ): AsyncGenerator<ReadEntry, void, undefined> {
+  // Without a position, the log would look empty.
+  if (!(from >= 0))
+    throw new EngramError('invalid_argument', `read takes a position in the log, not ${String(from)}`, {
+      hint: 'To read the whole log, pass status().firstLsn.',
+    });
   let next: number = from;
   for (;;) {
     const [oldest] = segments();

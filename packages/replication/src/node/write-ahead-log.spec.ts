@@ -58,6 +58,12 @@ describe('a log on real files', () => {
     expect(await entriesIn(await opened(directory))).toEqual(numbered(1, 4));
   });
 
+  test('refuses a read without a position, instead of looking empty', async () => {
+    const log = await opened(await temporaryDirectory());
+    await appendNumbered(log, 1, 2);
+    await expect(entriesIn(log, NaN as Lsn)).rejects.toThrow('read takes a position in the log, not NaN');
+  });
+
   test('returns acknowledged entries after it is reopened', async () => {
     const directory = join(await temporaryDirectory(), 'data', 'log');
     const log = await opened(directory);
