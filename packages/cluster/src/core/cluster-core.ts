@@ -627,7 +627,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (unwritable.size > 0) this.#failovers.abdicate(this.#id, unwritable, this.#map, now);
     if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
     if (!this.#writer.isReady(now)) return;
-    const asked = this.#commands.next(this.#map);
+    const asked = this.#turns.awaitsRenewals(now) ? undefined : this.#commands.next(this.#map);
     if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
     if (!this.#room.mayChange(this.#map)) return;
     // A new epoch would end the failover of the partitions that this node cannot write.
@@ -746,8 +746,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#assignments.mapChanged(this.#map, before, now);
-    this.#turns.mapChanged(map, now);
-    this.#lease.ask(this.#state, now);
+    const isRoutineTurn = this.#turns.mapChanged(map, now);
+    this.#lease.ask(this.#state, now, isRoutineTurn && changes.length === 0);
     this.#assignments.activateHeldBack(this.#map, now);
     this.#failovers.learned(map);
   }

@@ -15,6 +15,7 @@ import {
   type RegisterMessage,
   type RegisterState,
 } from '@engram/placement/core';
+import { cachedMapCodec } from './cached-map-codec.js';
 
 /** Messages between nodes of a cluster, except those of replication. They may be lost, so requests are repeated. */
 export type ControlMessage =
@@ -53,13 +54,13 @@ const argumentsMax = 4_096;
 export function encodeControl(message: ControlMessage): Uint8Array {
   switch (message.kind) {
     case 'register':
-      return tagged(channels.register, encodeRegisterMessage(message.message, clusterMapCodec));
+      return tagged(channels.register, encodeRegisterMessage(message.message, cachedMapCodec));
     case 'map':
       return tagged(
         channels.map,
         encodeAcceptorState(
           { promised: ballotZero, accepted: { ballot: ballotZero, state: message.state } },
-          clusterMapCodec,
+          cachedMapCodec,
         ),
       );
     case 'lease-request':
@@ -83,11 +84,11 @@ export function decodeControl(bytes: Uint8Array): ControlMessage | undefined {
   const body = bytes.subarray(1);
   switch (bytes[0]) {
     case channels.register: {
-      const decoded = decodeRegisterMessage(body, clusterMapCodec);
+      const decoded = decodeRegisterMessage(body, cachedMapCodec);
       return decoded.kind === 'decoded' ? { kind: 'register', message: decoded.message } : undefined;
     }
     case channels.map: {
-      const decoded = decodeAcceptorState(body, clusterMapCodec);
+      const decoded = decodeAcceptorState(body, cachedMapCodec);
       const state = decoded.kind === 'decoded' ? decoded.message.accepted?.state : undefined;
       return state && { kind: 'map', state };
     }

@@ -62,14 +62,14 @@ export class NodeLease {
    * Asks for a lease under the known map. A new cluster waits until it has three voters: with one, it would acknowledge
    * writes and then stop for as long as that node is away.
    */
-  ask(state: RegisterState<MapContent>, now: Instant): void {
+  ask(state: RegisterState<MapContent>, now: Instant, mayWait = false): void {
     const { neighbours } = this.#ports;
     this.#awaitsVoters &&=
       msBetween((this.#awaitsVotersSince ??= now), now) < firstVotersMsMax &&
       outgrowsOneVoter(state, (id) => !neighbours.isLost(id, now));
     // If the roster names another disk for this node, the node must not act for the replicas of that disk.
     if (this.#awaitsVoters || !neighbours.isInRoster) return;
-    this.handle({ kind: 'map-learned', mapEpoch: state.version, electorate: state }, now);
+    this.handle({ kind: 'map-learned', mapEpoch: state.version, electorate: state, mayWait }, now);
   }
 
   /** Gives up the lease for good. */

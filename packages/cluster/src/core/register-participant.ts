@@ -1,7 +1,6 @@
 import { assert, msBetween, unreachable, type Instant, type NodeId, type Random, type Wake } from '@engram/kernel';
 import {
   Acceptor,
-  clusterMapCodec,
   decodeAcceptorState,
   encodeAcceptorState,
   initialState,
@@ -19,6 +18,7 @@ import {
   type Voter,
   voterKey,
 } from '@engram/placement/core';
+import { cachedMapCodec } from './cached-map-codec.js';
 import type { RegisterOutcome } from './coordinator.js';
 import { RegisterTimeout } from './register-timeout.js';
 
@@ -272,8 +272,8 @@ export class RegisterParticipant {
 
   /** A vote that cannot be decoded would be lost at the next start, and the map with it. This checks the encoding. */
   #persist(state: AcceptorState<MapContent>): void {
-    const bytes = encodeAcceptorState(state, clusterMapCodec);
-    assert(decodeAcceptorState(bytes, clusterMapCodec).kind === 'decoded', 'a vote of this node can be decoded again', {
+    const bytes = encodeAcceptorState(state, cachedMapCodec);
+    assert(decodeAcceptorState(bytes, cachedMapCodec).kind === 'decoded', 'a vote of this node can be decoded again', {
       version: state.accepted?.state.version,
       round: state.promised.round,
     });

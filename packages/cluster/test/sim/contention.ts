@@ -54,6 +54,42 @@ export const contention = {
     expect(await cluster.settle(cluster.nodes[0]!.node!.value('count').read())).toBe(90);
   },
 
+  async 'a distant leader keeps its turn while a near node takes locks and changes a value as fast as it can'(
+    seed: number,
+  ) {
+    const node = { policies: { partitions: 4 } };
+    const cluster = await simulateCluster({ seed, stateMachine, node, transcriptLines: 0 });
+    const [near, distant] = cluster.nodes;
+    cluster.disturb({ delay: 30 }, distant);
+    cluster.disturb({ delay: 30 }, undefined, distant);
+    const turns: Turn[] = [];
+    void distant!.lead('jobs', (turn) => {
+      turns.push(turn);
+      return new Promise((resolve) => turn.signal.addEventListener('abort', resolve));
+    });
+    await cluster.run(5_000, () => turns.length > 0);
+    let count = 0;
+    for (const change of [
+      () => near!.lock('orders', () => count++),
+      () => near!.node!.value('n').change(() => count++),
+    ])
+      for (const endsAtMs = cluster.nowMs + 1_500; cluster.nowMs < endsAtMs; ) await cluster.settle(change());
+    expect(turns.map(({ signal }) => signal.aborted)).toEqual([false]);
+    expect(count).toBeGreaterThan(100);
+  },
+
+  async 'a lock that meets no other change takes two round trips and no pause'(seed: number) {
+    const node = { policies: { partitions: 4 } };
+    const cluster = await simulateCluster({ seed, stateMachine, node, link: { delay: 5 }, transcriptLines: 0 });
+    await cluster.run(1_000);
+    const startedAtMs = cluster.nowMs;
+    const lockOften = async (): Promise<void> => {
+      for (let n = 0; n < 20; n++) await cluster.nodes[0]!.lock('orders', () => n);
+    };
+    await cluster.settle(lockOften());
+    expect((cluster.nowMs - startedAtMs) / 20).toBeLessThan(30);
+  },
+
   async 'a leader that does not vote keeps its turn while all nodes take locks as fast as they can'(seed: number) {
     const node = { policies: { partitions: 4 } };
     const cluster = await simulateCluster({ seed, stateMachine, node, transcriptLines: 0 });

@@ -21,7 +21,13 @@ import { allVoters, isQuorum, sameVoters, voterKey, type VoterConfig, type Voter
 /** Events of a lease holder. */
 export type LeaseHolderEvent =
   /** A version of the map that is known to be chosen, not only accepted by some voter. */
-  | { readonly kind: 'map-learned'; readonly mapEpoch: number; readonly electorate: VoterConfig }
+  | {
+      readonly kind: 'map-learned';
+      readonly mapEpoch: number;
+      readonly electorate: VoterConfig;
+      /** Whether a lease that was just granted may be renewed a moment later, so that a burst of maps shares one renewal. */
+      readonly mayWait?: boolean;
+    }
   | { readonly kind: 'reply-received'; readonly from: Voter; readonly reply: LeaseReply }
   /** The machine was suspended for an unknown time. Earlier grants no longer count. */
   | { readonly kind: 'slept' }
@@ -62,6 +68,9 @@ interface Learned {
 
 /** Maximum number of maps that are remembered for the duration of one lease. */
 const learnedMax = 64;
+
+/** How long after a granted renewal the next one follows, for a map that may wait. */
+const deferredMs = 50;
 
 /** Number of recent renewals whose replies still count. */
 const attemptsMax = 16;
@@ -117,7 +126,7 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
   handle(event: LeaseHolderEvent | Wake, now: Instant): readonly LeaseHolderEffect[] {
     switch (event.kind) {
       case 'map-learned':
-        return this.#learn(event.mapEpoch, event.electorate, now);
+        return this.#learn(event.mapEpoch, event.electorate, event.mayWait === true, now);
       case 'reply-received':
         return this.#hear(event.from, event.reply, now);
       case 'slept':
@@ -231,7 +240,7 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
       this.#learned.shift();
   }
 
-  #learn(mapEpoch: number, electorate: VoterConfig, now: Instant): readonly LeaseHolderEffect[] {
+  #learn(mapEpoch: number, electorate: VoterConfig, mayWait: boolean, now: Instant): readonly LeaseHolderEffect[] {
     if (this.#released) return [];
     if (mapEpoch === this.#mapEpoch && this.#electorate?.previousVoters !== undefined && !electorate.previousVoters)
       return this.#settle(electorate, now);
@@ -252,7 +261,17 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
       this.#keepGrantsOf(electorate);
     }
     this.#electorate = electorate;
-    return [...this.#count(now), ...this.#renew(now)];
+    const effects = this.#count(now);
+    return mayWait && isSame && this.#defersRenewal(now) ? effects : [...effects, ...this.#renew(now)];
+  }
+
+  /** To the voters, a deferred renewal is like a delayed message. */
+  #defersRenewal(now: Instant): boolean {
+    if (this.#basis === undefined || this.#renewAt === undefined) return false;
+    const at = plusMs(this.#basis, deferredMs);
+    if (at <= now) return false;
+    if (at < this.#renewAt) this.#renewAt = at;
+    return true;
   }
 
   /**

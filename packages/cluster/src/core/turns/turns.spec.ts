@@ -17,6 +17,7 @@ function queuedIn(before: TurnQueue, generations: Record<string, number> = {}) {
   let map: ClusterMap = mapOf(['a', 'b', 'c'], [placed('a', [])], text ? { values: { [key]: text } } : {});
   const turns = new Turns(Random.fromSeed('turns'), { driftPpm: 50_000 }, {
     id: node('a'),
+    coordinator: { lastUntil: () => undefined },
     lease: { isHeld: () => state.hasLease, haveExpired: () => state.haveExpired },
     neighbours: {
       isInRoster: true,

@@ -15,6 +15,8 @@ import type { NodeLease } from '../node-lease.js';
 import type { Outbox } from '../outbox.js';
 import type { Ticks } from '../rest.js';
 import { LapseWatch } from './lapse-watch.js';
+import { RenewalWait } from './renewal-wait.js';
+import { TurnPace } from './turn-pace.js';
 import {
   decodeQueue,
   queuePrefix,
@@ -27,8 +29,7 @@ import {
 
 /** How much longer each further node waits before it removes the claims of a failed one. Changes at once would collide. */
 const staggerMs = 600;
-/** Maximum pause between two changes of this node. */
-const restMsMax = 500;
+const lookAgainMs = 10;
 
 interface TurnsPorts {
   readonly id: NodeId;
@@ -59,6 +60,8 @@ export class Turns {
   readonly #longestLeaseMs: number;
   readonly #stretch: number;
   readonly #lapses: LapseWatch;
+  readonly #pace = new TurnPace();
+  readonly #renewals: RenewalWait;
   #generation = 0;
   #map: ClusterMap | undefined;
   #queues: ReadonlyMap<string, { readonly text: string; readonly queue: TurnQueue | undefined }> = new Map();
@@ -78,7 +81,6 @@ export class Turns {
   readonly #current = new Map<string, number>();
   /** Claims that have had their turn, or are being withdrawn, and are still in the map. One stays there until its work has finished. */
   readonly #used = new Map<string, { readonly token: number; isFinished: boolean }>();
-  #restsUntil: Instant | undefined;
   #hasReportedFull = false;
 
   constructor(random: Random, lease: LeaseOptions, ports: TurnsPorts) {
@@ -87,6 +89,11 @@ export class Turns {
     this.#run = random.below(36 ** 6).toString(36);
     this.#longestLeaseMs = durationMs * stretch;
     this.#stretch = stretch;
+    this.#renewals = new RenewalWait({
+      id: ports.id,
+      isFailing: (node, now) => this.#isFailing(node, now),
+      lastUntil: (node) => ports.coordinator.lastUntil(node),
+    });
     this.#lapses = new LapseWatch({
       coordinator: ports.coordinator,
       voters: () => this.#map?.voters ?? [],
@@ -143,12 +150,17 @@ export class Turns {
     used.isFinished = true;
     this.#current.delete(name);
     this.#leases.delete(name);
+    this.#pace.released(now);
     this.#changeSoon(now);
   }
 
-  /** Must be called before a lease is requested under this map: the request tells the voters that lost turns have ended. */
-  mapChanged(map: ClusterMap, now: Instant): void {
+  /**
+   * Must be called before a lease is requested under this map: the request tells the voters that lost turns have ended.
+   * Returns whether queues have changed in a way that makes nobody wait for such a request.
+   */
+  mapChanged(map: ClusterMap, now: Instant): boolean {
     const before = this.#queues;
+    if (this.#isVoter(map)) this.#renewals.mapChanged(map, this.#map, now);
     this.#map = map;
     this.#queues = new Map(
       Object.entries(map.values ?? {}).flatMap(([key, text]) => {
@@ -180,6 +192,8 @@ export class Turns {
     for (const name of this.#wanted.keys()) this.#updateDue(name);
     this.#lapses.watch(this.#nodesToWatch(map), now);
     if (this.#wanted.size > 0 || this.hasClaims) this.#changeSoon(now);
+    if (this.#deposedAt.size > 0) return false;
+    return before.size !== this.#queues.size || [...before].some(([name, each]) => this.#queues.get(name) !== each);
   }
 
   leaseAnswered(from: Voter, reply: LeaseReply, now: Instant): void {
@@ -227,14 +241,23 @@ export class Turns {
   propose(map: ClusterMap, now: Instant): void {
     const { writer, neighbours } = this.#ports;
     if (this.#queues.size + this.#wanted.size === 0 || !neighbours.isInRoster || !writer.isReady(now)) return;
-    if (this.#restsUntil !== undefined && now < this.#restsUntil) return this.#changeSoon(now);
+    if (now < this.#pace.earliest(now)) return this.#changeSoon(now);
+    if (this.awaitsRenewals(now)) return;
     const values = this.#nextValues(map, now);
     if (!values.isChanged) return;
     const { values: _, ...content } = contentOf(map);
     const record = values.toRecord();
     writer.change(record ? { ...content, values: record } : content, undefined, now, (outcome, at) => {
-      if (outcome.kind === 'completed') this.#restsUntil = plusMs(at, this.#restMs(map, msBetween(now, at), at));
+      if (outcome.kind === 'completed') this.#pauseAfter(map, msBetween(now, at), at);
+      else this.#pace.collided();
     });
+  }
+
+  /** Whether changes of values must wait for a lagging node. If so, the next tick comes soon. */
+  awaitsRenewals(now: Instant): boolean {
+    if (!this.#renewals.isWaiting(now)) return false;
+    this.#changeSoon(plusMs(now, lookAgainMs));
+    return true;
   }
 
   /** Whether the deposed nodes can no longer be at work. Not private, so that tests can plant a bug. */
@@ -368,25 +391,22 @@ export class Turns {
 
   #changeSoon(now: Instant): void {
     // Not within this event, so that the calls that a program makes together share one change.
-    const soon = plusMs(now, 0.001);
-    const at = this.#restsUntil !== undefined && this.#restsUntil > soon ? this.#restsUntil : soon;
+    const at = this.#pace.earliest(plusMs(now, 0.001));
     if (at < this.#ports.ticks.next) this.#ports.ticks.dueAt(at);
   }
 
-  /** Failovers change the same map, and each change makes all nodes renew their leases. The pause leaves time for both. */
-  #restMs({ roster, table }: ClusterMap, tookMs: number, now: Instant): number {
-    const { id, neighbours } = this.#ports;
-    const primaries = new Set(table.map(({ primary }) => primary).filter((node) => node !== id));
-    if (
-      [...primaries].some(
-        (node) => neighbours.isSuspect(node) || neighbours.isLost(node, now) || this.#ports.hasLost(node),
-      )
-    )
-      return restMsMax;
-    const rivals = new Set(
+  #pauseAfter(map: ClusterMap, tookMs: number, now: Instant): void {
+    const primaries = new Set(map.table.map(({ primary }) => primary));
+    const isFailoverNear = [...primaries].some((node) => node !== this.#ports.id && this.#isFailing(node, now));
+    const claimants = new Set(
       [...this.#queues.values()].flatMap(({ queue }) => queue?.claims.map(({ node }) => node) ?? []),
     );
-    return Math.min(restMsMax, tookMs * Math.min(roster.length - 1, Math.max(1, rivals.size)));
+    const rivals = Math.min(map.roster.length - 1, Math.max(1, claimants.size));
+    this.#pace.changed(tookMs, { rivals, isVoter: this.#isVoter(map), isFailoverNear }, now);
+  }
+
+  #isVoter(map: ClusterMap): boolean {
+    return !isKeptOutside(map) && map.voters.some(({ id }) => id === this.#ports.id);
   }
 
   /** Whether this node is the one that removes what nobody waits for. */
@@ -412,8 +432,16 @@ export class Turns {
   }
 
   #doubts(node: NodeId, now: Instant): boolean {
-    const { id, neighbours, coordinator } = this.#ports;
-    if (neighbours.isSuspect(node) || neighbours.isLost(node, now) || this.#ports.hasLost(node)) return true;
+    return this.#isFailing(node, now) || this.#isOverdue(node, now);
+  }
+
+  #isFailing(node: NodeId, now: Instant): boolean {
+    const { neighbours } = this.#ports;
+    return neighbours.isSuspect(node) || neighbours.isLost(node, now) || this.#ports.hasLost(node);
+  }
+
+  #isOverdue(node: NodeId, now: Instant): boolean {
+    const { id, coordinator } = this.#ports;
     const map = this.#map as ClusterMap;
     if (!isKeptOutside(map) && !map.voters.some((voter) => voter.id === id)) return false;
     // A lease with less than a beat left has missed a renewal.
