@@ -1,6 +1,9 @@
 import { hash64, describeValue, wrongArgument } from '@engram/kernel';
 import { ranksOf } from './ranks.js';
 
+/** For more owners, all members are sorted instead of being scanned once for each. */
+const scansMax = 32;
+
 interface Ranked<Member> {
   readonly member: Member;
   readonly name: string;
@@ -34,17 +37,23 @@ export function ownersOf<Member extends string | { readonly name: string }>(
   const list = [...members];
   const names = list.map(nameOf);
   const ranks = ranksOf(names, key);
-  // Few members come near the top, so only those are sorted.
-  let best: Ranked<Member>[] = [];
-  let lowest = 0;
-  for (let at = 0; at < list.length; at++) {
-    if (ranks[at]! < lowest) continue;
-    best.push({ member: list[at]!, name: names[at]!, rank: ranks[at]! });
-    if (best.length <= 2 * count) continue;
-    best = firstOf(best, count, key);
-    lowest = best[count - 1]?.rank ?? 0;
-  }
+  // Only the members at the top are sorted.
+  const lowest = count > scansMax ? 0 : nthHighest(ranks, count);
+  const best: Ranked<Member>[] = [];
+  for (let at = 0; at < list.length; at++)
+    if (ranks[at]! >= lowest) best.push({ member: list[at]!, name: names[at]!, rank: ranks[at]! });
   return firstOf(best, count, key).map(({ member }) => member);
+}
+
+/** Equal ranks count once. Negative if there are fewer than `n`. */
+function nthHighest(ranks: readonly number[], n: number): number {
+  let ceiling = Infinity;
+  for (let scan = 0; scan < n; scan++) {
+    let highest = -1;
+    for (const rank of ranks) if (rank > highest && rank < ceiling) highest = rank;
+    ceiling = highest;
+  }
+  return ceiling;
 }
 
 /** Of members with the same name, the last one counts. */

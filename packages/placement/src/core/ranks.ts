@@ -26,7 +26,8 @@ const state = new BigUint64Array(6);
 const halves = new Int32Array(state.buffer);
 const upper = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1 ? 1 : 0;
 const lower = 1 - upper;
-const scratch = new DataView(new ArrayBuffer(1_024));
+const scratchBytes = 1_024;
+const scratch = new DataView(new ArrayBuffer(scratchBytes));
 
 /** For each name, the upper 30 bits of the `hash64` of the name, a zero byte and the key. */
 export function ranksOf(names: readonly string[], key: string): number[] {
@@ -34,7 +35,7 @@ export function ranksOf(names: readonly string[], key: string): number[] {
   return names.map((name) => {
     const prefix = encodedNames.get(name) ?? encodeName(name);
     const length = prefix.bytes + suffix.bytes;
-    const view = length + 4 <= scratch.byteLength ? scratch : new DataView(new ArrayBuffer(length + 4));
+    const view = length + 4 <= scratchBytes ? scratch : new DataView(new ArrayBuffer(length + 4));
     write(view, 0, prefix);
     write(view, prefix.bytes, suffix);
     if (length >= 32) hashStripes(view, length);
