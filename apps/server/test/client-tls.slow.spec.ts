@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import nodeTls, { connect } from 'node:tls';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { EngramClient } from '@engram/client';
 import { createMemoryClient } from '@engram/rpc';
 import { credentials } from '@grpc/grpc-js';
 import { pino } from 'pino';
@@ -102,6 +103,19 @@ test('a plain store over HTTPS takes the short path', async () => {
   ).finally(() => unsubscribe('http.server.request.start', ordinary));
 
   expect([status, ordinary.mock.calls.length]).toEqual([201, 0]);
+});
+
+test.each([
+  ['an unknown authority', true, 'TLSv1.3', /certificate/],
+  ['a version that the node refuses', true, 'TLSv1.2', /protocol version/],
+  ['a port without TLS', false, 'TLSv1.3', /ERR_SSL_/],
+])('the client names %s, and does not retry', async (_, hasTls, version, reason) => {
+  const { httpAddress } = await start(hasTls ? tls() : {});
+  const before = nodeTls.DEFAULT_MAX_VERSION;
+  nodeTls.DEFAULT_MAX_VERSION = version;
+  const error = await new EngramClient(`https://${httpAddress}`).remember('tea').catch((error) => error);
+  nodeTls.DEFAULT_MAX_VERSION = before;
+  expect(error).toMatchObject({ code: 'unavailable', retryable: false, message: expect.stringMatching(reason) });
 });
 
 test('only TLS 1.3 is spoken, and the names of the certificate are names of the node', async () => {

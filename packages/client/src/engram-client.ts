@@ -138,8 +138,19 @@ export class EngramClient {
     const send = async (group: readonly string[], retries: Retries): Promise<unknown> => {
       const body = (): string => `[${group.join()}]`;
       const path = `/api/v1/memory/batch${query({ ack })}`;
-      return (await this.#requests.send({ method: 'POST', path, body, isStore: true, timeoutMs, signal, ...retries }))
-        .body;
+      return (
+        await this.#requests.send({
+          method: 'POST',
+          path,
+          body,
+          isStore: true,
+          isWrite: true,
+          isBulk: true,
+          timeoutMs,
+          signal,
+          ...retries,
+        })
+      ).body;
     };
     return storeAll(drafts, { complete, send, onProgress });
   }
@@ -196,7 +207,9 @@ export class EngramClient {
   async forget(id: string, { space = this.#space, ...options }: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
     const { ack, ...within } = options;
     const path = `/api/v1/memory/${inPath('id', id)}${query({ space, ack })}`;
-    return !((await this.#unlessAbsent({ method: 'DELETE', path, space, ...within })) instanceof EngramError);
+    return !(
+      (await this.#unlessAbsent({ method: 'DELETE', path, space, isWrite: true, ...within })) instanceof EngramError
+    );
   }
 
   /**

@@ -56,7 +56,8 @@ export async function forgetMatching(
   let sums: Forgotten = { matched: 0, forgotten: 0, missingNodes: [] };
   for (let cursor: string | undefined; ; ) {
     const body = { ...cueFields(filter), confirm, cursor };
-    const step = (await requests.send({ method: 'POST', path, body, space, timeoutMs, signal })).body as WireStep;
+    const step = (await requests.send({ method: 'POST', path, body, space, isWrite: confirm, timeoutMs, signal }))
+      .body as WireStep;
     sums = {
       matched: sums.matched + step.matched,
       forgotten: sums.forgotten + step.forgotten,
@@ -81,14 +82,14 @@ export async function deleteSpace(
   // Without this, `undefined` would be a valid name.
   if (typeof space !== 'string')
     throw new EngramError('invalid_argument', `the space is ${String(space)}`, { hint: 'Name the space to delete.' });
-  const send = async (query: string) => {
+  const send = async (query: string, isWrite?: boolean) => {
     const path = `/api/v1/spaces/${inPath('space', space)}?${query}`;
-    const { body } = await requests.send({ method: 'DELETE', path, space, timeoutMs, signal });
+    const { body } = await requests.send({ method: 'DELETE', path, space, isWrite, timeoutMs, signal });
     return body as { readonly memories: number; readonly generation: number };
   };
   const { memories, generation } = await send('dry_run=true');
   // An attempt that was given up may still arrive after the name is in use again.
-  if (!dryRun) await send(`generation=${generation}`);
+  if (!dryRun) await send(`generation=${generation}`, true);
   return { memories };
 }
 

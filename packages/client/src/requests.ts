@@ -1,5 +1,7 @@
 import { checkTimeout, EngramError, fieldError, notNodeHint } from './engram-error.js';
+import { indeterminate, isOfTls, isOverload, isTransient, mayHaveArrived, noAnswer, tooLate } from './failures.js';
 import { onAbort } from './on-abort.js';
+import { Pace } from './pace.js';
 import { Primaries, primaryHeader } from './primaries.js';
 import { Session, sessionHeader } from './session.js';
 import { Turns } from './turns.js';
@@ -20,9 +22,13 @@ export interface Call {
   readonly body?: object | (() => string);
   /** Whether it only stores memories, and so does not depend on earlier writes. */
   readonly isStore?: boolean;
+  /** Whether the error of `send` must say if it may have happened. */
+  readonly isWrite?: boolean | undefined;
+  /** Whether it is one of a series that waits for it, and so slows down under overload instead of giving up. */
+  readonly isBulk?: boolean;
   /** For a store: when the first attempt that may have succeeded was sent, by `performance.now()`. Undefined without one. */
   readonly unsureSince?: () => number | undefined;
-  /** Told of each attempt of `send` that failed and is repeated. */
+  /** Told of each attempt of `send` that failed. */
   readonly onFailure?: (error: EngramError) => void;
   /** The space that it is about, whose primary answers fastest. */
   readonly space?: string;
@@ -69,6 +75,8 @@ export class Requests {
   readonly #session = new Session();
   readonly #turns = new Turns(requestsAtOnce);
   readonly #storeTurns = new Turns(storesAtOnce);
+  readonly #pace = new Pace();
+  readonly #storePace = new Pace();
   readonly #primaries: Primaries;
   /** The position of the given URL that gets the calls whose primary is not known. */
   #latest = 0;
@@ -81,6 +89,10 @@ export class Requests {
       const response = await fetch(`${url}/`, { headers: { accept: 'application/json' }, redirect: 'manual', signal });
       return (JSON.parse(await textOf(response)) as { readonly fingerprint?: unknown }).fingerprint;
     });
+  }
+
+  paceOf(isStore?: boolean): Pace {
+    return isStore ? this.#storePace : this.#pace;
   }
 
   /** Where a call about the space goes first. */
@@ -98,40 +110,79 @@ export class Requests {
     const late = new AbortController();
     const stopListening = onAbort(signal, () => late.abort(signal!.reason));
     const timer = abortAfter(late, timeoutMs);
+    const pace = this.paceOf(call.isStore);
+    const beganAt = pace.begin();
     let last: EngramError | undefined;
+    let sent = 0;
+    let refused = 0;
     try {
-      return await this.persist(call, late.signal, (error) => {
-        last = error;
-        call.onFailure?.(error);
-      });
-    } catch (error) {
+      return await this.persist(
+        call,
+        late.signal,
+        () => (sent === 0 && pace.isTooLate(beganAt, timeoutMs) ? late.abort() : sent++),
+        (error) => {
+          last = error;
+          if (!mayHaveArrived(error)) refused++;
+          call.onFailure?.(error);
+        },
+      );
+    } catch (thrown) {
       signal?.throwIfAborted();
-      if (error instanceof EngramError || !late.signal.aborted) throw error;
-      throw tooLate(timeoutMs, last);
+      if (!(thrown instanceof EngramError || late.signal.aborted)) throw thrown;
+      const error = thrown instanceof EngramError ? thrown : tooLate(timeoutMs, last, sent > 0);
+      throw call.isWrite && (sent > refused || call.unsureSince?.()) ? indeterminate(error) : error;
     } finally {
       stopListening();
       clearTimeout(timer);
     }
   }
 
-  /** Repeats a call until it succeeds, fails for good, or `ended` aborts. Reports each failure that it may get over. */
-  persist(call: Call, ended: AbortSignal, onFailure: (error: EngramError) => void): Promise<Answer> {
-    const { urls } = this.#options;
+  /**
+   * Repeats a call until it succeeds, fails for good, or `ended` aborts.
+   *
+   * @param onAttempt Called before each attempt, which it can prevent by aborting `ended`.
+   * @param onFailure Called after each that has failed by itself.
+   */
+  persist(
+    call: Call,
+    ended: AbortSignal,
+    onAttempt: () => void,
+    onFailure: (error: EngramError) => void,
+  ): Promise<Answer> {
+    const { urls, timeoutMs } = this.#options;
+    const pace = this.paceOf(call.isStore);
     return (call.isStore ? this.#storeTurns : this.#turns).run(ended, async () => {
-      const primary = this.#primaries.urlOf(call.space);
+      let primary = this.#primaries.urlOf(call.space);
       let first = this.#latest;
-      if (primary !== undefined) {
-        const outcome = await this.#attemptPrimary(primary, call, ended);
-        if (!(outcome instanceof EngramError)) return outcome;
-        onFailure(outcome);
-        if (outcome.details['retryAfterMs'] !== undefined) await pause(waitOf(outcome, 0), ended);
-        first = this.#latest + Number(urls[this.#latest] === primary);
-      }
-      for (let tries = 0; ; tries++) {
-        const outcome = await this.#attempt(call, first, tries, ended);
-        if (!(outcome instanceof EngramError)) return outcome;
-        onFailure(outcome);
-        await pause(waitOf(outcome, tries), ended);
+      for (let tries = 0, handshakesFailed = 0; ; ) {
+        const at = (first + tries) % urls.length;
+        // The primary leaves half of the time for the given URLs. Once all of those have been asked, each may take its time.
+        const ms = primary
+          ? Math.min(patienceMs, Math.ceil((call.timeoutMs ?? timeoutMs) / 2))
+          : patienceMs * Number(urls.length > 1 && tries < urls.length);
+        onAttempt();
+        ended.throwIfAborted();
+        try {
+          const sentAt = performance.now();
+          const answer = await this.#fetch(primary ?? urls[at]!, call, ended, ms);
+          pace.succeeded(performance.now() - sentAt);
+          if (!primary) this.#latest = at;
+          return answer;
+        } catch (error) {
+          if (!(error instanceof EngramError)) throw error;
+          const mayPass = isTransient(error) || isOfTls(error) || (primary && ofWrongNode.test(error.code));
+          // Another node would only forward the call to an overloaded primary.
+          const leaves = primary !== undefined && mayPass && !isOverload(error);
+          if (leaves) this.#primaries.failed(primary!);
+          ended.throwIfAborted();
+          onFailure(error);
+          handshakesFailed = isOfTls(error) && !primary ? handshakesFailed + 1 : 0;
+          if (!mayPass || handshakesFailed === urls.length) throw error;
+          // A call that gives up pauses too, or the next one would take its place at once.
+          if (!leaves || 'retryAfterMs' in error.details) await pause(waitOf(error, primary ? 0 : tries++), ended);
+          if (isOverload(error) && !call.isBulk && !pace.mayRetry()) throw error;
+          if (leaves) [first, primary] = [this.#latest + Number(urls[this.#latest] === primary), undefined];
+        }
       }
     });
   }
@@ -145,7 +196,10 @@ export class Requests {
     const url = urls[this.#latest]!;
     this.#latest = (this.#latest + 1) % urls.length;
     const headers = { ...this.#headers(), ...(lastEventId !== undefined && { 'last-event-id': lastEventId }) };
-    const response = await fetch(url + path, { headers, signal, redirect: 'manual' });
+    const response = await fetch(url + path, { headers, signal, redirect: 'manual' }).catch((cause: unknown) => {
+      // With several URLs, a refused certificate is left to the next attempt.
+      throw urls.length > 1 || cause instanceof EngramError ? cause : noAnswer(url, cause);
+    });
     const { status, body } = response;
     if (status >= 300 || status === 0) throw errorOf(status, await textOf(response), url);
     if (body === null) throw notOfNode(url, 'an empty body');
@@ -155,37 +209,6 @@ export class Requests {
   #headers(): Record<string, string> {
     const { key } = this.#options;
     return key === undefined ? {} : { authorization: `Bearer ${key}` };
-  }
-
-  /** Returns an error that may be the fault of the address, after which a given URL is tried. Throws all others. */
-  async #attemptPrimary(url: string, call: Call, ended: AbortSignal): Promise<Answer | EngramError> {
-    // Half of the time is left for the given URLs.
-    const ms = Math.min(patienceMs, Math.ceil((call.timeoutMs ?? this.#options.timeoutMs) / 2));
-    try {
-      return await this.#fetch(url, call, ended, ms);
-    } catch (error) {
-      if (!(error instanceof EngramError) || !(isTransient(error) || ofWrongNode.test(error.code))) throw error;
-      this.#primaries.failed(url);
-      ended.throwIfAborted();
-      return error;
-    }
-  }
-
-  /** Returns an error after which another attempt can succeed, and throws all others. */
-  async #attempt(call: Call, first: number, tries: number, ended: AbortSignal): Promise<Answer | EngramError> {
-    const { urls } = this.#options;
-    const at = (first + tries) % urls.length;
-    // Once all have been asked, each may take its time.
-    const isFirstRound = urls.length > 1 && tries < urls.length;
-    try {
-      const answer = await this.#fetch(urls[at]!, call, ended, isFirstRound ? patienceMs : 0);
-      this.#latest = at;
-      return answer;
-    } catch (error) {
-      ended.throwIfAborted();
-      if (!(error instanceof EngramError) || !isTransient(error)) throw error;
-      return error;
-    }
   }
 
   /** @param ms The time limit of this attempt; 0 for none. */
@@ -237,11 +260,6 @@ function abortAfter(late: AbortController, ms: number): ReturnType<typeof setTim
   return setTimeout(() => late.abort(new Error('timeout')), ms);
 }
 
-/** Whether another attempt can succeed. */
-export function isTransient({ retryable, code }: EngramError): boolean {
-  return retryable || code === 'deadline_exceeded';
-}
-
 export function jsonOf(body: unknown): string {
   try {
     return JSON.stringify(body);
@@ -267,11 +285,11 @@ export function jsonOf(body: unknown): string {
   }
 }
 
-/** Half of the time is random, so that clients do not return together. */
+/** A part of the time is random, so that clients do not return together. */
 export function waitOf({ details }: EngramError, tries: number): number {
   const { retryAfterMs } = details;
   const ms = Math.min(backoffMs * 2 ** tries, backoffMaxMs);
-  return Math.max(Math.min(Number(retryAfterMs) || 0, retryAfterMsMax), (ms * (1 + Math.random())) / 2);
+  return Math.max(Math.min(Number(retryAfterMs) || 0, retryAfterMsMax), ms / 2) + (ms * Math.random()) / 2;
 }
 
 /** Resolves after a time. Rejects with the reason of the signal if that comes first. */
@@ -316,35 +334,4 @@ function notOfNode(url: string, what: string, cause?: unknown): EngramError {
     hint: notNodeHint,
     cause,
   });
-}
-
-function noAnswer(url: string, cause: unknown): EngramError {
-  // `fetch` hides what happened in the cause of its error.
-  const { message, cause: below } = cause as Error;
-  const { code, message: detail } = (below ?? {}) as { readonly code?: string; readonly message?: string };
-  return new EngramError('unavailable', `no node responds at ${url}: ${detail || code || message}`, {
-    hint: 'Start one with `engram start`, or correct the URL of the client.',
-    retryable: true,
-    cause,
-  });
-}
-
-/** Whether a write that failed may have happened: its node says so, or it got no response. */
-export function mayHaveArrived({ code, cause, details }: EngramError): boolean {
-  if (details['indeterminate'] === true) return true;
-  if (code !== 'unavailable' || cause === undefined) return false;
-  return !/^(ECONNREFUSED|ENOTFOUND)$/.test((cause as { cause?: { code?: string } }).cause?.code ?? '');
-}
-
-export function tooLate(timeoutMs: number, last: EngramError | undefined): EngramError {
-  return new EngramError(
-    'deadline_exceeded',
-    `no node responded within ${timeoutMs} ms${last === undefined ? '' : `. The last attempt: ${last.message}`}`,
-    {
-      hint: last?.hint ?? 'Increase `timeoutMs`.',
-      retryable: true,
-      details: { ...last?.details },
-      cause: last,
-    },
-  );
 }

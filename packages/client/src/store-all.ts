@@ -1,6 +1,7 @@
 import { EngramError } from './engram-error.js';
+import { indeterminate, mayHaveArrived } from './failures.js';
 import type { Draft, Progress } from './memories.js';
-import { mayHaveArrived, pause, type Call } from './requests.js';
+import { pause, type Call } from './requests.js';
 import { errorIn, type WireError } from './wire.js';
 
 export type Retries = Required<Pick<Call, 'unsureSince' | 'onFailure'>>;
@@ -97,7 +98,7 @@ async function storeGroup(
       refused.delete(at);
       if (wire === undefined) return false;
       const error = errorIn(wire);
-      refused.set(at, error);
+      refused.set(at, isUnsure && error.retryable ? indeterminate(error) : error);
       retries.onFailure(error);
       return error.retryable;
     });

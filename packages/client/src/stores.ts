@@ -1,7 +1,9 @@
 import { EngramError } from './engram-error.js';
+import { indeterminate, isOverload, isTransient, mayHaveArrived, tooLate } from './failures.js';
 import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
 import { onAbort } from './on-abort.js';
-import { isTransient, jsonOf, mayHaveArrived, tooLate, waitOf, type Requests } from './requests.js';
+import { slowMsOf, type Pace } from './pace.js';
+import { jsonOf, waitOf, type Requests } from './requests.js';
 import { errorIn, storedOf, type WireError, type WireStored } from './wire.js';
 
 const batchMax = 64;
@@ -11,8 +13,6 @@ const charactersMax = 256_000;
 const fewCalls = 4;
 /** After a response, its callers get this many microtasks to make their next calls, which then join the next batch. */
 const callerHops = 16;
-/** A request that takes longer holds up no other calls. */
-const slowMsMax = 1_000;
 /** As the server has it. The result of a batch item does not repeat it. */
 const defaultConfidence = 0.7;
 
@@ -27,6 +27,9 @@ interface Store {
   /** When the first of them was sent. */
   sentAt: number;
   readonly query: string;
+  readonly beganAt: number;
+  readonly timeoutMs: number;
+  /** A request that takes longer holds up no other calls. */
   readonly slowMs: number;
   /** Whether it shares requests only with calls of its space, which may be the one that fails. */
   isApart: boolean;
@@ -57,12 +60,9 @@ function noteFailure(store: Store, error: EngramError): void {
 }
 
 /** Names the id, with which the caller can repeat a write that may have happened. */
-function lateError({ json, lastError, unsure }: Store, timeoutMs: number): EngramError {
-  const late = tooLate(timeoutMs, lastError);
-  if (unsure === 0) return late;
-  const { id } = JSON.parse(json) as { readonly id: string };
-  const hint = `The memory may be stored: repeat the call with the id ${id}. ${late.hint}`;
-  return Object.assign(late, { hint, details: { ...late.details, indeterminate: true, id } });
+function fail(store: Store, error: unknown = tooLate(store.timeoutMs, store.lastError, store.sentAt > 0)): void {
+  const isUnsure = store.unsure > 0 && error instanceof EngramError;
+  store.end(undefined, isUnsure ? indeterminate(error, (JSON.parse(store.json) as WireStored).id) : error);
 }
 
 /**
@@ -71,10 +71,12 @@ function lateError({ json, lastError, unsure }: Store, timeoutMs: number): Engra
  */
 export class Stores {
   readonly #requests: Requests;
+  readonly #pace: Pace;
   readonly #lanes = new Map<string, Lane>();
 
   constructor(requests: Requests) {
     this.#requests = requests;
+    this.#pace = requests.paceOf(true);
   }
 
   /** @param fields The memory as the server takes it, with an id. */
@@ -92,7 +94,9 @@ export class Stores {
         json: jsonOf(fields),
         isIdGiven,
         query: ack === undefined ? '' : `?ack=${encodeURIComponent(ack)}`,
-        slowMs: Math.min(slowMsMax, timeoutMs / 4),
+        beganAt: this.#pace.begin(),
+        timeoutMs,
+        slowMs: slowMsOf(timeoutMs),
         unsure: 0,
         sentAt: 0,
         isApart: false,
@@ -110,7 +114,7 @@ export class Stores {
         },
       };
       const stopListening = onAbort(signal, () => store.end(undefined, signal!.reason));
-      const timer = setTimeout(() => store.end(undefined, lateError(store, timeoutMs)), timeoutMs);
+      const timer = setTimeout(() => fail(store), timeoutMs);
       this.#enqueue(store);
     });
   }
@@ -134,11 +138,13 @@ export class Stores {
       const batch: Store[] = [];
       let characters = 0;
       for (const store of waiting) {
+        if (!this.#keeps(store)) continue;
         characters += store.json.length;
         if (batch.length > 0 && (batch.length === batchMax || characters > charactersMax)) break;
         waiting.delete(store);
         batch.push(store);
       }
+      if (batch.length === 0) break;
       // A batch that is full by its length counts like one that is full by its count.
       const load = characters > charactersMax ? batchMax : batch.length;
       lane.inFlight += load;
@@ -151,6 +157,14 @@ export class Stores {
     if (lane.inFlight === 0) this.#lanes.delete(key);
   }
 
+  /** Ends a call that is not worth sending. One that waits for a failover uses all of its time. */
+  #keeps(store: Store): boolean {
+    const { lastError, beganAt, timeoutMs } = store;
+    if (!store.isEnded && (!lastError || isOverload(lastError)) && this.#pace.isTooLate(beganAt, timeoutMs))
+      fail(store);
+    return !store.isEnded;
+  }
+
   /** Resolves when the request has ended, or has become slow. */
   #send(batch: readonly Store[]): Promise<void> {
     const [first] = batch as [Store];
@@ -159,34 +173,41 @@ export class Stores {
     let left = batch.length;
     let sent = batch;
     for (const store of batch) store.onEnd = () => void (--left === 0 && cancel.abort());
-    const request = this.#requests.persist(
-      {
-        method: 'POST',
-        path: `/api/v1/memory${isSingle ? '' : '/batch'}${first.query}`,
-        space: first.space,
-        isStore: true,
-        timeoutMs: first.slowMs * 4,
-        unsureSince() {
-          const times = batch.filter(({ unsure, isEnded }) => unsure > 0 && !isEnded).map(({ sentAt }) => sentAt);
-          return times.length === 0 ? undefined : Math.min(...times);
-        },
-        body() {
-          // A call that has ended is not sent again.
-          sent = batch.filter(({ isEnded }) => !isEnded);
-          const now = performance.now();
-          for (const store of sent) if (store.unsure++ === 0) store.sentAt = now;
-          return isSingle ? first.json : `[${sent.map(({ json }) => json).join()}]`;
-        },
-      },
-      cancel.signal,
-      (error) => batch.forEach((store) => noteFailure(store, error)),
-    );
     return new Promise((release) => {
-      const slow = setTimeout(() => {
+      let slow: ReturnType<typeof setTimeout> | undefined;
+      const onSlow = (): void => {
         release();
         // One space without a primary delays the response for all, so each space gets a request of its own.
         if (batch.some(({ space }) => space !== first.space)) cancel.abort();
-      }, first.slowMs);
+      };
+      let unsureSince: number | undefined;
+      const request = this.#requests.persist(
+        {
+          method: 'POST',
+          path: `/api/v1/memory${isSingle ? '' : '/batch'}${first.query}`,
+          space: first.space,
+          isStore: true,
+          timeoutMs: first.slowMs * 4,
+          unsureSince: () => unsureSince,
+          body: () => (isSingle ? first.json : `[${sent.map(({ json }) => json).join()}]`),
+        },
+        cancel.signal,
+        () => {
+          sent = batch.filter((store) => this.#keeps(store));
+          const now = performance.now();
+          unsureSince = undefined;
+          for (const store of sent)
+            if (store.unsure++ === 0) store.sentAt = now;
+            else unsureSince = Math.min(unsureSince ?? now, store.sentAt);
+          // Where all requests are slow, more of them would not help.
+          slow ??= setTimeout(onSlow, first.slowMs + Math.min(first.slowMs, 2 * this.#pace.latencyMs));
+        },
+        (error) => {
+          for (const store of sent) noteFailure(store, error);
+          // The calls behind it wait as long as the node has asked.
+          if (isOverload(error)) slow = void clearTimeout(slow);
+        },
+      );
       const finish = (each: (store: Store, at: number) => void): void => {
         clearTimeout(slow);
         for (const store of batch) store.onEnd = undefined;
@@ -201,13 +222,10 @@ export class Stores {
         )
         .catch((error: unknown) =>
           finish((store) => {
-            if (isSingle) store.end(undefined, error);
-            else if (cancel.signal.aborted) this.#sendApart(store);
-            else {
-              // The server or a proxy may refuse the batch and accept its parts.
-              if (error instanceof EngramError && !mayHaveArrived(error)) store.unsure--;
-              this.#sendAlone(store);
-            }
+            if (cancel.signal.aborted) this.#sendApart(store);
+            else if (isSingle || /^(overloaded|unavailable)$/.test((error as EngramError).code)) fail(store, error);
+            // The server or a proxy may refuse the batch and accept its parts.
+            else this.#sendAlone(store);
           }),
         );
     });
@@ -216,12 +234,11 @@ export class Stores {
   #settle(store: Store, result: WireResult | undefined): void {
     const error = result?.error && errorIn(result.error);
     if (store.isEnded) return;
-    if (error !== undefined && isTransient(error)) {
-      noteFailure(store, error);
+    if (error !== undefined) noteFailure(store, error);
+    if (error !== undefined && isTransient(error) && (!isOverload(error) || this.#pace.mayRetry(1 / batchMax))) {
       const pause = setTimeout(() => this.#sendApart(store), waitOf(error, store.tries++));
       store.onEnd = () => clearTimeout(pause);
-    } else if (error !== undefined && !/^(invalid_argument|payload_too_large)$/.test(error.code))
-      store.end(undefined, error);
+    } else if (error !== undefined && !/^(invalid_argument|payload_too_large)$/.test(error.code)) fail(store, error);
     else if (result?.outcome === 'stored' || (result?.outcome === 'already_stored' && !store.isIdGiven)) {
       const draft = JSON.parse(store.json) as Partial<WireStored>;
       const defaults = { tags: [], confidence: defaultConfidence, when: result.stored_at };

@@ -100,6 +100,16 @@ export function statusToError(failure: unknown): EngramError {
   });
 }
 
+/** The same for a write. If the status is not that of a node, the write may have happened, unless it found no connection. */
+export function writeStatusToError(failure: unknown): EngramError {
+  const error = statusToError(failure);
+  if (!isStatus(failure) || readDetail(failure.metadata) !== undefined) return error;
+  const { code, message, hint } = error;
+  const isUnanswered = code === 'deadline_exceeded' || code === 'unavailable' || code === 'internal';
+  if (!isUnanswered || /^(No connection established|Name resolution failed)/.test(failure.details)) return error;
+  return new EngramError(code, message, { hint, cause: failure, details: { indeterminate: true } });
+}
+
 function internalError(): EngramError {
   return new EngramError('internal', 'The server failed while processing this request.', {
     hint: 'Search the server log for the request id.',
@@ -120,6 +130,8 @@ function readDetail(metadata: Metadata | undefined): ErrorDetail | undefined {
 function hintWithoutDetail(code: ErrorCode, reason: string): string {
   if (/wrong version number/.test(reason))
     return 'The server does not speak TLS: leave out the credentials, or set server.tls on the node.';
+  if (/protocol version|unsupported protocol/.test(reason))
+    return 'Nodes require TLS 1.3. Check the options of Node.js, and the versions that a proxy in between allows.';
   if (/certificate/.test(reason))
     return 'Give the client the certificate of the authority: credentials.createSsl(readFileSync("ca.crt")).';
   switch (code) {

@@ -184,6 +184,13 @@ test('no server at the address is unavailable', async () => {
   open.push(client);
 
   await expect(client.get({ id: 'x' })).rejects.toMatchObject({ code: 'unavailable', retryable: true });
+  await expect(client.forget({ id: 'x' })).rejects.toHaveProperty('details', {});
+});
+
+test('a write without a response may have happened', async () => {
+  const client = await clientOf({ forget: () => new Promise(() => undefined) }, { deadlineMs: 100 });
+
+  await expect(client.forget({ id: 'x' })).rejects.toHaveProperty('details', { indeterminate: true });
 });
 
 test('a call over its deadline is deadline_exceeded', async () => {

@@ -9,7 +9,7 @@ import {
 } from '@grpc/grpc-js';
 import { decodeMessage, defaultMessageBytesMax, encodePartial, type PartialCodec } from './codec.js';
 import { methodPath, type MethodDefinition } from './definition.js';
-import { statusToError } from './error-detail.js';
+import { statusToError, writeStatusToError } from './error-detail.js';
 import {
   ForgetMatchingRequest,
   MemoryDefinition,
@@ -84,8 +84,8 @@ export interface ErasingClient {
  * The Memory service of one node. Fields that a request leaves out have the default the contract states.
  *
  * Every method rejects with an `EngramError` that has the code of the server. It is `unavailable` if no server
- * answered, `deadline_exceeded` if the time was up (a write may then have happened: retry it with the same idempotency
- * key), and `payload_too_large` for a message over the limit of either end.
+ * answered, `deadline_exceeded` if the time was up, and `payload_too_large` for a message over the limit of either end.
+ * With `details.indeterminate` a write may have happened: retry it with the same idempotency key.
  *
  * Reads through a client see all earlier writes through it, whichever node of a cluster answers. A node that does not
  * have these writes yet waits for them, and refuses with `copy_behind` if that takes too long.
@@ -192,7 +192,7 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClientHa
     const bytes = encodePartial(method.requestType, request, `the request of ${method.name}`);
     const answer = await new Promise<Buffer>((resolve, reject) => {
       const settle = (failure: ServiceError | null, value?: Buffer): void => {
-        if (failure !== null || value === undefined) reject(statusToError(failure));
+        if (failure !== null || value === undefined) reject((reads ? statusToError : writeStatusToError)(failure));
         else resolve(value);
       };
       const callOptions = deadlineIn(call.deadlineMs ?? deadlineMs);

@@ -1,7 +1,7 @@
 import { assert, checkOptions, EngramError, OptionsError } from '@engram/kernel';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { decodeMessage, encodePartial } from './codec.js';
-import { statusToError } from './error-detail.js';
+import { writeStatusToError } from './error-detail.js';
 import { writeWithBackpressure } from './backpressure.js';
 import { StoreStreamRequest, StoreStreamResponse, type DeepPartial } from './gen/engram/v1/memory.js';
 import type { AckLevel, MemoryDraft } from './gen/engram/v1/types.js';
@@ -80,7 +80,7 @@ export async function* storeStream(
     }
     if (window.inside > 0) throw endedEarly(window.inside);
   } catch (failure) {
-    throw sendFailure === undefined ? statusToError(failure) : sendFailure.error;
+    throw sendFailure === undefined ? writeStatusToError(failure) : sendFailure.error;
   } finally {
     window.close();
     call.cancel();
