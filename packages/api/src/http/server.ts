@@ -24,7 +24,13 @@ import { SingleNodeMembership, peersOf, type Membership } from '@engram/cluster/
 import { noClusterAdmin } from '../health/cluster-admin.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import { publishOpenApi } from '../openapi/openapi.js';
-import { admitted, operationsAlone, RequestQueues, type OperationsFor } from '@engram/engine/internal/node';
+import {
+  admitted,
+  notAdmitted,
+  operationsAlone,
+  RequestQueues,
+  type OperationsFor,
+} from '@engram/engine/internal/node';
 import { systemClock, turnForShortWork, wallClockMs } from '@engram/kernel/node';
 import { givenRequestId, requestIdHeader } from '@engram/rpc/headers';
 import { acceptFirst } from './accept-first.js';
@@ -287,6 +293,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     addShortPath(server, {
       access,
       admission,
+      queues,
       hosts,
       validators,
       bodyBytesMax,
@@ -294,7 +301,8 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
       admitClient,
       idOf,
       onRequest,
-      onFailed: report,
+      onFailed: (error, request) =>
+        error === notAdmitted ? metrics.failed(request.operation!, notAdmitted.code) : report(error, request),
     });
   }
   const memoryFor: RouteContext['memoryFor'] = (request, signal) => operationsFor(callerOf(request, signal));

@@ -92,14 +92,16 @@ class ShortConnection {
   readonly #push = (part: Buffer | null): boolean => {
     if (part !== null) this.#body = this.#body === undefined ? part : Buffer.concat([this.#body, part]);
     else {
-      const begun = (this.#begun = this.#route!(this.#request!, this.#body!));
-      if (begun === undefined) this.#handOver();
-      else
+      const begun = this.#route!(this.#request!, this.#body!);
+      if (begun === undefined || 'status' in begun) this.#respond(begun);
+      else {
+        this.#begun = begun;
         begun.result.then(
           (result) => this.#begun === begun && this.#respond(begun.responseTo(result)),
           (error: unknown) =>
             this.#begun === begun && this.#respond(this.#socket.writable ? begun.refusalFor(error) : undefined),
         );
+      }
     }
     return true;
   };

@@ -1,9 +1,9 @@
 /**
  * Calls the handlers of the busiest routes without the framework. The checks are those of the ordinary path, but refuse nothing:
- * a request that fails one goes to that path, which alone defines errors.
+ * a request that fails one goes to that path, which defines the errors. Only overload is refused here.
  */
 import type { IncomingMessage } from 'node:http';
-import { notAdmitted, type OperationName } from '@engram/engine/internal/node';
+import { notAdmitted, type OperationName, type RequestQueues } from '@engram/engine/internal/node';
 import type { Log } from '@engram/kernel';
 import { requestIdHeader } from '@engram/rpc/headers';
 import type { FastifyReply, RouteOptions } from 'fastify';
@@ -14,7 +14,6 @@ import { largeAnswerBytes, type Admission } from '../admission.js';
 import { kindOf } from '../bodies.js';
 import type { HttpServer } from '../context.js';
 import { faultOfEmbedding } from '../cross-origin.js';
-import type { ErrorResponse } from '../errors.js';
 import { readShortJson, scanBytes } from '../json-body.js';
 import type { KnownHosts } from '../known-hosts.js';
 import { permissionOf } from '../resources.js';
@@ -22,10 +21,12 @@ import type { RequestValidators, Validate } from '../validation.js';
 import { begunOf, type Begun, type ShortResponse, type ShortRoute } from './begun.js';
 import { takePlainRequests } from './connection.js';
 import { faultOfShortPath } from './probe.js';
+import { likelySpace, refusalOf } from './refusal.js';
 
 export interface ShortPathParts {
   readonly access: Access | undefined;
   readonly admission: Admission;
+  readonly queues: RequestQueues;
   readonly hosts: KnownHosts;
   readonly validators: RequestValidators;
   readonly bodyBytesMax: number;
@@ -36,7 +37,7 @@ export interface ShortPathParts {
   /** Called for each request whose handler runs. */
   readonly onRequest: () => void;
   /** Counts and logs a failure that the ordinary path does not see. */
-  readonly onFailed: (error: unknown, request: FailedRequest) => ErrorResponse;
+  readonly onFailed: (error: unknown, request: FailedRequest) => void;
 }
 
 export interface FailedRequest {
@@ -108,6 +109,11 @@ function shortRoute(server: HttpServer, route: RouteOptions, parts: ShortPathPar
     try {
       admitClient?.();
       if (access !== undefined && access.knownClient(headers.authorization)?.may(permission) !== true) return undefined;
+      if (parts.queues.refuses(kind === 'store' ? 'write' : 'recall', () => likelySpace(raw, bytes))) {
+        const id = parts.idOf(raw);
+        parts.onFailed(notAdmitted, { id, method: 'POST', url, operation });
+        return refusalOf(id);
+      }
       query = url === route.url ? noQuery : server.findRoute({ method: 'POST', url })?.searchParams;
       body = shortPath === 'json' ? readShortJson(bytes) : bytes;
       if (!areHeaders(headers) || !isQuery(query) || !isBody(body)) return undefined;
@@ -133,12 +139,12 @@ class ShortCall implements Begun {
   readonly id: string;
   readonly leave: () => void;
   result!: Promise<unknown>;
-  readonly #onFailed: (error: unknown) => ErrorResponse;
+  readonly #onFailed: (error: unknown) => void;
   readonly #headers: [name: string, value: string][] = [];
   #status = 200;
   #serializer: ((value: unknown) => string) | undefined;
 
-  constructor(id: string, leave: () => void, onFailed: (error: unknown) => ErrorResponse) {
+  constructor(id: string, leave: () => void, onFailed: (error: unknown) => void) {
     this.id = id;
     this.leave = leave;
     this.#onFailed = onFailed;
@@ -176,10 +182,8 @@ class ShortCall implements Begun {
 
   refusalFor(error: unknown): ShortResponse | undefined {
     if (error !== notAdmitted) return undefined;
-    const { status, headers, body } = this.#onFailed(error);
-    let headerLines = '';
-    for (const name in headers) headerLines += `${name}: ${headers[name]}\r\n`;
-    return { status, headerLines, json: JSON.stringify(body) };
+    this.#onFailed(error);
+    return refusalOf(this.id);
   }
 
   async finishWith(reply: FastifyReply): Promise<unknown> {

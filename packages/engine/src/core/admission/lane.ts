@@ -65,6 +65,11 @@ export class Lane<Request extends Ticket> {
     return this.#ms - (this.#waiting.oldest?.sinceMs ?? this.#ms);
   }
 
+  get isOverloaded(): boolean {
+    const { requestsLeast, waitMs } = this.#limits;
+    return this.#waitingWeight >= requestsLeast && (this.#refusedWeight > 0 || this.delayMs >= waitMs);
+  }
+
   /** A request with less time left is not worth starting. */
   get neededMs(): number {
     return Math.min(this.#latencyMs, this.#limits.runMs);
@@ -78,15 +83,22 @@ export class Lane<Request extends Ticket> {
       this.#start(request);
       return 'run';
     }
-    if (this.#wouldWaitTooLong(request)) {
-      this.#refusedWeight += weightOf(request);
-      this.#refusedAtNowMs = nowMs;
-      return 'refuse';
-    }
+    if (this.refuses(request, nowMs)) return 'refuse';
     request.sinceMs = this.#ms;
     this.#waiting.add(request);
     this.#waitingWeight += weightOf(request);
     return 'wait';
+  }
+
+  /** Refuses an arrival that would wait too long. It can be asked before `arrive`, to spare the work of reading a request. */
+  refuses(request: Queued, nowMs: number): boolean {
+    this.#advance(nowMs);
+    const { requestsLeast, waitMs } = this.#limits;
+    const itemsMax = Math.max(requestsLeast, (this.#startedPerMs * waitMs) / 3);
+    if (!this.isOverloaded || this.#waiting.itemsBefore(request) < itemsMax) return false;
+    this.#refusedWeight += weightOf(request);
+    this.#refusedAtNowMs = nowMs;
+    return true;
   }
 
   /** Takes a waiting request that may run now. */
@@ -100,7 +112,7 @@ export class Lane<Request extends Ticket> {
   nextToRefuse(nowMs: number): Request | undefined {
     this.#advance(nowMs);
     const { requestsLeast, waitMs } = this.#limits;
-    const limitMs = this.#refusedWeight >= requestsLeast ? waitMs : burstWaits * waitMs;
+    const limitMs = this.#refusedWeight >= requestsLeast ? (2 * waitMs) / 3 : burstWaits * waitMs;
     if (this.#waitingWeight <= requestsLeast || this.delayMs < limitMs) return undefined;
     return this.#dequeue(this.#waiting.oldest!);
   }
@@ -114,12 +126,6 @@ export class Lane<Request extends Ticket> {
     this.#servedPerMs += request.items / averageMs;
     this.#latencyMs += (tookMs - this.#latencyMs) / 16;
     if (request.isUnhindered) this.#baseMs += (Math.min(tookMs, baseMsMax) - this.#baseMs) / 8;
-  }
-
-  #wouldWaitTooLong(request: Request): boolean {
-    const { requestsLeast, waitMs } = this.#limits;
-    if (this.#waitingWeight < requestsLeast || (this.#refusedWeight === 0 && this.delayMs < waitMs)) return false;
-    return this.#waiting.itemsBefore(request) > (this.#startedPerMs * waitMs) / 3;
   }
 
   #hasRoom(): boolean {
@@ -157,7 +163,8 @@ export class Lane<Request extends Ticket> {
 
   #advance(nowMs: number): void {
     const stepMs = Math.min(nowMs - this.#lastNowMs, stepMsMax);
-    const kept = averageMs / (averageMs + stepMs);
+    // While the lane is held back, it keeps the rates that it had.
+    const kept = this.#running.size === 0 && this.#waiting.size > 0 ? 1 : averageMs / (averageMs + stepMs);
     this.#lastNowMs = nowMs;
     this.#ms += stepMs;
     this.#startedPerMs *= kept;

@@ -5,7 +5,7 @@ import type { Queued } from '../../core/admission/fair-queue.js';
 import { Lane, type LaneLimits, type Ticket } from '../../core/admission/lane.js';
 import type { Caller } from '../routing/operations.js';
 
-const cheap: LaneLimits = { requestsLeast: 64, runMs: 200, waitMs: 1_000, stalledMs: 25 };
+const cheap: LaneLimits = { requestsLeast: 128, runMs: 250, waitMs: 1_000, stalledMs: 25 };
 const costly: LaneLimits = { ...cheap, requestsLeast: 16, stalledMs: 500 };
 
 /**
@@ -18,7 +18,7 @@ const laneLimits = {
   recall: costly,
   mcp: { ...costly, requestsLeast: 32 },
   forwarded_write: { ...cheap, requestsLeast: 512, waitMs: 2_000 },
-  forwarded_read: { ...cheap, requestsLeast: 128, waitMs: 2_000 },
+  forwarded_read: { ...cheap, requestsLeast: 256, waitMs: 2_000 },
   forwarded_recall: { ...costly, requestsLeast: 64, waitMs: 2_000 },
 } satisfies Record<string, LaneLimits>;
 
@@ -88,6 +88,12 @@ export class RequestQueues {
       this.#yieldsSinceMs = undefined;
       this.#drainSoon();
     };
+  }
+
+  /** Whether a request is to be refused unread. @param spaceOf Only called under overload. */
+  refuses(name: LaneName, spaceOf: () => string): boolean {
+    const lane = this.#lanes.get(name)!;
+    return lane.isOverloaded && lane.refuses({ space: spaceOf(), items: 1 }, this.nowMs());
   }
 
   /** Runs the work at once if its lane has room, and otherwise in its turn. Rejects with `notAdmitted` if it never ran. */

@@ -1,0 +1,72 @@
+/** A real server whose queues are held still on a clock of their own. */
+import { EventEmitter, once } from 'node:events';
+import { request } from 'node:http';
+import { setImmediate } from 'node:timers/promises';
+import { RequestQueues } from '@engram/engine/internal/node';
+import { ManualClock } from '@engram/kernel';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { httpNode } from '../../test/http-node.js';
+import { acceptFirst } from './accept-first.js';
+
+const headers = { 'content-type': 'application/json', 'x-request-id': 'a"b' };
+
+test('an overloaded node refuses alike on both paths, answers probes and other spaces, and drops what nobody waits for', async () => {
+  const clock = new ManualClock();
+  const queues = new RequestQueues(clock, { requestsLeast: 3, runMs: 10, waitMs: 100, stalledMs: 10 });
+  const resume = queues.yield();
+  queues.yield = () => () => undefined;
+  const { server, engine, close } = await httpNode({}, {}, () => ({ queues }));
+  onTestFinished(close);
+  const url = await server.listen({ host: '127.0.0.1', port: 0 });
+  const post = (path, body) => fetch(`${url}/api/v1/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
+  const whenWaiting = (count) => expect.poll(() => queues.status()[0].waiting, { timeout: 60_000 }).toBe(count);
+
+  const connected = once(server.server, 'connection');
+  const leaving = request(`${url}/api/v1/memory`, { method: 'POST', headers }).on('error', () => undefined);
+  leaving.end('{"content":"left"}');
+  const [socket] = await connected;
+  const patient = [post('memory', { content: 'one' }), post('memory', { content: 'two' })];
+  await whenWaiting(3);
+  leaving.destroy();
+  await once(socket, 'close');
+  clock.advance(150);
+
+  const short = await post('memory/batch', [{ content: 'refused' }]);
+  const ordinary = await server.inject({
+    method: 'POST',
+    url: '/api/v1/memory/batch',
+    headers,
+    payload: [{ content: 'refused' }],
+  });
+  expect([short.status, short.headers.get('retry-after'), await short.text()]).toEqual([429, '1', ordinary.body]);
+  expect(ordinary.json().error).toMatchObject({ code: 'overloaded', retry_after_ms: 500, request_id: 'a"b' });
+  expect((await fetch(`${url}/livez`)).status).toBe(200);
+  patient.push(post('memory', { content: 'quiet', memory_space: 'other' }));
+  await whenWaiting(4);
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  expect(metrics).toContain('engram_queue_delay_seconds{lane="write"} 0.15');
+  expect(metrics).toContain('{operation="store_batch",error_type="overloaded"} 2');
+
+  resume();
+  clock.advance(100);
+  expect((await Promise.all(patient)).map(({ status }) => status)).toEqual([201, 201, 201]);
+  expect(
+    engine
+      .list('default', { limit: 9 })
+      .memories.map(({ content }) => content)
+      .sort(),
+  ).toEqual(['one', 'two']);
+});
+
+test('requests yield only while every turn of the event loop accepts a connection', async () => {
+  const [server, resume] = [new EventEmitter(), vi.fn()];
+  const queues = { yield: vi.fn(() => resume) };
+  acceptFirst(server, queues);
+  const turns = async (pattern) => {
+    for (const turn of pattern) await setImmediate(turn === 'c' && server.emit('connection'));
+    return [queues.yield.mock.calls.length, resume.mock.calls.length];
+  };
+  expect(await turns('c.cc.c.')).toEqual([0, 0]);
+  expect(await turns('ccccc')).toEqual([1, 0]);
+  expect(await turns('.')).toEqual([1, 1]);
+});

@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest';
+import { Lane } from './lane.js';
+
+/**
+ * Runs a lane in front of a processor that serves `perMs` items in order, for 12 s. A response takes `baseMs` more, and the space
+ * `held` gets none.
+ */
+function run(arrivals, { perMs = 1, baseMs = 0, isPaused = (_ms) => false } = {}) {
+  const lane = new Lane({ requestsLeast: 32, runMs: 250, waitMs: 1_000, stalledMs: 25 });
+  const [all, working, unread] = [[], [], []];
+  let freeMs = 0;
+  for (let ms = 0; ms < 12_000; ms++) {
+    for (const given of arrivals(ms)) unread.push({ space: 'a', items: 1, dueMs: ms, ...given });
+    if (isPaused(ms)) continue;
+    const start = (request) => {
+      request.isStarted = true;
+      if (request.space === 'held') return;
+      freeMs = Math.max(freeMs, ms) + request.items / perMs;
+      working.push(Object.assign(request, { endMs: freeMs + baseMs }));
+    };
+    for (const request of unread.splice(0)) {
+      all.push(request);
+      const verdict = lane.arrive(request, ms);
+      if (verdict === 'run') start(request);
+      if (verdict === 'refuse') request.endMs = ms;
+    }
+    while (working[0]?.endMs <= ms) lane.end(working.shift(), ms, true);
+    for (let request; (request = lane.nextToRefuse(ms)); ) request.endMs = ms;
+    for (let request; (request = lane.nextToRun(ms)); ) start(request);
+  }
+  return all.filter(({ dueMs }) => dueMs < 10_000);
+}
+
+const times = (length, request = {}) => Array.from({ length }, () => request);
+const refused = (requests) => requests.filter(({ isStarted }) => !isStarted).length;
+const slowestMs = (requests) => requests.reduce((most, { dueMs, endMs }) => Math.max(most, endMs - dueMs), 0);
+
+test.each([
+  ['single requests', 1, () => times(3)],
+  ['a space for each request', 1, (ms) => [0, 1, 2].map((at) => ({ space: `${ms}-${at}` }))],
+  ['batches', 1, (ms) => times(ms % 20 ? 0 : 1, { items: 60 })],
+  ['a slow machine', 0.1, (ms) => times(ms % 3 ? 0 : 1)],
+])('at three times the capacity, all is answered in time and the capacity is used: %s', (_, perMs, surge) => {
+  const requests = run((ms) => (ms < 6_000 ? surge(ms) : times(ms % (2 / perMs) ? 0 : 1)), { perMs });
+  const served = requests.filter(({ isStarted, endMs }) => isStarted && endMs < 6_000);
+  expect(served.reduce((sum, { items }) => sum + items, 0)).toBeGreaterThan(0.95 * 6_000 * perMs);
+  expect(slowestMs(requests)).toBeLessThan(1_500);
+  expect(refused(requests.filter(({ dueMs }) => dueMs > 6_200))).toBe(0);
+});
+
+test.each([
+  ['a burst of five seconds of work', (ms) => times(ms === 0 ? 5_000 : 0), {}],
+  [
+    'a few callers on a machine that hardly moves',
+    (ms) => times(ms < 3_000 && ms % 50 === 0 ? 1 : 0),
+    { perMs: 0.005 },
+  ],
+  ['a pause of the process', (ms) => times(ms % 4 ? 0 : 1), { isPaused: (ms) => ms > 2_000 && ms < 5_000 }],
+  [
+    'a pause while many wait',
+    (ms) => times(ms === 0 ? 500 : ms % 20 ? 0 : 1),
+    { isPaused: (ms) => ms > 9 && ms < 3_000 },
+  ],
+  ['distant replicas', (ms) => times(ms % 4 ? 0 : 1), { baseMs: 200 }],
+  ['writes that are all held for a primary', () => times(1, { space: 'held' }), {}],
+])('nothing is refused for %s', (_, arrivals, machine) => {
+  expect(refused(run(arrivals, machine))).toBe(0);
+});
+
+test.each([
+  ['is busy', () => times(3)],
+  ['sends batches', (ms) => times(ms % 20 ? 0 : 1, { items: 60 })],
+  ['waits for its primary', () => times(2, { space: 'held' })],
+])('a space is served while another one %s', (_, other) => {
+  const requests = run((ms) => [...other(ms), ...times(ms % 10 ? 0 : 1, { space: 'quiet' })]);
+  const quiet = requests.filter(({ space }) => space === 'quiet');
+  expect(refused(quiet)).toBe(0);
+  expect(slowestMs(quiet)).toBeLessThan(600);
+});

@@ -1,0 +1,77 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { ManualClock } from '@engram/kernel';
+import { expect, test, vi } from 'vitest';
+import { operationsAlone } from '../requests/index.js';
+import { admitted } from './admitted-operations.js';
+import { notAdmitted, RequestQueues } from './request-queues.js';
+
+/** A node with small limits. `hold` makes its queues yield. */
+function start() {
+  const clock = new ManualClock();
+  const queues = new RequestQueues(clock, { requestsLeast: 2, runMs: 10, waitMs: 100, stalledMs: 1_000 });
+  const engine = { store: vi.fn(async () => 'stored'), storeBatch: vi.fn(async () => []), forget: vi.fn() };
+  const as = (caller = {}, areForwarded = false) =>
+    admitted(operationsAlone(engine), { queues, areForwarded })({
+      header: () => undefined,
+      remainingMs: () => Infinity,
+      ...caller,
+    });
+  const hold = () => {
+    const end = queues.yield();
+    return () => (end(), clock.advance(1));
+  };
+  return { clock, engine, as, hold };
+}
+const draft = { space: 'a', content: 'tea' };
+
+test.each([
+  ['has disconnected', { isGone: () => true }],
+  ['has cancelled', { signal: AbortSignal.abort() }],
+  ['has no time left', { remainingMs: () => 0 }],
+])('a waiting request whose caller %s is not started, and takes no place', async (_, caller) => {
+  const { engine, as, hold } = start();
+  const resume = hold();
+  const results = Promise.allSettled([as(caller).store(draft), as(caller).store(draft), as().store(draft)]);
+  resume();
+  expect(await results).toMatchObject([{ reason: notAdmitted }, { reason: notAdmitted }, { value: 'stored' }]);
+  expect(engine.store).toHaveBeenCalledOnce();
+});
+
+test('overload refuses each item of a batch, but no forwarded request, and no request that has written already', async () => {
+  const { clock, engine, as } = start();
+  const begun = as();
+  await begun.store(draft);
+  engine.store.mockReturnValue(new Promise(() => undefined));
+  for (let at = 0; at < 4; at++) void as().store(draft);
+  clock.advance(150);
+
+  const refused = { outcome: 'refused', error: notAdmitted };
+  expect(await as().storeBatch([draft, draft])).toEqual([refused, refused]);
+  expect(engine.storeBatch).not.toHaveBeenCalled();
+  await Promise.all([begun.forget('a', 'one'), as({}, true).forget('a', 'two')]);
+  expect(engine.forget).toHaveBeenCalledTimes(2);
+});
+
+test('a retry grows older while it waits, and starts in its own context', async () => {
+  const { clock, engine, as, hold } = start();
+  const context = new AsyncLocalStorage();
+  engine.store.mockImplementation(async (_, { retryAgeMs }) => [retryAgeMs(), context.getStore()]);
+  const retry = () => as({ header: (name) => (name === 'x-engram-retry-age' ? '7' : undefined) }).store(draft);
+  const [ageMs] = await retry();
+  const resume = hold();
+  const stored = context.run('mine', retry);
+  clock.advance(50);
+  resume();
+  expect(await stored).toEqual([ageMs + 50, 'mine']);
+  context.disable();
+});
+
+test('requests start although connections never stop arriving', async () => {
+  const { clock, engine, as, hold } = start();
+  hold();
+  const stored = as().store(draft);
+  clock.advance(500);
+  expect(engine.store).not.toHaveBeenCalled();
+  clock.advance(500);
+  expect(await stored).toBe('stored');
+});
