@@ -3,8 +3,8 @@ import { constants, getPriority, setPriority } from 'node:os';
 import type { Log } from '@engram/kernel';
 import { isGiven } from './v8-flags.js';
 
-/** Not the lowest priority, because a full collection waits for these threads. */
-const niceness = 10;
+/** Only a little lower, because a collection waits for these threads. At 10, busy neighbours stall a node until it loses its lease. */
+const niceness = 4;
 /** Functions that wait for the optimiser hold RAM, up to 50 MiB on a busy machine, and the allocator keeps it. */
 const limitBytesMin = 512 * 2 ** 20;
 
