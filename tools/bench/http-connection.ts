@@ -10,7 +10,7 @@ export interface Requests {
   readonly bodies: readonly Buffer[];
   /** Any other status ends the load with an error, because refusals are fast and would look like good performance. */
   readonly expectStatus: number;
-  /** Whether the answers 503 and 504 are allowed. They are counted apart. @default false */
+  /** Whether the answers 429, 503 and 504 are allowed. They are counted apart. @default false */
   readonly mayRefuse?: boolean;
   /** Checks a received answer, and throws to end the load. The body is valid only during the call. */
   readonly check?: (body: Buffer) => void;
@@ -18,7 +18,7 @@ export interface Requests {
 
 /** Whether a status means that the server cannot accept the request at the moment. */
 function isRefusal(status: number): boolean {
-  return status === 503 || status === 504;
+  return status === 429 || status === 503 || status === 504;
 }
 
 /** The complete requests for one server. */

@@ -16,6 +16,7 @@ import { measureFailover } from './figures/failover.js';
 import { measureMillion, millionParts } from './figures/million.js';
 import { measureMixed } from './figures/mixed.js';
 import { measureNodes } from './figures/nodes.js';
+import { measureOverload, overloadParts } from './figures/overload.js';
 import { measurePeers, peerParts } from './figures/peers.js';
 import { measureComparison } from './figures/comparison.js';
 import { measurePatterns } from './figures/patterns.js';
@@ -71,10 +72,12 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
   spaces: measureSpaces,
   'swim-requests': measureSwimRequests,
   peers: measurePeers,
+  overload: (world, parts) => measureOverload(world, parts, values.chart),
 };
 
 const figureParts = {
   peers: peerParts,
+  overload: overloadParts,
   text: searchParts('text'),
   vectors: searchParts('vectors'),
   million: millionParts,
@@ -108,6 +111,7 @@ etcd and PostgreSQL must be on the path. A system that is absent is left out, wi
 
 --install            installs the npm packages of those systems into .cache/bench-peers, and ends
 --cache DIR          keeps filled systems for later runs; Engram is filled again when its build has changed
+--chart FILE         draws overload:stores and overload:etcd as SVG
 --only store,recall  the same as naming the figures
 --short              fewer and shorter rounds
 --quick              the same with few memories: shows that it works, not how well
@@ -125,6 +129,7 @@ const { values, positionals } = parseArgs({
     help: { type: 'boolean', short: 'h', default: false },
     install: { type: 'boolean', default: false },
     cache: { type: 'string' },
+    chart: { type: 'string' },
     only: { type: 'string' },
     seed: { type: 'string', default: '1' },
     quick: { type: 'boolean', default: false },

@@ -7,6 +7,7 @@ import { connect, type Socket } from 'node:net';
 
 const [DATA, HEADERS, RST_STREAM, SETTINGS, PING, WINDOW_UPDATE] = [0, 1, 3, 4, 6, 8];
 const [END_STREAM, ACK, END_HEADERS] = [1, 1, 4];
+const CANCEL = Buffer.from([0, 0, 0, 8]);
 const HEAD_BYTES = 9;
 
 /** It does not count flow control: a call must be small, and a connection must receive less than 1 GiB. */
@@ -57,6 +58,12 @@ export class GrpcConnection {
     this.#headers = indexedHeaders;
     this.#send(DATA, END_STREAM, this.#stream, message);
     return new Promise((resolve, reject) => this.#calls.set(this.#stream, { resolve, reject }));
+  }
+
+  /** Returns a function that cancels the latest call, whose promise then stays pending. */
+  cancellerOfLast(): () => void {
+    const stream = this.#stream;
+    return () => void (this.#calls.delete(stream) && this.#send(RST_STREAM, 0, stream, CANCEL));
   }
 
   close(): void {

@@ -1,0 +1,213 @@
+/** Engram and etcd under more requests than they can serve, and beside processes that take their CPU. */
+import { writeFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { missing } from '../../e2e/harness/local-servers.js';
+import type { BenchContext } from '../bench-context.js';
+import type { Figure, Finding, Unit } from '../figure.js';
+import { overloadChart, type Panel } from '../overload/chart.js';
+import { allowedCores, pin, spin } from '../overload/cores.js';
+import { closedLoop, openLoop, type Tally } from '../overload/open-loop.js';
+import { clientSender, etcdSender, httpSender, PATIENCE_MS, probeSender, type Sender } from '../overload/senders.js';
+import { engramSystem, SPACES } from '../peers/engram-system.js';
+import { etcdSystem } from '../peers/etcd-system.js';
+import { PeerCluster, type PeerServer, type PeerSystem } from '../peers/peer-cluster.js';
+import { CONNECTIONS } from '../peers/write-loads.js';
+import { residentBytes } from '../process-facts.js';
+import type { Aim } from '../ratio.js';
+
+export const overloadParts = ['stores', 'recalls', 'client', 'fairness', 'neighbours', 'etcd'];
+
+const [CALM, SURGE] = [0.7, 3];
+const CURVE = [CALM, 2, SURGE, 5];
+const [NEIGHBOURS, FEW_PER_SECOND] = [20, 50];
+const AFTERWARDS_MS = 4_000;
+const PROBE_PATIENCE_MS = 5_000;
+
+const watched = {
+  Engram: { probePath: '/livez', changes: /^engram_cluster_epoch (\S+)/m },
+  etcd: { probePath: '/version', changes: /^etcd_server_leader_changes_seen_total (\S+)/m },
+};
+
+export async function measureOverload(
+  world: BenchContext,
+  parts: readonly string[],
+  chartFile?: string,
+): Promise<Figure> {
+  const figure = { name: 'overload', title: 'three servers on one core, under an open loop', bars: [] };
+  const cores = allowedCores();
+  if (cores.length < 2) return { ...figure, findings: [], notes: ['This needs Linux, taskset and two cores.'] };
+  const trials: Trial[] = [];
+  const withCluster = async (
+    system: PeerSystem,
+    measure: (trial: Trial, urls: string[]) => Promise<void>,
+  ): Promise<void> => {
+    const cluster = await PeerCluster.start(system);
+    try {
+      trials.push(new Trial(world, cluster, cores));
+      await measure(
+        trials.at(-1)!,
+        cluster.servers.map(({ url }) => url),
+      );
+    } finally {
+      pin(process.pid, cores);
+      await cluster.close();
+    }
+  };
+
+  const system = await engramSystem(world, 3);
+  const { writes } = system;
+  const cues = writes.bodies.map((_, at) =>
+    Buffer.from(JSON.stringify({ cue: { text: world.corpus.cue(at).text }, spaces: [SPACES[at % SPACES.length]] })),
+  );
+  const ofSpace = (space: number) => ({
+    ...writes,
+    bodies: writes.bodies.filter((_, at) => at % SPACES.length === space),
+  });
+  if (parts.some((part) => part !== 'etcd'))
+    await withCluster(system, async (trial, urls) => {
+      const over = (requests: typeof writes): Sender[] => urls.map((url) => httpSender(url, requests));
+      await trial.warmUp(over(writes), 4);
+      if (parts.includes('stores')) await trial.surges('stores', over(writes), CURVE);
+      if (parts.includes('neighbours')) await trial.besideNeighbours(over(writes));
+      if (parts.includes('recalls')) {
+        const senders = over({ path: '/api/v1/recall', expectStatus: 200, bodies: cues });
+        await trial.surges('recalls', await trial.warmUp(senders, 3), [CALM, SURGE]);
+      }
+      if (parts.includes('client'))
+        await trial.surges('client', await trial.warmUp([clientSender(urls, writes.bodies)], 1), [
+          CALM,
+          SURGE,
+          2 * SURGE,
+        ]);
+      if (parts.includes('fairness')) await trial.besideBusySpace(over(ofSpace(0)), over(ofSpace(1)));
+    });
+  const missingEtcd = missing('etcd');
+  if (parts.includes('etcd') && missingEtcd === undefined)
+    await withCluster(await etcdSystem(world, writes.bodies, 3), async (trial, urls) => {
+      const senders = await trial.warmUp(await Promise.all(urls.map((url) => etcdSender(url, writes.bodies))), 1);
+      await trial.besideNeighbours(senders);
+      await trial.surges('stores', senders, CURVE);
+    });
+
+  const panels = trials.flatMap(({ panel }) => panel ?? []);
+  if (chartFile !== undefined && panels.length > 0) writeFileSync(chartFile, overloadChart(panels));
+  const method = `Capacity is the rate of ${CONNECTIONS} callers that wait for their responses. Requests go to any server, and are given up ${PATIENCE_MS} ms after they were due. Half of the capacity follows each surge.`;
+  return { ...figure, findings: trials.flatMap(({ findings }) => findings), notes: [method, missingEtcd ?? []].flat() };
+}
+
+/** The measurements on one cluster. */
+class Trial {
+  readonly findings: Finding[] = [];
+  panel: Panel | undefined;
+  readonly #world: BenchContext;
+  readonly #name: keyof typeof watched;
+  readonly #servers: readonly PeerServer[];
+  readonly #cores: readonly number[];
+  readonly #forMs: number;
+
+  constructor(world: BenchContext, { system, servers }: PeerCluster, cores: readonly number[]) {
+    this.#world = world;
+    this.#name = system.name as keyof typeof watched;
+    this.#servers = servers;
+    this.#cores = cores;
+    this.#forMs = 2 * world.sizes.roundMs;
+  }
+
+  /** Uses all cores, and then gives the first one to the servers and the others to the load. */
+  async warmUp(senders: readonly Sender[], rounds: number): Promise<readonly Sender[]> {
+    for (const { pid } of this.#servers) pin(pid, this.#cores);
+    await closedLoop(senders, CONNECTIONS, rounds * this.#world.sizes.warmUpMs);
+    for (const { pid } of this.#servers) pin(pid, this.#cores.slice(0, 1));
+    pin(process.pid, this.#cores.slice(1));
+    return senders;
+  }
+
+  async surges(load: string, senders: readonly Sender[], factors: readonly number[]): Promise<void> {
+    const capacity = await closedLoop(senders, CONNECTIONS, this.#world.sizes.roundMs);
+    this.#note(`${load}: capacity`, capacity, '/s');
+    const steps: Panel['steps'][number][] = [];
+    const rateOf = (count: number): number => (1_000 * count) / this.#forMs;
+    for (const factor of factors) {
+      const label = `${load} at ${factor} ×`;
+      const aim = (given: Aim): Aim | undefined => (factor === SURGE ? given : undefined);
+      const afterwards = factor > 1 && pause(this.#forMs).then(() => openLoop(senders, capacity / 2, AFTERWARDS_MS));
+      const { sent, accepted, refused, unanswered } = await this.#watch(
+        label,
+        senders,
+        factor * capacity,
+        factor === SURGE,
+      );
+      steps.push({ factor, accepted: rateOf(accepted), refused: rateOf(refused), unanswered: rateOf(unanswered) });
+      this.#note(`${label}: accepted ÷ capacity`, rateOf(accepted) / capacity, '×', aim({ atLeast: 0.8 }));
+      this.#note(`${label}: answered in time`, 100 - (100 * unanswered) / sent, '%', aim({ atLeast: 95 }));
+      if (!afterwards) this.#note(`${label}: refused`, refused, '', { atMost: 0 });
+      else
+        this.#note(`${label}: last failure afterwards`, (await afterwards).lastFailureMs, 'ms', aim({ atMost: 3_000 }));
+    }
+    if (load === 'stores') this.panel = { title: `${this.#name}, capacity ${Math.round(capacity)} per second`, steps };
+    for (const sender of senders) sender.close();
+  }
+
+  async besideNeighbours(senders: readonly Sender[]): Promise<void> {
+    const label = `beside ${NEIGHBOURS} spinning processes`;
+    spin(NEIGHBOURS, this.#cores[0]!, 2 * this.#forMs + PATIENCE_MS);
+    const ended = pause(2 * this.#forMs + PATIENCE_MS);
+    const { sent, accepted, refused } = await this.#watch(label, senders, FEW_PER_SECOND, true, 2 * this.#forMs);
+    this.#note(`${label}: accepted`, (100 * accepted) / sent, '%', { atLeast: 95 });
+    this.#note(`${label}: refused`, (100 * refused) / sent, '%');
+    await ended;
+  }
+
+  async besideBusySpace(busy: readonly Sender[], quiet: readonly Sender[]): Promise<void> {
+    const label = `beside a space at ${SURGE} ×`;
+    const capacity = await closedLoop(busy, CONNECTIONS, this.#world.sizes.roundMs);
+    const [{ sent, accepted }] = await Promise.all([
+      this.#watch(label, quiet, FEW_PER_SECOND, true),
+      openLoop(busy, SURGE * capacity, this.#forMs),
+    ]);
+    this.#note(`${label}: accepted`, (100 * accepted) / sent, '%', { atLeast: 95 });
+  }
+
+  /** Runs a load, and notes how the servers fare meanwhile. */
+  async #watch(
+    label: string,
+    senders: readonly Sender[],
+    perSecond: number,
+    hasAims: boolean,
+    forMs = this.#forMs,
+  ): Promise<Tally> {
+    this.#world.progress(`overload, ${this.#name}, ${label}`);
+    const before = await this.#changes();
+    const probers = this.#servers.map(({ url }) => probeSender(url, watched[this.#name].probePath));
+    const [tally, probes] = await Promise.all([
+      openLoop(senders, perSecond, forMs),
+      openLoop(probers, 2, forMs, PROBE_PATIENCE_MS),
+    ]);
+    const slowestMs = probes.accepted < probes.sent ? Infinity : probes.latency.summary().maxMs;
+    const bytes = Math.max(...this.#servers.map(({ pid }) => residentBytes(pid).anonymous ?? NaN));
+    this.#note(`${label}: p99 of the accepted`, tally.latency.summary().p99Ms, 'ms');
+    this.#note(`${label}: slowest probe`, slowestMs, 'ms', hasAims ? { atMost: 2_000 } : undefined);
+    this.#note(
+      `${label}: new maps or leaders`,
+      (await this.#changes()) - before,
+      '',
+      hasAims ? { atMost: 0 } : undefined,
+    );
+    this.#note(`${label}: anonymous RAM of a server`, bytes / 1e6, 'MB');
+    return tally;
+  }
+
+  async #changes(): Promise<number> {
+    const metrics = await (await fetch(`${this.#servers[0]!.url}/metrics`)).text();
+    return Number(watched[this.#name].changes.exec(metrics)?.[1]);
+  }
+
+  #note(what: string, value: number, unit: Unit, aim?: Aim): void {
+    this.findings.push({
+      label: `${this.#name}, ${what}`,
+      value,
+      unit,
+      ...(aim && this.#name === 'Engram' && { aim }),
+    });
+  }
+}
