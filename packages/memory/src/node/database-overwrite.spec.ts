@@ -62,3 +62,16 @@ test('a page whose gap would cover records is refused, and keeps them', async ()
   await expect(overwriteRemains(copy, (work) => work(), signal)).rejects.toMatchObject({ code: 'store_damaged' });
   expect(readFileSync(copy).includes('public')).toBe(true);
 });
+
+test('no removed text is left behind a large value that has taken the page of a leaf', async () => {
+  const { path, root, table } = newFile(1);
+  const keys = Array.from({ length: 200 }, (_, key) => key);
+  await root.batch(() => keys.forEach((key) => table.put(key, Buffer.from('secret'.repeat(20)))));
+  await root.batch(() => {
+    for (const key of keys) void table.remove(key);
+    for (const key of keys.slice(0, 8)) void table.put(key, Buffer.alloc(0.6 * table.getStats().pageSize, 'public'));
+  });
+  await overwriteRemains(path, (work) => work(), signal);
+  expect(readFileSync(path).includes('secret')).toBe(false);
+  expect(table.get(7).includes(0)).toBe(false);
+});

@@ -13,7 +13,7 @@ type BetweenCommits = <Result>(work: () => Promise<Result>) => Promise<Result>;
 
 /** Commits wait for at most this much of the file. */
 const stepBytes = 4 * 2 ** 20;
-const pagesPerTurn = 256;
+const readsPerTurn = 256;
 const metaPages = 2;
 
 /**
@@ -50,6 +50,7 @@ class Overwrite {
   readonly #zeros: Buffer;
   /** One byte for each page. */
   #visited = new Uint8Array(0);
+  #readsInTurn = 0;
 
   constructor(file: FileHandle, pageBytes: number, signal: AbortSignal) {
     this.#file = file;
@@ -61,11 +62,12 @@ class Overwrite {
   /** Notes the pages of a commit that are new, and clears their gaps. */
   async visit({ freePages, main }: Meta): Promise<void> {
     const numbers = [freePages.root, main.root];
-    for (let count = 0; numbers.length > 0; ) {
+    while (numbers.length > 0) {
       const number = numbers.pop();
       if (number === undefined || this.#visited[number] === 1) continue;
       numbers.push(...this.#visitPage(number));
-      if (++count % pagesPerTurn > 0) continue;
+      if (this.#readsInTurn < readsPerTurn) continue;
+      this.#readsInTurn = 0;
       await ownTurn();
       this.#signal.throwIfAborted();
     }
@@ -84,8 +86,7 @@ class Overwrite {
     const page = Pages.read(this.#file.fd, position, this.#pageBytes);
     const kind = page.kindOf(0);
     if (page.pageNumberAt(0) !== number) throw damagedPage(number);
-    this.#note(number, kind === pageKinds.overflow ? page.overflowPagesOf(0) : 1);
-    if (kind === pageKinds.overflow) return [];
+    this.#note(number, 1);
     if (kind !== pageKinds.branch && kind !== pageKinds.leaf) throw damagedPage(number);
     const [gapFrom, gapTo] = [headerBytes + page.freeFrom(0), headerBytes + page.freeTo(0)];
     const nodes = Array.from({ length: page.countOf(0) }, (_, index) => page.nodeAt(0, index));
@@ -93,11 +94,24 @@ class Overwrite {
     this.#clear(page.bytes.subarray(gapFrom, gapTo), position + gapFrom);
     return nodes.map((node) => {
       if (kind === pageKinds.branch) return page.childOf(node);
-      if (page.flagsOf(node) === nodeFlags.bigData) return page.pageNumberAt(page.dataOf(node));
       if (page.flagsOf(node) === nodeFlags.subTree) return page.treeAt(page.dataOf(node)).root;
-      if (page.flagsOf(node) !== 0) throw damagedPage(number);
+      if (page.flagsOf(node) === nodeFlags.bigData)
+        this.#visitValue(page.pageNumberAt(page.dataOf(node)), page.valueBytesOf(node));
+      else if (page.flagsOf(node) !== 0) throw damagedPage(number);
       return undefined;
     });
+  }
+
+  /** A large value has pages of its own. Behind it may be the records of a leaf that lmdb freed in the same commit. */
+  #visitValue(number: number, valueBytes: number): void {
+    if (this.#visited[number] === 1) return;
+    const head = Pages.read(this.#file.fd, number * this.#pageBytes, headerBytes);
+    const pages = Math.ceil((headerBytes + valueBytes) / this.#pageBytes);
+    if (head.pageNumberAt(0) !== number || head.kindOf(0) !== pageKinds.overflow || head.overflowPagesOf(0) < pages)
+      throw damagedPage(number);
+    this.#note(number, pages);
+    const end = number * this.#pageBytes + headerBytes + valueBytes;
+    this.#clear(Pages.read(this.#file.fd, end, (number + pages) * this.#pageBytes - end).bytes, end);
   }
 
   #note(first: number, count: number): void {
@@ -107,6 +121,7 @@ class Overwrite {
       this.#visited = larger;
     }
     this.#visited.fill(1, first, first + count);
+    this.#readsInTurn++;
   }
 
   /** Zeros are left alone, because writing to a hole of the file would take room. */
