@@ -316,6 +316,9 @@ test.each([
   const story = await Story.formed(18, nodes);
   const away = story.running.find((node) => !story.holders(space).includes(node)) ?? story.followers[0];
   const store = (content, options) => story.ask(away, (memory) => memory.store({ space, content, tags: [] }, options));
+  const reimport = () =>
+    story.ask(away, (memory) => memory.store({ space, id: 'note', content: 'imported', tags: [] }));
+  await reimport();
   await store('repeated', keyed);
   story.cutOff(away);
   await story.run(8_000);
@@ -325,7 +328,8 @@ test.each([
   await store('repeated', keyed);
   await store('retried', { retryAgeMs: () => 3_000 });
   await store('after');
+  await reimport();
   await story.store(away, 'taken back');
   await story.forget(away);
-  expect(await story.healed()).toEqual(onEach('after'));
+  expect(await story.healed()).toEqual(onEach('after', 'imported'));
 });

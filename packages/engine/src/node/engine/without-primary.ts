@@ -9,6 +9,7 @@ import type { HeardListings } from '../provisional/heard-listings.js';
 import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { AckLevel, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
+import { idempotencyMs } from './idempotency-key.js';
 import { idLock, type KeyLocks } from './key-locks.js';
 import { PendingWrites } from './pending-writes.js';
 import type { ProvisionalWrites } from './provisional-writes.js';
@@ -154,14 +155,19 @@ export class WithoutPrimary {
       assert(planned.kind === 'append', 'a replicated store is never settled without the log');
       const { write, outcome } = planned;
       assert(write.operation.kind === 'store', 'only a store yields a memory');
-      const { memory } = write.operation;
+      const { memory, idempotency } = write.operation;
+      // Any other store counts as new, because the space may have been deleted since this node has heard of it.
+      const isRepeated =
+        idempotency !== undefined &&
+        this.#parts.store.findIdempotencyRecord(idempotency.key, idempotency.expiresAtMs - idempotencyMs) !== undefined;
       // The log has a memory that is in the store and does not wait for its primary.
       const isKnown =
+        isRepeated &&
         outcome === 'already-stored' &&
         !this.#parts.unconfirmed.hides(memory.space, memory.id) &&
         this.#parts.writes.get(memory.space, memory.id) === undefined;
       if (isKnown) return { outcome, memory, durability: this.#durability() };
-      return { outcome, memory, durability: await this.#keep(write, outcome === 'stored' ? beganMs : undefined) };
+      return { outcome, memory, durability: await this.#keep(write, isRepeated ? undefined : beganMs) };
     }
   }
 
