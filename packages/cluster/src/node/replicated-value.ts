@@ -176,7 +176,8 @@ export class ReplicatedValues {
   ): Promise<Value | undefined> {
     const open: OpenAttempt<Value>[] = [];
     for (;;) {
-      await sleep(this.#clock, Math.max(0, this.#restsUntilMs - nowMs(this.#clock)));
+      // Later changes push an open attempt out of the value's history, so its outcome is looked up without a rest.
+      await sleep(this.#clock, open.length > 0 ? 0 : Math.max(0, this.#restsUntilMs - nowMs(this.#clock)));
       const { text: expected, value: present, changes } = await this.#read<Value>(name);
       const made = open.find(({ change }) => changes.includes(change));
       if (made) return made.value;
