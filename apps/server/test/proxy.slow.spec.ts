@@ -85,7 +85,7 @@ test.skipIf(missing !== undefined)(
         .replaceAll(/10\.0\.0\.(\d):7432/g, (_, host) => `127.0.0.1:${ports[host - 5]}`)
         .replace(/:?443 ssl/, `127.0.0.1:${port} ssl`)
         .replaceAll('/etc/engram', directory)
-        .replace('inter 1s', 'inter 300ms');
+        .replace('inter 2s', 'inter 300ms');
     const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`);
     writeFileSync(
       file('nginx.conf'),
@@ -107,6 +107,7 @@ test.skipIf(missing !== undefined)(
       expect((await call(port, '/', undefined, { accept: 'text/html' })).body).toContain('<html');
       const lines = { 'content-type': 'application/x-ndjson' };
       expect((await call(port, '/api/v1/memory/batch', '{"content":"a line"}\n', lines)).body).toContain('"stored"');
+      expect((await call(port, `/api/v1/recall?q=${'line+'.repeat(2_000)}`)).status).toBe(200);
       const forget = async (origin: string) =>
         (await call(port, '/api/v1/spaces/default/forget', { tag: 't', confirm: true }, { origin })).status;
       expect([await forget(`https://${name}:${port}`), await forget('https://elsewhere.example')]).toEqual([200, 400]);
