@@ -33,6 +33,9 @@ const burstWaits = 10;
 const weightOf = ({ items }: Queued): number => Math.min(items, 8);
 
 export class Lane<Request extends Ticket> {
+  /** For how long new connections have been waiting in the kernel, with requests that no lane has seen yet. */
+  #backlogMs = 0;
+  #backlogSinceMs = Infinity;
   readonly #limits: LaneLimits;
   readonly #waiting = new FairQueue<Request>();
   #waitingWeight = 0;
@@ -67,12 +70,21 @@ export class Lane<Request extends Ticket> {
 
   get isOverloaded(): boolean {
     const { requestsLeast, waitMs } = this.#limits;
-    return this.#waitingWeight >= requestsLeast && (this.#refusedWeight > 0 || this.delayMs >= waitMs);
+    return (
+      this.#waitingWeight >= requestsLeast &&
+      (this.#refusedWeight > 0 || Math.max(this.delayMs, this.#backlogMs) >= waitMs)
+    );
   }
 
   /** A request with less time left is not worth starting. */
   get neededMs(): number {
     return Math.min(this.#latencyMs, this.#limits.runMs);
+  }
+
+  /** Tells since when connections have been waiting, or with Infinity that none does. */
+  noteBacklog(sinceMs: number): void {
+    this.#backlogSinceMs = sinceMs;
+    this.#backlogMs = 0;
   }
 
   /** @param mayStart False while the node has something more urgent to do. */
@@ -94,7 +106,9 @@ export class Lane<Request extends Ticket> {
   refuses(request: Queued, nowMs: number): boolean {
     this.#advance(nowMs);
     const { requestsLeast, waitMs } = this.#limits;
-    const itemsMax = Math.max(requestsLeast, (this.#startedPerMs * waitMs) / 3);
+    // Each request that waits takes up a connection, so that its client opens another one for the next.
+    const queueMs = this.#backlogMs >= waitMs ? 0 : waitMs / 3;
+    const itemsMax = Math.max(requestsLeast, this.#startedPerMs * queueMs);
     if (!this.isOverloaded || this.#waiting.itemsBefore(request) < itemsMax) return false;
     this.#refusedWeight += weightOf(request);
     this.#refusedAtNowMs = nowMs;
@@ -167,6 +181,7 @@ export class Lane<Request extends Ticket> {
     const kept = this.#running.size === 0 && this.#waiting.size > 0 ? 1 : averageMs / (averageMs + stepMs);
     this.#lastNowMs = nowMs;
     this.#ms += stepMs;
+    this.#backlogMs += Math.max(0, Math.min(stepMs, nowMs - this.#backlogSinceMs));
     this.#startedPerMs *= kept;
     this.#servedPerMs *= kept;
     if (nowMs - this.#refusedAtNowMs > this.#limits.waitMs) this.#refusedWeight = 0;

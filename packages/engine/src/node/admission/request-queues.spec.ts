@@ -75,3 +75,15 @@ test('requests start although connections never stop arriving', async () => {
   clock.advance(500);
   expect(await stored).toBe('stored');
 });
+
+test('the wait of connections in the kernel counts as delay', async () => {
+  const { clock, as, hold } = start();
+  const resume = hold();
+  clock.advance(200);
+  const waiting = [as().store(draft), as().store(draft)];
+  clock.advance(30);
+  const third = as().store(draft);
+  resume();
+  await expect(third).rejects.toBe(notAdmitted);
+  expect(await Promise.all(waiting)).toEqual(['stored', 'stored']);
+});

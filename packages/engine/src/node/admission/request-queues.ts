@@ -83,9 +83,9 @@ export class RequestQueues {
 
   /** Lets requests wait until the returned function is called, which keeps the turns of the event loop short. */
   yield(): () => void {
-    this.#yieldsSinceMs = this.nowMs();
+    this.#yieldFrom(this.nowMs());
     return () => {
-      this.#yieldsSinceMs = undefined;
+      this.#yieldFrom(undefined);
       this.#drainSoon();
     };
   }
@@ -152,15 +152,19 @@ export class RequestQueues {
     });
   }
 
+  #yieldFrom(sinceMs: number | undefined): void {
+    this.#yieldsSinceMs = sinceMs;
+    for (const lane of this.#lanes.values()) lane.noteBacklog(sinceMs ?? Infinity);
+  }
+
   #mayStart(atMs: number): boolean {
     return this.#yieldsSinceMs === undefined || (atMs - this.#yieldsSinceMs) % 1_000 >= yieldMsMax;
   }
 
   #drain(atMs: number): void {
-    const mayStart = this.#mayStart(atMs);
     for (const lane of this.#lanes.values()) {
       for (let late; (late = lane.nextToRefuse(atMs)); ) late.resume!(false);
-      if (mayStart) startWaiting(lane, atMs);
+      if (this.#mayStart(atMs)) startWaiting(lane, atMs);
       if (lane.waiting > 0) this.#keepTicking();
     }
   }
