@@ -67,8 +67,8 @@ export async function measureOverload(
     await withCluster(system, async (trial, urls) => {
       const over = (requests: typeof writes): Sender[] => urls.map((url) => httpSender(url, requests));
       await trial.warmUp(over(writes), 4);
-      if (parts.includes('stores')) await trial.surges('stores', over(writes), CURVE);
       if (parts.includes('neighbours')) await trial.besideNeighbours(over(writes));
+      if (parts.includes('stores')) await trial.surges('stores', over(writes), CURVE);
       if (parts.includes('recalls')) {
         const senders = over({ path: '/api/v1/recall', expectStatus: 200, bodies: cues });
         await trial.surges('recalls', await trial.warmUp(senders, 3), [CALM, SURGE]);
