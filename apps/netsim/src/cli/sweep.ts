@@ -46,7 +46,8 @@ export async function sweep(cli: Cli, scenario: string, options: SweepOptions): 
         first === undefined ? [] : [`${checker}: ${first}${others.length > 0 ? ` (and ${others.length} more)` : ''}`],
       );
       runs.add({ ...report, scenario: plan.scenario, seed: Number(plan.seed), again: anyCommandOf(plan), violations });
-      progress.step(`${runs.notPassed.length} not passed`);
+      const last = runs.notPassed.at(-1);
+      progress.step(`${runs.notPassed.length} not passed${last ? `, last seed ${last.seed}` : ''}`);
     });
   } finally {
     progress.stop();
