@@ -83,7 +83,7 @@ export class EngramProcess {
 
   /** Gives further requests these limits, or with `undefined` those of a server. */
   limitQueues(limits: LaneLimits | undefined): void {
-    this.#queues = new RequestQueues(this.#env.clock, limits);
+    this.#queues = new RequestQueues(this.#env.clock, limits, this.#queues.delayedWrites);
   }
 
   /** Handles SIGTERM: hands over, leaves the cluster, finishes its requests and exits. */

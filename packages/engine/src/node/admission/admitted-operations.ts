@@ -1,4 +1,5 @@
 /** Puts the queues of a node in front of its operations, whichever protocol calls them. */
+import type { SpaceId } from '@engram/kernel';
 import type { BatchResult, WriteOptions } from '../engine/index.js';
 import { refusal } from '../engine/refusals.js';
 import { retryAgeOf } from '../requests/retry-age.js';
@@ -19,7 +20,7 @@ export interface AdmittedOptions {
 
 const forwardedLanes = { write: 'forwarded_write', read: 'forwarded_read', recall: 'forwarded_recall' } as const;
 
-/** Policies, conflicts and erasure never wait: they are rare, and an operator may need them to end an overload. */
+/** Policies, conflicts and erasure have no queue: they are rare, and an operator may need them to end an overload. */
 export function admitted(operationsFor: OperationsFor, options: AdmittedOptions): OperationsFor {
   return (caller) => new AdmittedOperations(operationsFor(caller), caller, options);
 }
@@ -45,7 +46,14 @@ class AdmittedOperations implements MemoryOperations {
   }
 
   get erasure(): MemoryOperations['erasure'] {
-    return this.#operations.erasure;
+    const { erasure } = this.#operations;
+    return (
+      erasure && {
+        forgetMatching: (space, request) =>
+          this.#afterDelayedWrites(space, () => erasure.forgetMatching(space, request)),
+        deleteSpace: (space, request) => this.#afterDelayedWrites(space, () => erasure.deleteSpace(space, request)),
+      }
+    );
   }
 
   store(...[draft, options]: Given<'store'>): Answer<'store'> {
@@ -113,6 +121,16 @@ class AdmittedOperations implements MemoryOperations {
     if (this.#hasWritten) return new Promise((resolve) => resolve(run(0)));
     const lane: LaneName = this.#options.areForwarded ? forwardedLanes[kind] : kind;
     return this.#options.queues.admit(lane, { space, items, caller: this.#caller, run, isServed });
+  }
+
+  /** Erasure must not overtake a store whose client has given up. */
+  async #afterDelayedWrites<Result>(space: SpaceId, erase: () => Promise<Result>): Promise<Result> {
+    const earlier = this.#options.queues.delayedWrites.of(space);
+    if (earlier.length === 0) return erase();
+    await Promise.allSettled(earlier);
+    const caller = this.#caller;
+    if (caller.isGone?.() || caller.signal?.aborted || caller.remainingMs() <= 0) throw notAdmitted;
+    return erase();
   }
 
   /** A retry has grown older in the queue, and must still be refused if its space was deleted since its first attempt. */

@@ -52,6 +52,16 @@ test('overload refuses each item of a batch, but no forwarded request, and no re
   expect(engine.forget).toHaveBeenCalledTimes(2);
 });
 
+test.each(['deleteSpace', 'forgetMatching'])('%s overtakes no forwarded store of its space', async (method) => {
+  const { engine, as, hold } = start();
+  engine.erasure = { [method]: async () => engine.store.mock.calls.length };
+  const resume = hold();
+  void as({}, true).store(draft);
+  const erased = Promise.all(['a', 'b'].map((space) => as().erasure[method](space, {})));
+  resume();
+  expect(await erased).toEqual([1, 0]);
+});
+
 test('a retry grows older while it waits, and starts in its own context', async () => {
   const { clock, engine, as, hold } = start();
   const context = new AsyncLocalStorage();

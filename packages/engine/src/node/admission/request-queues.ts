@@ -1,6 +1,7 @@
 /** Drives the lanes of a node: starts the requests that they admit, and rejects the others. */
-import { after, EngramError, nowMs, type Clock } from '@engram/kernel';
+import { after, EngramError, nowMs, type Clock, type SpaceId } from '@engram/kernel';
 import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { PendingWrites } from '../engine/pending-writes.js';
 import type { Queued } from '../../core/admission/fair-queue.js';
 import { Lane, type LaneLimits, type Ticket } from '../../core/admission/lane.js';
 import type { Caller } from '../routing/operations.js';
@@ -61,6 +62,8 @@ export function failsForNow(error: unknown): boolean {
 }
 
 export class RequestQueues {
+  /** The forwarded writes that had to wait. Their node may have died unnoticed, and their client may have gone on. */
+  readonly delayedWrites: PendingWrites;
   readonly #clock: Clock;
   readonly #lanes = new Map<LaneName, Lane<Request>>();
   #yieldsSinceMs: number | undefined;
@@ -68,7 +71,8 @@ export class RequestQueues {
   #isTicking = false;
 
   /** @param limits Replace those of every lane, so that a simulation reaches them with few requests. */
-  constructor(clock: Clock, limits?: LaneLimits) {
+  constructor(clock: Clock, limits?: LaneLimits, delayedWrites = new PendingWrites()) {
+    this.delayedWrites = delayedWrites;
     this.#clock = clock;
     for (const [name, own] of Object.entries(laneLimits)) this.#lanes.set(name as LaneName, new Lane(limits ?? own));
   }
@@ -106,12 +110,13 @@ export class RequestQueues {
     if (verdict === 'run') return this.#run(lane, request, work, 0);
     if (verdict === 'refuse') return Promise.reject(notAdmitted);
     this.#keepTicking();
-    return new Promise((resolve, reject) => {
+    const result = new Promise<Result>((resolve, reject) => {
       // A trace follows its request by the context.
       request.resume = inContextOfCaller((isAdmitted) =>
         isAdmitted ? resolve(this.#run(lane, request, work, this.nowMs() - arrivedMs)) : reject(notAdmitted),
       );
     });
+    return name === 'forwarded_write' ? this.delayedWrites.track(space as SpaceId, result) : result;
   }
 
   #run<Result>(lane: Lane<Request>, request: Request, work: Work<Result>, waitedMs: number): Promise<Result> {
