@@ -14,12 +14,14 @@ import {
 } from '@engram/rpc';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openEngine, type Engine } from '@engram/engine/node';
+import { forwarding, type Forwarding } from '../../test/http-node.js';
 import { ServerMetrics } from '../metrics/index.js';
 import { startGrpcServer, type GrpcServer } from './grpc-server.js';
 import { batchDraftsMax, memoryService } from './memory-service.js';
 
 let directory: string;
 let engine: Engine;
+let pair: Forwarding | undefined;
 let server: GrpcServer;
 let client: MemoryClient;
 let metrics: ServerMetrics;
@@ -28,18 +30,22 @@ let logged: object[];
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'engram-grpc-'));
   let wallMs = Date.UTC(2026, 0, 1);
-  engine = await openEngine({
-    dataDirectory: directory,
-    version: '0.0.0-test',
-    random: Random.fromSeed('memory-service.spec'),
-    wallClockMs: () => (wallMs += 1),
-    checkpointEveryMs: 3_600_000,
-  });
+  pair = await forwarding.start?.();
+  engine =
+    pair?.primary ??
+    (await openEngine({
+      dataDirectory: directory,
+      version: '0.0.0-test',
+      random: Random.fromSeed('memory-service.spec'),
+      wallClockMs: () => (wallMs += 1),
+      checkpointEveryMs: 3_600_000,
+    }));
   metrics = new ServerMetrics('0.0.0-test');
   logged = [];
   server = await startGrpcServer({
     bind: '127.0.0.1:0',
     engine,
+    ...pair?.front,
     metrics,
     log: { error: (details) => void logged.push(details) },
   });
@@ -49,7 +55,7 @@ beforeEach(async () => {
 afterEach(async () => {
   client.close();
   await server.close(1_000);
-  await engine.close();
+  await (pair ?? engine).close();
   rmSync(directory, { recursive: true, force: true });
   expect(logged).toEqual([]);
 });
@@ -359,11 +365,13 @@ describe('storing on a stream', () => {
     expect((await client.list({})).memories).toEqual([]);
   });
 
-  test('an ack level that needs replicas on other nodes ends the stream', async () => {
-    await expect(
-      client.storeStream([[{ content: 'x' }]], { ack: AckLevel.ACK_LEVEL_ALL }).next(),
-    ).rejects.toMatchObject(refused('runs_alone', 'ack'));
-  });
+  // Only a node that runs alone refuses a level.
+  if (!import.meta.url.endsWith('?forwarded'))
+    test('an ack level that needs replicas on other nodes ends the stream', async () => {
+      await expect(
+        client.storeStream([[{ content: 'x' }]], { ack: AckLevel.ACK_LEVEL_ALL }).next(),
+      ).rejects.toMatchObject(refused('runs_alone', 'ack'));
+    });
 });
 
 describe('spaces', () => {

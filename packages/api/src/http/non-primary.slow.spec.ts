@@ -22,6 +22,8 @@ describe.each([
   'spaces/routes',
   'client-filters',
   'large-integers',
+  'mcp/repeats',
+  '../grpc/memory-methods',
 ])('%s', async (name) => {
   const file = ['spec', 'slow.spec'].map((tier) => new URL(`${name}.${tier}.ts`, import.meta.url)).find(existsSync);
   // Test files share a process, and a module runs once for each URL.
