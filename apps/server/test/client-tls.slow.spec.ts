@@ -137,6 +137,15 @@ test('only TLS 1.3 is spoken, and the names of the certificate are names of the 
   expect(await status).toBe(200);
 });
 
+test('a client of Node.js that refuses the certificate is named in the log, and one that trusts it is not', async () => {
+  const { httpAddress, logged } = await start();
+  const refusals = () => logged.filter((line) => line.includes('TLS handshake'));
+  await run(['status', '--url', `https://${httpAddress}`, '--ca', file('ca.crt')]);
+  expect(refusals()).toEqual([]);
+  await run(['status', '--url', `https://${httpAddress}`]);
+  await expect.poll(refusals).toEqual([expect.stringMatching(/127\.0\.0\.1.*refuses the certificate of this node/)]);
+});
+
 test('a request without TLS to a port with it is told to use it, over HTTP and over gRPC', async () => {
   const server = await start();
 

@@ -36,15 +36,23 @@ export class ClientTls {
       handshakeTimeout: handshakeMs,
     });
     this.files.use((certificate) => server.setSecureContext(contextOf(certificate)));
-    server.on('secureConnection', serve);
+    // The callers whose handshake has no outcome yet. A closed socket has forgotten its address.
+    const pending = new Set<string>();
+    server.on('secureConnection', (connection) => {
+      pending.delete(callerOf(connection));
+      serve(connection);
+    });
     server.on('tlsClientError', ({ code = '' }: NodeJS.ErrnoException, connection) => {
-      // Other errors are callers that hang up or say nothing, as health checks and port scans do.
+      if (code !== 'ECONNRESET') pending.delete(callerOf(connection));
       if (code.startsWith('ERR_SSL_')) this.#refusals.refused(connection.remoteAddress ?? '', reasonOf(code));
       connection.destroy();
     });
     return (connection) => {
       // HTTP servers allow it, but a client that gives up during the handshake would then never be noticed.
       connection.allowHalfOpen = false;
+      const [caller, address = ''] = [callerOf(connection), connection.remoteAddress];
+      pending.add(caller);
+      connection.once('close', () => pending.delete(caller) && this.#refusals.refused(address, hungUp));
       server.emit('connection', connection);
     };
   }
@@ -54,6 +62,12 @@ export class ClientTls {
     this.files.close();
   }
 }
+
+const callerOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
+
+/** Node.js sends no alert. A health check that only connects never gets this far. */
+const hungUp =
+  'it hung up, as Node.js does when it refuses the certificate of this node; give it the authority, and use a name that the certificate has';
 
 function reasonOf(code: string): string {
   if (/UNSUPPORTED_PROTOCOL|VERSION_TOO_LOW|PROTOCOL_VERSION/.test(code))
