@@ -43,8 +43,10 @@ export class ClientTls {
       serve(connection);
     });
     server.on('tlsClientError', ({ code = '' }: NodeJS.ErrnoException, connection) => {
-      if (code !== 'ECONNRESET') pending.delete(callerOf(connection));
-      if (code.startsWith('ERR_SSL_')) this.#refusals.refused(connection.remoteAddress ?? '', reasonOf(code));
+      // After a reset, only the raw connection still knows the address.
+      const raw = (connection as { _parent?: Socket })._parent ?? connection;
+      if (code !== 'ECONNRESET') pending.delete(callerOf(raw));
+      if (code.startsWith('ERR_SSL_')) this.#refusals.refused(raw.remoteAddress ?? '', reasonOf(code));
       connection.destroy();
     });
     return (connection) => {
