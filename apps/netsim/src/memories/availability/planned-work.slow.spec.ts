@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MemoryCluster } from '../cluster.js';
-import { reach, trials } from './trials.js';
+import { reach, spaces, trials } from './trials.js';
 
 test.each([
   ['restart', 2],
@@ -21,6 +21,23 @@ test('a stopping node finishes its handover although the others are slow', async
   stopping!.stop();
   await reach(cluster, 'it stops', () => !stopping!.isAlive);
   expect(cluster.map!.table.map(({ primary }) => primary)).not.toContain(stopping!.id);
+});
+
+test('a node that has just started holds a batch until it knows the map', async () => {
+  const cluster = new MemoryCluster({ seed: 1, nodes: 3, partitions: 3 });
+  await reach(cluster, 'the cluster forms', () => cluster.isReady);
+  const [starting, ...others] = cluster.machines;
+  starting!.stop();
+  await reach(cluster, 'it stops', () => !starting!.isAlive);
+  starting!.restart();
+  await cluster.run(5_000, () => starting!.process?.node !== undefined, 0.1);
+  for (const machine of others) machine.pause(600);
+  expect(starting!.process!.node!.replicated!.map()).toBeUndefined();
+  const drafts = spaces.slice(0, 3).map((space) => ({ space, content: 'early', tags: [] }));
+  const results = await cluster.settle(
+    starting!.process!.request(5_000, (operations) => operations.storeBatch(drafts)),
+  );
+  expect(results).toMatchObject(drafts.map(() => ({ outcome: 'stored' })));
 });
 
 test('a drain ends although the other nodes are slow', async () => {

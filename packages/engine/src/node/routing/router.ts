@@ -63,6 +63,9 @@ export const requestRoutes = ['here', 'forwarded', 'fallback', 'nobody'] as cons
 /** One of `requestRoutes`. */
 export type RequestRoute = (typeof requestRoutes)[number];
 
+/** For so long after its start, a node that lacks the map expects it at any moment. */
+const startMs = 10_000;
+
 const nobody: ReadonlySet<NodeId> = new Set();
 
 /** Values of the metrics label `route`. */
@@ -130,12 +133,14 @@ export class Router {
   readonly #retry: Required<RetryOptions>;
   readonly #clock: Clock;
   readonly #hanging: HangingNodes;
+  readonly #startedMs: number;
 
   constructor(options: RouterOptions) {
     this.#options = options;
     this.#retry = resolveRetryOptions(options.retry);
     this.#clock = options.clock ?? systemClock;
     this.#hanging = new HangingNodes(this.#clock);
+    this.#startedMs = this.nowMs();
     this.held = new HeldWrites(
       () => this.nowMs(),
       (partition) => this.cluster.map()?.table[partition]?.epoch,
@@ -236,6 +241,8 @@ export class Router {
     const partition = this.partitionOf(work.space);
     const beganMs = work.attempted?.beganMs ?? this.nowMs();
     const endsAtMs = beganMs + work.budgetMs;
+    // A proxy without health checks sends writes as soon as the port is open, and cannot repeat a refused item of a batch.
+    const isStarting = beganMs - this.#startedMs < startMs && this.cluster.map() === undefined;
     let failed = nobody;
     let redirectTo: NodeId | undefined;
     let behind: EngramError | undefined;
@@ -275,7 +282,7 @@ export class Router {
           continue;
         }
         // Where a majority can be reached, a partition soon has a primary again.
-        const isHeld = hold !== undefined && mayHold(error) && this.cluster.hasQuorum?.() === true;
+        const isHeld = hold !== undefined && mayHold(error) && (isStarting || this.cluster.hasQuorum?.() === true);
         const waitMs = pauseMs(tries, this.#options.random, this.#retry, isHeld ? holdPauseMaxMs : Infinity);
         const again =
           work.mayForward &&
