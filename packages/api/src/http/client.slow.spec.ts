@@ -262,14 +262,14 @@ describe('a server that means harm', () => {
 
 test('the timer of a call ends with the call', async () => {
   const memory = new EngramClient({ fetch: async () => Response.json([]) });
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const [set, clear] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(globalThis, 'clearTimeout')];
   try {
     const listed = memory.list();
-    expect(vi.getTimerCount()).toBe(1);
+    expect(set).toHaveBeenCalledOnce();
     await listed;
-    expect(vi.getTimerCount()).toBe(0);
+    expect(clear.mock.calls.flat()).toContain(set.mock.results[0]!.value);
   } finally {
-    vi.useRealTimers();
+    vi.restoreAllMocks();
   }
 });
 

@@ -1,10 +1,8 @@
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { EventStream } from './event-stream.js';
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
-
-const waiting = (stream: EventStream): string => String(stream.readable.read() ?? '');
+/** Without a size, Node.js 26 reads only the first chunk. */
+const waiting = ({ readable }: EventStream): string => String(readable.read(readable.readableLength) ?? '');
 
 test('an event consists of its id, its name and its data on one line', () => {
   const stream = new EventStream({ retryMs: 500 });
@@ -14,6 +12,8 @@ test('an event consists of its id, its name and its data on one line', () => {
 });
 
 test('an idle stream sends heartbeats until it ends', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
   const stream = new EventStream({ heartbeatMs: 1_000 });
   waiting(stream);
   vi.advanceTimersByTime(2_500);
@@ -24,14 +24,17 @@ test('an idle stream sends heartbeats until it ends', () => {
 
 test('a reader that reads nothing is disconnected at the limit', async () => {
   const onEnd = vi.fn();
+  const [set, clear] = [vi.spyOn(globalThis, 'setInterval'), vi.spyOn(globalThis, 'clearInterval')];
+  onTestFinished(() => void vi.restoreAllMocks());
   const stream = new EventStream({ waitingBytesMax: 1_000, onEnd });
+  expect(set).toHaveBeenCalledOnce();
   const closed = new Promise((resolve) => stream.readable.once('close', resolve));
   for (let n = 0; n < 100; n += 1) stream.send(`7-${n}`, 'updated', { filler: 'x'.repeat(100) });
   expect(stream.readable.destroyed).toBe(true);
   expect(stream.readable.readableLength).toBeLessThan(1_200);
   await closed;
   expect(onEnd).toHaveBeenCalledTimes(1);
-  expect(vi.getTimerCount()).toBe(0);
+  expect(clear.mock.calls.flat()).toContain(set.mock.results[0]!.value);
   stream.send('7-101', 'updated', {});
   stream.end();
 });

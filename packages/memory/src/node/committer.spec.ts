@@ -1,5 +1,6 @@
-import { EngramError, parseMemoryId, parseSpaceId } from '@engram/kernel';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { EngramError, ManualClock, parseMemoryId, parseSpaceId } from '@engram/kernel';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { Committer } from './committer.js';
 import type { Overlay } from './overlay.js';
 import { idempotencyRecord } from './record-codec.js';
@@ -9,15 +10,21 @@ const space = parseSpaceId('travel');
 const full = new EngramError('disk_full', 'the disk is full');
 const broken = new EngramError('internal', 'the disk is broken');
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+let clock: ManualClock;
+beforeEach(() => void (clock = new ManualClock()));
+
+async function advance(ms: number): Promise<void> {
+  await nextTurn();
+  clock.advance(ms);
+  await nextTurn();
+}
 
 describe('committer', () => {
   test('applied operations are committed after the pause without a flush', async () => {
     const { committer, disk, apply } = committerOn();
     apply(1);
     expect(disk.attempts).toEqual([]);
-    await vi.advanceTimersByTimeAsync(200);
+    await advance(200);
     expect(disk.attempts).toEqual([1]);
     await disk.settle();
     expect(committer.durableLsn).toBe(1);
@@ -55,14 +62,14 @@ describe('committer', () => {
   test('on a full disk, the same overlay is retried after growing pauses', async () => {
     const { committer, disk, apply, statuses } = committerOn();
     apply(1);
-    await vi.advanceTimersByTimeAsync(200);
+    await advance(200);
     await disk.settle(full);
     apply(2);
     for (const pauseMs of [100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000]) {
       const before = disk.attempts.length;
-      await vi.advanceTimersByTimeAsync(pauseMs - 1);
+      await advance(pauseMs - 1);
       expect(disk.attempts.length).toBe(before);
-      await vi.advanceTimersByTimeAsync(1);
+      await advance(1);
       expect(disk.attempts.length).toBe(before + 1);
       expect(disk.attempts.at(-1)).toBe(1);
       await disk.settle(full);
@@ -70,11 +77,11 @@ describe('committer', () => {
     expect(committer.durableLsn).toBe(0);
     expect(committer.status).toEqual({ state: 'stalled', reason: full.message });
 
-    await vi.advanceTimersByTimeAsync(5_000);
+    await advance(5_000);
     await disk.settle();
     expect([committer.durableLsn, committer.status.state]).toEqual([1, 'ok']);
     expect(statuses.map(({ state }) => state)).toEqual(['stalled', 'ok']);
-    await vi.advanceTimersByTimeAsync(200);
+    await advance(200);
     await disk.settle();
     expect(committer.durableLsn).toBe(2);
   });
@@ -92,10 +99,10 @@ describe('committer', () => {
   test('after any other failure there is no retry, and everything stays readable', async () => {
     const { committer, disk, apply } = committerOn();
     apply(1);
-    await vi.advanceTimersByTimeAsync(200);
+    await advance(200);
     await disk.settle(broken);
     apply(2);
-    await vi.advanceTimersByTimeAsync(60_000);
+    await advance(60_000);
     expect(disk.attempts).toEqual([1]);
     expect(committer.status).toEqual({ state: 'failed', reason: broken.message });
     await expect(committer.flush()).rejects.toBe(broken);
@@ -108,10 +115,10 @@ describe('committer', () => {
     const results = [{ kind: 'store' as const, space, id: parseMemoryId('m1') }];
     committer.overlay.noteIdempotency(1, { key: 'k', fingerprint: 'f', expiresAtMs: 9, results });
     apply(1);
-    await vi.advanceTimersByTimeAsync(200);
+    await advance(200);
     await disk.settle(full);
     results.push({ kind: 'store', space, id: parseMemoryId('m2') });
-    await vi.advanceTimersByTimeAsync(100);
+    await advance(100);
     expect(idempotencyRecord.decode(disk.last!.idempotency.get(1)!).results.map(({ id }) => id)).toEqual(['m1']);
     await disk.settle();
   });
@@ -122,7 +129,7 @@ describe('committer', () => {
     const closed = committer.close();
     await disk.settle();
     await closed;
-    expect(vi.getTimerCount()).toBe(0);
+    expect(clock.pending).toBe(0);
     expect(committer.durableLsn).toBe(1);
   });
 });
@@ -133,7 +140,7 @@ function committerOn() {
   const disk = new PatientDisk();
   const committer = new Committer(
     disk,
-    resolveStoreOptions({ directory: 'x', onStatusChange: (status) => statuses.push(status) }),
+    resolveStoreOptions({ directory: 'x', clock, onStatusChange: (status) => statuses.push(status) }),
     0,
   );
   const apply = (lsn: number) => {
@@ -161,6 +168,6 @@ class PatientDisk {
 
   async settle(failure?: Error): Promise<void> {
     this.#end!(failure);
-    await vi.advanceTimersByTimeAsync(0);
+    await advance(0);
   }
 }
