@@ -225,6 +225,7 @@ test('a key that returns nothing ends the search with an error, also at the dead
 
 test('replicas run in the context of their search, also when a stream is read elsewhere', async () => {
   const tenant = new AsyncLocalStorage<string>();
+  onTestFinished(() => tenant.disable());
   const replicas = [fails, async () => [hit(String(tenant.getStore()), 1)]];
   const search = createSearch({ shards: { all: { replicas } }, order, key });
   const stream = tenant.run('c', () => search.stream('', { limit: 1 }));
