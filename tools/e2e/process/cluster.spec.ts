@@ -88,7 +88,9 @@ async function expectStatus({ process }: Node, lines: string): Promise<void> {
   const status = lines.startsWith('alive: 2') ? 0 : 3;
   // A command costs as much CPU as hundreds of requests, so it first runs when it is likely to succeed.
   await expect.poll(() => statusOf(process)).toMatchObject({ status: status === 0 ? 'healthy' : 'degraded' });
-  await expect.poll(() => ends(cli('status', '--url', process.url)), { timeout: limitMs }).toEqual({ status, lines });
+  await expect
+    .poll(() => ends(cli('status', '--url', process.url)), { timeout: limitMs, interval: 1_000 })
+    .toEqual({ status, lines });
 }
 
 function ends({ status, stdout }: { status: number | null; stdout: string }): { status: number | null; lines: string } {

@@ -132,7 +132,7 @@ describe.concurrent('a cluster', () => {
     });
     await expect.poll(() => ask(second, '/api/v1/system/status')).toMatchObject({ body: { status: 'healthy' } });
     await expect
-      .poll(() => cli(['status', '--url', second.url]), { timeout: 60_000 })
+      .poll(() => cli(['status', '--url', second.url]), { interval: 1_000 })
       .toMatchObject({ status: 0, output: expect.stringContaining('alive: 2') as string });
 
     // The data of a node belongs to that cluster permanently.

@@ -15,6 +15,8 @@ export default defineConfig({
     maxConcurrency: 2,
     // The files share no state in memory, and loading the harness and the runner once for each costs CPU.
     isolate: false,
+    // Node.js loads the built packages as it does for users. Vite would transform them first.
+    server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } },
     // With few partitions, clusters form and settle sooner. The README and readiness tests use the default.
     env: { ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16' },
     // Most polls are requests, which take CPU from the node that the test waits for.

@@ -10,6 +10,8 @@ import { engram, startOnHosts } from '../../harness/servers-on-hosts.js';
 
 const numbers = [1, 2, 3] as const;
 const limitMs = 60_000;
+/** Each attempt starts a process. */
+const polling = { timeout: limitMs, interval: 1_000 };
 
 let hosts: SeparateHosts;
 let directory: string;
@@ -39,7 +41,7 @@ beforeAll(async () => {
         expect(await run(number, 'status').catch(({ stderr }: { readonly stderr: string }) => stderr)).toContain(
           'alive: 2',
         ),
-      { timeout: limitMs },
+      polling,
     );
 });
 afterAll(() => {
@@ -74,14 +76,12 @@ test.skipIf(missingHosts !== undefined)(
         .filter((content) => !content.startsWith('menu'))
         .sort();
     for (const number of numbers)
-      await expect.poll(() => contents(number).catch(String), { timeout: limitMs }).toEqual(expected.sort());
+      await expect.poll(() => contents(number).catch(String), polling).toEqual(expected.sort());
     expect(performance.now() - began).toBeLessThan(limitMs);
 
     const conflicts = () =>
       json<{ conflicts: { id: string; others: unknown[] }[] }>(3, 'conflicts', 'list').then((list) => list.conflicts);
-    await expect
-      .poll(() => conflicts().catch(String), { timeout: limitMs })
-      .toMatchObject([{ id: 'menu', others: [{}, {}] }]);
+    await expect.poll(() => conflicts().catch(String), polling).toMatchObject([{ id: 'menu', others: [{}, {}] }]);
     expect(await run(1, 'conflicts', 'resolve', '--strategy', 'keep_both')).toContain('added menu.2, menu.3');
     expect(await conflicts()).toEqual([]);
     expect(await run(2, 'conflicts', 'undo', 'menu', '--space', 'notes')).toContain('open again');

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { EngramClient } from '@engram/client';
 import { decodeSession, sessionHeader } from '@engram/rpc';
 import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -205,11 +206,11 @@ describe.skipIf(etcdMissing !== undefined)(
       // Otherwise there was nothing to compare.
       const reigns = new Set(load.acknowledged.map(({ space, epoch, node }) => `${space} ${epoch} ${node}`));
       expect(reigns.size).toBeGreaterThan(2 * spaces.length);
-      for (const { id, space, level } of load.acknowledged)
-        if (level === 'quorum')
-          expect((await cluster.ask(cluster.nodes[0]!, 'GET', `/api/v1/memory/${id}?space=${space}`)).status, id).toBe(
-            200,
-          );
+      const client = new EngramClient({ url: cluster.nodes[0]!.process.url, timeoutMs: limitMs });
+      const found = new Set<string>();
+      for (const space of spaces) for await (const { id } of client.all({ space })) found.add(`${space} ${id}`);
+      const promised = load.acknowledged.filter(({ level }) => level === 'quorum');
+      expect(promised.filter(({ space, id }) => !found.has(`${space} ${id}`))).toEqual([]);
     });
 
     test('takes no writes without a majority of etcd, still answers reads, and says what it waits for', async () => {
@@ -224,7 +225,7 @@ describe.skipIf(etcdMissing !== undefined)(
         .toMatchObject({ ready: false, reasons: [expect.stringMatching(problem)] });
       // The node knows that etcd is silent before its lease has run out.
       await expect
-        .poll(() => engram('cluster', 'health', '--url', node.process.url), { timeout: limitMs })
+        .poll(() => engram('cluster', 'health', '--url', node.process.url), { interval: 1_000 })
         .toMatchObject({
           code: 4,
           out: expect.stringMatching(/coordinator: etcd does not respond/),
@@ -245,7 +246,7 @@ describe.skipIf(etcdMissing !== undefined)(
       expect(load.violations()).toEqual([]);
       await cluster.settle();
       await expect
-        .poll(() => engram('cluster', 'health', '--url', node.process.url).out, { timeout: limitMs })
+        .poll(() => engram('cluster', 'health', '--url', node.process.url).out, { interval: 1_000 })
         .toContain('coordinator: etcd, which answers');
     });
 

@@ -173,6 +173,7 @@ describe('when two of three nodes were killed', () => {
     await Promise.all(nodes.slice(1).map((node) => node.kill('SIGKILL')));
     await vi.waitFor(async () => expect((await run('../../apps/server/bin/engram.js', 'status')).code).toBe(4), {
       timeout: limitMs,
+      interval: 1_000,
     });
   });
 
