@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
@@ -9,20 +9,25 @@ const folders = ['packages', 'apps']
   .concat('tools');
 
 const tier = process.env['TEST_TIER'];
+const generated = ['node_modules', 'dist', 'out-tsc'];
 
 /** The test files of the tier, or all without one. The slow tier also repeats those that the quick tier shortens. */
 function testsOf(folder: string): string[] {
   if (tier !== 'slow') return [`${folder}/**/*.{spec,laws}.ts`];
-  const costly = [`${folder}/src`, `${folder}/test`]
-    .filter((directory) => existsSync(join(import.meta.dirname, directory)))
+  return readdirSync(join(import.meta.dirname, folder), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !generated.includes(entry.name))
+    .map(({ name }) => `${folder}/${name}`)
     .flatMap((directory) =>
       readdirSync(join(import.meta.dirname, directory), { recursive: true }).map(
         (file) => `${directory}/${String(file).replaceAll('\\', '/')}`,
       ),
     )
-    .filter((file) => /\.(spec|laws)\.ts$/.test(file))
-    .filter((file) => /\b(cases|someOf)\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
-  return [`${folder}/**/*.slow.spec.ts`, ...costly];
+    .filter((file) => /\.(spec|laws)\.ts$/.test(file) && simulated.test(file) === isSimulations)
+    .filter(
+      (file) =>
+        file.endsWith('.slow.spec.ts') ||
+        /\b(cases|someOf)\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
+    );
 }
 
 /**
@@ -38,11 +43,23 @@ const groups: Readonly<Record<string, RegExp>> = {
 const groupOf = (folder: string): string => Object.keys(groups).find((name) => groups[name]!.test(folder)) ?? 'server';
 const group = process.env['TEST_GROUP'];
 
+/** Tests in simulated time. In the slow tier they have a target of their own, and are left out of those of their packages. */
+const simulated = /^(apps\/netsim\/src\/(?!cli\/)|packages\/cluster\/test\/sim\/)/;
+const isSimulations = group === 'simulations';
+const isInBackground = isSimulations && process.env['GATE_PID'] !== undefined;
+/** For what hangs. How long a test takes on a busy machine says nothing about the code. */
+const timeoutMs = isInBackground ? 3_600_000 : 300_000;
+
 /** Without a group, each Nx project has a Vitest project of the same name. */
 const projects =
   group === undefined
     ? folders.map((folder) => ({ name: folder.split('/').at(-1)!, include: testsOf(folder) }))
-    : [{ name: group, include: folders.filter((folder) => groupOf(folder) === group).flatMap(testsOf) }];
+    : [
+        {
+          name: group,
+          include: folders.filter((folder) => isSimulations || groupOf(folder) === group).flatMap(testsOf),
+        },
+      ];
 
 export default defineConfig({
   test: {
@@ -73,16 +90,15 @@ export default defineConfig({
           `--import=${new URL('tools/workspace/typescript.mjs', import.meta.url).href}`,
         ],
         include,
-        setupFiles: [join(import.meta.dirname, 'test-tier.ts')],
-        // For what hangs. How long a test takes on a busy machine says nothing about the code.
-        testTimeout: 300_000,
-        hookTimeout: 300_000,
+        setupFiles: ['test-tier.ts', ...(isInBackground ? ['tools/workspace/lowest-priority.ts'] : [])].map((file) =>
+          join(import.meta.dirname, file),
+        ),
+        testTimeout: timeoutMs,
+        hookTimeout: timeoutMs,
         expect: { poll: { timeout: 30_000 } },
         // Process tests and examples need the build, so they have configurations and targets of their own.
         exclude: [
-          '**/node_modules/**',
-          '**/dist/**',
-          '**/out-tsc/**',
+          ...generated.map((name) => `**/${name}/**`),
           'tools/e2e/{process,examples}/**',
           ...(tier === 'quick' ? ['**/*.slow.spec.ts'] : []),
         ],

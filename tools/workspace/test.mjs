@@ -5,7 +5,8 @@
  * `npm test -- lint unit` runs only these steps, and `npm test -- slow` what `npm run test:full` adds.
  * Further options go to Nx: `npm test -- --skip-nx-cache`.
  */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism, homedir, tmpdir } from 'node:os';
@@ -27,6 +28,7 @@ const tiers = {
     sync: 'sync',
     format: 'format',
     'unit-slow': 'test-slow',
+    simulations: 'simulations',
     api: 'api',
     tarballs: 'tarballs',
     packages: 'packages',
@@ -66,29 +68,49 @@ const targets = new Set((named.length > 0 ? named : ['quick']).flatMap((name) =>
 // Where .ci/install-programs puts the programs of the full tier.
 const programs = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'engram-tests/programs/bin');
 if (process.platform !== 'win32') process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin', programs].join(delimiter);
-const workers = `${Math.ceil(availableParallelism() / 4)}`;
+// Node.js 20 parses these certificates at every start. The quick tier stays on loopback, like the targets that empty the variable.
+if ([...targets].every((name) => steps.quick.includes(name))) delete process.env.NODE_EXTRA_CA_CERTS;
+const cores = availableParallelism();
 const records = mkdtempSync(join(tmpdir(), 'engram-gate-'));
 const began = performance.now();
-const { status } = spawnSync(
-  process.execPath,
-  [
-    createRequire(import.meta.url).resolve('nx/bin/nx.js'),
-    'run-many',
-    `--targets=${[...targets].join(',')}`,
-    // One more than there are cores, because many tests wait for sockets and timers.
-    `--parallel=${Math.min(8, availableParallelism() + 1)}`,
-    '--output-style=static',
-    ...options,
-  ],
-  {
-    cwd: root,
-    stdio: 'inherit',
-    env: { ...process.env, CI: '1', NX_DAEMON: 'false', NX_TUI: 'false', GATE_RECORDS: records, GATE_WORKERS: workers },
-  },
-);
+// Tests with real timeouts must not compete for the CPU, but leave much of it idle. Simulations use that (lowest-priority.ts).
+// They need an Nx of their own, because one starts nothing beside such a target.
+const hasSimulations = targets.delete('simulations');
+const passed = await Promise.all([
+  targets.size === 0 || runTargets([...targets], { GATE_WORKERS: `${Math.ceil(cores / 4)}` }),
+  !hasSimulations ||
+    runTargets(['simulations'], {
+      GATE_WORKERS: `${Math.min(8, cores)}`,
+      ...(targets.size > 0 && { GATE_PID: `${process.pid}` }),
+    }),
+]);
+const status = passed.includes(false) ? 1 : 0;
 printSummary(readdirSync(records).map((file) => JSON.parse(readFileSync(join(records, file), 'utf8'))));
 rmSync(records, { recursive: true });
-process.exitCode = status ?? 1;
+process.exitCode = status;
+
+/** @returns {Promise<boolean>} whether all have passed */
+async function runTargets(names, env) {
+  const nx = spawn(
+    process.execPath,
+    [
+      createRequire(import.meta.url).resolve('nx/bin/nx.js'),
+      'run-many',
+      `--targets=${names.join(',')}`,
+      // One more than there are cores, because many tests wait for sockets and timers.
+      `--parallel=${Math.min(8, cores + 1)}`,
+      '--output-style=static',
+      ...options,
+    ],
+    {
+      cwd: root,
+      stdio: 'inherit',
+      env: { ...process.env, CI: '1', NX_DAEMON: 'false', NX_TUI: 'false', GATE_RECORDS: records, ...env },
+    },
+  );
+  const [code] = await once(nx, 'exit');
+  return code === 0;
+}
 
 function printSummary(tasks) {
   const row = (result, name, seconds, cpuSeconds) =>
