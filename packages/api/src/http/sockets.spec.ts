@@ -6,18 +6,26 @@ import { answerOf } from '../../test/sockets-fixtures.js';
 
 let node: HttpNode;
 let port: number;
+/** Only for the tests of timeouts. On a busy machine, it would cut the requests of the others. */
+let impatient: HttpNode;
+let impatientPort: number;
 beforeAll(async () => {
-  node = await httpNode({ bodyBytesMax: 50_000, headersTimeoutMs: 300, requestTimeoutMs: 600, connectionsMax: 50 });
-  await node.server.listen({ host: '127.0.0.1', port: 0 });
-  port = (node.server.server.address() as AddressInfo).port;
+  node = await httpNode({ bodyBytesMax: 50_000 });
+  impatient = await httpNode({ headersTimeoutMs: 300, requestTimeoutMs: 600, connectionsMax: 50 });
+  [port, impatientPort] = [await listen(node), await listen(impatient)];
 });
-afterAll(() => node.close());
+afterAll(() => Promise.all([node.close(), impatient.close()]));
+
+async function listen({ server }: HttpNode): Promise<number> {
+  await server.listen({ host: '127.0.0.1', port: 0 });
+  return (server.server.address() as AddressInfo).port;
+}
 
 /** Sends raw bytes and reads until the server closes the connection, or until `enough` has arrived. */
-function raw(bytes: string | Buffer, enough: (text: string) => boolean = () => false): Promise<string> {
+function raw(bytes: string | Buffer, enough: (text: string) => boolean = () => false, to = port): Promise<string> {
   return new Promise((resolve, reject) => {
     let text = '';
-    const socket: Socket = connect(port, '127.0.0.1', () => socket.write(bytes));
+    const socket: Socket = connect(to, '127.0.0.1', () => socket.write(bytes));
     socket.on('data', (chunk) => {
       text += chunk.toString('latin1');
       if (enough(text)) socket.destroy();
@@ -81,7 +89,7 @@ test.each([
     'POST /api/v1/memory HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 20\r\n\r\n{"content"',
   ],
 ])('a client that never finishes its %s is answered 408', async (_what, bytes) => {
-  const answer = answerOf(await raw(bytes));
+  const answer = answerOf(await raw(bytes, undefined, impatientPort));
   expect(answer).toMatchObject({ status: 408, error: { code: 'deadline_exceeded' } });
 });
 
@@ -90,7 +98,7 @@ test('a stream that times out while its results are being sent is cut, without a
   const head =
     'POST /api/v1/memory/batch HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-ndjson\r\nContent-Length: 999';
 
-  const received = await raw(`${head}\r\n\r\n${line}`);
+  const received = await raw(`${head}\r\n\r\n${line}`, undefined, impatientPort);
 
   expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200']);
 });
@@ -207,7 +215,8 @@ test('requests on one connection are answered in order, also after an invalid on
 });
 
 test('the limits of connections and times are applied to the server', () => {
-  const { maxConnections, headersTimeout, requestTimeout, keepAliveTimeout, maxRequestsPerSocket } = node.server.server;
+  const { maxConnections, headersTimeout, requestTimeout, keepAliveTimeout, maxRequestsPerSocket } =
+    impatient.server.server;
   expect({ maxConnections, headersTimeout, requestTimeout, keepAliveTimeout, maxRequestsPerSocket }).toEqual({
     maxConnections: 50,
     headersTimeout: 300,
