@@ -133,13 +133,18 @@ export async function whenAll(
  * Resolves when the cluster has settled: all nodes see each other and know the same map, every partition has an
  * acting primary, and every replica is up to date.
  *
+ * @param inFlight The entries that a replica may lack while clients write. All would be up to date at once only by chance.
  * @throws Error with the views of the nodes if that takes too long
  */
-export async function whenSettled(nodes: readonly Pick<ServerProcess, 'url'>[], limitMs = 60_000): Promise<void> {
+export async function whenSettled(
+  nodes: readonly Pick<ServerProcess, 'url'>[],
+  limitMs = 60_000,
+  inFlight = 0,
+): Promise<void> {
   for (const began = performance.now(); ; await pause(200)) {
     const statuses = await Promise.all(nodes.map((node) => replicationOf(node).catch(String)));
     const isLate = performance.now() - began > limitMs;
-    const areReplicasSettled = areSettled(statuses);
+    const areReplicasSettled = areSettled(statuses, inFlight);
     if (!areReplicasSettled && !isLate) continue;
     const views = await Promise.all(nodes.map((node) => viewOf(node).catch(String)));
     if (areReplicasSettled && views.every((view) => typeof view === 'object' && joinedWith(nodes.length)(view))) return;
@@ -148,7 +153,7 @@ export async function whenSettled(nodes: readonly Pick<ServerProcess, 'url'>[], 
   }
 }
 
-function areSettled(statuses: readonly (ReplicationView | string)[]): boolean {
+function areSettled(statuses: readonly (ReplicationView | string)[], inFlight: number): boolean {
   const [first] = statuses;
   if (typeof first !== 'object' || first.partitions === 0) return false;
   let led = 0;
@@ -156,7 +161,8 @@ function areSettled(statuses: readonly (ReplicationView | string)[]): boolean {
     if (typeof status !== 'object' || status.epoch !== first.epoch) return false;
     // No node votes if an engine outside of the cluster keeps the map.
     if (status.voters.length > 0 && status.voters.length < Math.min(3, statuses.length)) return false;
-    if (status.unshipped_entries > 0 || status.replicas.some(({ lag_entries }) => lag_entries > 0)) return false;
+    if (status.unshipped_entries > inFlight || status.replicas.some(({ lag_entries }) => lag_entries > inFlight))
+      return false;
     led += status.leading;
   }
   return led === first.partitions;

@@ -127,9 +127,13 @@ export class ReplicatedSpace {
   }
 
   /** Restarts stopped nodes, and waits until all vote and have their partitions and replicas, so that any may fail. */
-  async settle(): Promise<void> {
+  async settle({ inFlight = 0 } = {}): Promise<void> {
     await Promise.all(this.nodes.filter(({ process }) => process.hasEnded()).map((node) => this.start(node)));
-    await whenSettled(this.nodes.map(({ process }) => process));
+    await whenSettled(
+      this.nodes.map(({ process }) => process),
+      limitMs,
+      inFlight,
+    );
   }
 
   /**

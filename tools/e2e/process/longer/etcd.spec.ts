@@ -159,13 +159,13 @@ describe.skipIf(etcdMissing !== undefined)(
         () => victim.process.kill('SIGKILL'),
         () => cluster.start(victim),
       );
-      await cluster.settle();
+      await cluster.settle({ inFlight: spaces.length });
 
       victim = await primary();
       process.kill(victim.process.pid, 'SIGSTOP');
       took['a paused primary'] = Math.round(await load.takesWrites());
       process.kill(victim.process.pid, 'SIGCONT');
-      await cluster.settle();
+      await cluster.settle({ inFlight: spaces.length });
 
       let leader = await etcd.leader();
       await step(
@@ -188,7 +188,7 @@ describe.skipIf(etcdMissing !== undefined)(
       etcd.signal(leader, 'SIGCONT');
       process.kill(victim.process.pid, 'SIGCONT');
       await load.takesWrites();
-      await cluster.settle();
+      await cluster.settle({ inFlight: spaces.length });
 
       // The node still runs, hears the others and is sent writes, but cannot know what the map says.
       victim = await primary();
@@ -198,9 +198,10 @@ describe.skipIf(etcdMissing !== undefined)(
       await pause(2_000);
       gates.get(victim.name)!.open();
       await load.takesWrites();
-      await cluster.settle();
+      await cluster.settle({ inFlight: spaces.length });
 
       await load.stop();
+      await cluster.settle();
       console.info('milliseconds until every space took writes again:', took);
       expect(load.violations()).toEqual([]);
       // Otherwise there was nothing to compare.
