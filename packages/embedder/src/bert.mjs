@@ -1,19 +1,18 @@
 /**
  * Makes models for the ONNX runtime of the weights of BERT (Devlin et al. 2019) or DeBERTa V3 (He et al. 2023), as their authors publish
- * them: `model.safetensors`, and the content of `config.json`. The inputs are `input_ids`, `position_ids` and, for BERT, `token_type_ids` of one text.
+ * them: `model.safetensors`, and the content of `config.json`. The inputs are `word_vectors`, `position_ids` and, for BERT, `token_type_ids` of one text.
+ * The table of word vectors is up to four fifths of the weights, and a text needs only a few rows, so it stays in the file.
  */
 import { Graph } from './onnx.mjs';
-import { tensorsOf } from './safetensors.mjs';
 
 /** The output has a vector for each token. */
-export function encoderOf(safetensors, config) {
-  const { graph, tokens } = layersOf(tensorsOf(safetensors), config, { onlyFirst: false });
+export function encoderOf(tensor, config) {
+  const { graph, tokens } = layersOf(tensor, config, { onlyFirst: false });
   return graph.modelOf(tokens);
 }
 
 /** The output is one logit. */
-export function crossEncoderOf(safetensors, config) {
-  const tensor = tensorsOf(safetensors);
+export function crossEncoderOf(tensor, config) {
   if (tensor('classifier.bias').numbers.length !== 1) throw new Error('it has more than one output');
   const { graph, tokens, dense, gelu } = layersOf(tensor, config, { onlyFirst: true });
   const pooled = dense(tokens, 'pooler.dense');
@@ -47,15 +46,11 @@ function layersOf(tensor, config, { onlyFirst }) {
     const sums = apply('Cast', [apply('MatMulInteger', [rough, graph.constant(bytes, shape), zero])], { to: 1 });
     return add(times(sums, times(scale, graph.constant(scales))), weights(`${name}.bias`));
   };
-  const embedded = (input, name) => {
-    // The largest tensor by far stays as it is stored.
-    const { stored, shape } = tensor(`embeddings.${name}.weight`);
-    return apply('Cast', [apply('Gather', [graph.constant(stored, shape), input])], { to: 1 });
-  };
+  const embedded = (input, name) => apply('Gather', [weights(`embeddings.${name}.weight`), input]);
   const inHeads = (x, perm) => apply('Transpose', [apply('Reshape', [x, whole(-1, heads, headSize)])], { perm });
 
   const positions = graph.input('position_ids');
-  let tokens = embedded(graph.input('input_ids'), 'word_embeddings');
+  let tokens = graph.input('word_vectors', Float32Array);
   if (!isDeberta(config)) {
     tokens = add(tokens, embedded(graph.input('token_type_ids'), 'token_type_embeddings'));
     tokens = add(tokens, embedded(positions, 'position_embeddings'));

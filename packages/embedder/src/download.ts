@@ -6,7 +6,7 @@ const attemptsMax = 3;
 /** A server that asks for a longer wait is not asked again. */
 const waitMsMax = 60_000;
 const attemptMsMax = 60 * 60_000;
-/** Several times the largest known model. */
+/** The largest known model has 449 MiB. */
 const bytesMax = 512 * 2 ** 20;
 const busyStatuses = [429, 502, 503, 504];
 

@@ -130,6 +130,21 @@ test.runIf(e5 !== undefined)(
   },
 );
 
+test('multilingual finds an answer across languages, with vectors that fit no space of another model', async (context) => {
+  const model = await openEmbedder({ model: 'multilingual', cacheDirectory }).catch((error: Error) => {
+    if (!error.message.match(/cannot be fetched(?!.*checksum)/)) throw error;
+    return context.skip('the model multilingual cannot be fetched');
+  });
+  context.onTestFinished(() => model.close());
+  const [ferry, cat] = await model.embed(['Die Fähre legt um neun Uhr ab', 'Caroline hat eine graue Katze']);
+  for (const question of ['Wann geht das Schiff?', 'Когда отходит корабль?', '船什么时候开？']) {
+    const asked = (await model.embedCue(question))!;
+    const nearness = (other: Float32Array): number => asked.reduce((sum, x, i) => sum + x * other[i]!, 0);
+    expect(nearness(ferry!), question).toBeGreaterThan(nearness(cat!) + 0.2);
+  }
+  expect(model.dimension).toBe(392);
+}, 600_000);
+
 test('a model that was changed on its way is not used', async () => {
   const server = createServer((_, answer) => answer.end('{}')).listen(0, '127.0.0.1');
   await new Promise((listening) => server.once('listening', listening));
@@ -145,7 +160,7 @@ test('a model that was changed on its way is not used', async () => {
 
 test('a mistyped name is refused with the names that are known', async () => {
   await expect(openEmbedder({ model: 'e5-small', cacheDirectory: scratch })).rejects.toThrow(
-    '"e5-small" is neither a known model (minilm, e5) nor an existing directory',
+    '"e5-small" is neither a known model (minilm, e5, multilingual) nor an existing directory',
   );
 });
 

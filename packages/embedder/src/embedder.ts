@@ -8,7 +8,8 @@ import { startWorker } from './start-worker.js';
 /** Options of `openEmbedder`. */
 export interface EmbedderOptions {
   /**
-   * `minilm` (23 MB) or `e5` (134 MB; trained with questions and answers, half as fast), which are fetched at their first use, or a folder with a
+   * `minilm` (23 MB), `e5` (134 MB; trained with questions and answers, half as fast) or `multilingual` (480 MB), which are
+   * fetched at their first use, or a folder with a
    * sentence model in the ONNX format: `tokenizer.json`, `tokenizer_config.json` and `onnx/model_quantized.onnx`. @default 'minilm'
    */
   readonly model?: string;

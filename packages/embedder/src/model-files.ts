@@ -1,5 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { mkdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
@@ -66,6 +67,19 @@ export const knownModels = {
     // It has 384 dimensions like minilm, but their vectors cannot be compared. Another length keeps them out of each other's spaces.
     zeros: 4,
   },
+  /** paraphrase-multilingual-MiniLM-L12-v2 (Reimers and Gurevych 2020), as its authors publish it: 480 MB, Apache-2.0. */
+  multilingual: {
+    repository: 'sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2',
+    revision: 'e8f8c211226b894fcb81acc59f3b34ba3efd5f42',
+    sha256: {
+      [bertFileNames.tokenizer]: '2c3387be76557bd40970cec13153b3bbf80407865484b209e655e5e4729076b8',
+      [bertFileNames.tokenizerConfig]: '5036ea374ffedd706e3bef33e2e0d6953cb868ef8a490e76e32ba0faa37a6b9b',
+      [bertFileNames.config]: '6300193cb75e01cf80c96decef7187dfb33094d97cc1490b7ead6ff134476e4e',
+      [bertFileNames.weights]: 'eaa086f0ffee582aeb45b36e34cdd1fe2d6de2bef61f8a559a1bbc9bd955917b',
+    },
+    files: bertFileNames,
+    zeros: 8,
+  },
 } as const satisfies Record<string, KnownModel & SentenceModel>;
 
 /** Whether a model is fetched by its name. Any other name is a folder. */
@@ -131,7 +145,7 @@ export async function checkFolder(
   throw new EngramError(
     'unavailable',
     `${JSON.stringify(folder)} is neither a known model (${known.join(', ')}) nor an existing directory`,
-    { hint: `Name ${known.join(' or ')}, or a directory with ${Object.values(files).join(', ')}.` },
+    { hint: `Name ${known.join(', ')}, or a directory with ${Object.values(files).join(', ')}.` },
   );
 }
 
@@ -150,18 +164,17 @@ export async function provideModel(
   const hint = `Set HTTPS_PROXY for a proxy or HF_ENDPOINT for a mirror, or copy its files to ${folder}: ${Object.keys(sha256).join(', ')}.`;
   for (const [path, hash] of Object.entries(sha256)) {
     const target = join(folder, path);
-    const present = await readFile(target).catch(() => undefined);
-    if (present !== undefined && hashOf(present) === hash) continue;
+    if ((await hashOf(target).catch(() => undefined)) === hash) continue;
     const url = `${base}/${repository}/resolve/${revision}/${path}`;
     const bytes = await download(url).catch((error: Error) => {
       throw notThere(url, hint, reasonOf(error), error);
     });
-    if (hashOf(bytes) !== hash) throw notThere(url, hint, 'its checksum does not match');
     await mkdir(dirname(target), { recursive: true });
     // Another process may fetch the same file.
     const written = `${target}.${randomUUID()}`;
     try {
       await writeFile(written, bytes);
+      if ((await hashOf(written)) !== hash) throw notThere(url, hint, 'its checksum does not match');
       await replaceFile(written, target);
     } finally {
       await removePath(written, { force: true });
@@ -178,6 +191,9 @@ function notThere(url: string, hint: string, why: string, cause?: unknown): Engr
   return new EngramError('unavailable', `the model cannot be fetched from ${url}: ${why}`, { hint, cause });
 }
 
-function hashOf(bytes: Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
+/** In pieces, because a node serves requests meanwhile. */
+async function hashOf(file: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const piece of createReadStream(file, { highWaterMark: 2 ** 20 })) hash.update(piece as Buffer);
+  return hash.digest('hex');
 }

@@ -1,7 +1,6 @@
 /** Writes a model in the ONNX format, which is protobuf. The numbers of the fields are those of onnx.proto. */
 
-/** A `Uint16Array` has the bits of floats of 16 bits. */
-const elementTypes = { Float32Array: 1, Int8Array: 3, BigInt64Array: 7, Uint16Array: 10 };
+const elementTypes = { Float32Array: 1, Int8Array: 3, BigInt64Array: 7 };
 const attributeTypes = { float: 1, int: 2, ints: 7 };
 
 /** A graph of the operators of set 17. Values are known by their names. */
@@ -9,9 +8,9 @@ export class Graph {
   #fields = [];
   #values = 0;
 
-  /** Declares a list of whole numbers that each run is given. */
-  input(name) {
-    this.#fields.push(field(11, declared(name, elementTypes.BigInt64Array)));
+  /** Declares numbers that each run is given. */
+  input(name, Numbers = BigInt64Array) {
+    this.#fields.push(field(11, declared(name, elementTypes[Numbers.name])));
     return name;
   }
 

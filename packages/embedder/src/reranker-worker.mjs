@@ -1,13 +1,13 @@
 /** Runs a cross-encoder in a thread of its own. Plain JavaScript, so that it runs from source as well. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { crossEncoderOf } from './bert.mjs';
-import { files, json, read, run, sessionOf, tokenizer } from './runtime.mjs';
+import { files, json, run, sessionOf, tensor, tokenizer } from './runtime.mjs';
 
 /** They bound the time for one text. */
 const tokensMax = { question: 48, both: 160 };
 
 const { times, plus } = workerData.scale ?? { times: 1, plus: 0 };
-const session = await sessionOf(crossEncoderOf(read(files.weights), json(files.config)));
+const session = await sessionOf(crossEncoderOf(tensor, json(files.config)));
 const [start, separator] = tokenizer.encode('').ids;
 
 parentPort.on('message', async ({ question, text }) => {

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { encoderOf } from './bert.mjs';
 import { isMonolingual, isReadable } from './readable.mjs';
-import { files, json, read, run, sessionOf, tokenizer } from './runtime.mjs';
+import { files, json, read, run, sessionOf, tensor, tokenizer } from './runtime.mjs';
 
 /** The model was trained with texts of this length. */
 const tokensMax = 256;
@@ -10,7 +10,7 @@ const charactersMax = 16 * tokensMax;
 
 const { prefixes, zeros = 0 } = workerData;
 const session = await sessionOf(
-  files.config === undefined ? read(files.weights) : encoderOf(read(files.weights), json(files.config)),
+  files.config === undefined ? read(files.weights) : encoderOf(tensor, json(files.config)),
 );
 
 const readsOneLanguage = isMonolingual([...tokenizer.get_vocab().keys()]);

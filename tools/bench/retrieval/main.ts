@@ -14,7 +14,7 @@ const usage = `npm run retrieval -- --dir FOLDER [--sets a,b] [--embedder NAME] 
 
   --dir       a folder with one JSON file per set
   --sets      only these, by file name without .json
-  --embedder  starts the node with this model: minilm, e5 or a folder
+  --embedder  starts the node with this model: minilm, e5, multilingual or a folder
   --shuffle   stores the memories in a random order, the same in every run
   --no-peers  scores only Engram
   --json      prints the figures as JSON

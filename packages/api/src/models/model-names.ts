@@ -10,7 +10,7 @@ export type ModelNames = { readonly [Role in ModelRole]?: string | undefined };
 
 /** The models that `@engram/embedder` fetches by their names. That package may not be installed. */
 export const knownModels: Readonly<Record<ModelRole, readonly string[]>> = {
-  embedder: ['minilm', 'e5'],
+  embedder: ['minilm', 'e5', 'multilingual'],
   reranker: ['ms-marco', 'mxbai'],
 };
 

@@ -3,17 +3,19 @@ import { thisProgram } from '../agents/node-process.js';
 import { print, type Cli } from '../commands/cli.js';
 import type { Questions } from './questions.js';
 
-/** The figures are those of docs/recall-quality.md. */
-const offer = `Engram finds memories by their words. A small local model, minilm, also finds
+/** The models that measure best. The figures are those of docs/recall-quality.md. */
+const offer = `Engram finds memories by their words. A small local model, e5, also finds
 them by their meaning. It reads English only, and no text leaves this machine.
   gain  questions in other words find about 6 of 10 answers, not 3 (our test)
-  cost  a download of 23 MB from Hugging Face, about 0.6 GB of RAM while agents
-        use Engram, and about 30 ms for each store and each recall
-Later, --embedder minilm turns it on, and --embedder none turns it off.`;
+  cost  a download of 134 MB from Hugging Face, about 0.5 GB of RAM while agents
+        use Engram, and about 50 ms for each store and 30 ms for each recall
+For notes in other languages, say no, and run setup with --embedder multilingual
+(480 MB, about 0.7 GB of RAM).
+Later, --embedder e5 turns the model on, and --embedder none turns it off.`;
 
 /** Returns the model if the user wants it. It is not offered if this installation cannot run it. */
 export async function offerModel({ stderr }: Cli, questions: Questions): Promise<ModelNames> {
   if (!questions.areInteractive || !thisProgram().canRunModels) return {};
   print(stderr, offer);
-  return (await questions.confirm('Use the model?')) ? { embedder: 'minilm' } : {};
+  return (await questions.confirm('Use the model?')) ? { embedder: 'e5' } : {};
 }
