@@ -168,6 +168,11 @@ describe('patterns', () => {
     ]);
   });
 
+  test('are not made of the parts of links, or of the status of imported notes', () => {
+    const note = (topic: string) => `${topic} (status: published): [1](https://www.example.com/wiki/${topic})`;
+    expect(labelsOf(...['violin', 'castle', 'ferry'].map(note))).toEqual([]);
+  });
+
   test('are one for a topic that comes up in several phrases', () => {
     const thrice = (text: string) => [text, text, text];
     const texts = [...thrice('adoption agency'), ...thrice('adoption interview'), ...thrice('pottery class')];

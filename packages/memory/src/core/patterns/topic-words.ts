@@ -3,8 +3,11 @@ import { smallTalk } from './small-talk.js';
 
 /** Letters only, so that numbers, dates and code are no topics. Not Chinese or Japanese, where a run of letters is a clause. */
 const isTopic = /^(?![\u3005-\u9fff])\p{L}{3,}$/u;
-/** An identifier or a word with digits is not split here: its parts would always occur together. */
-const written = /[\p{L}\p{N}\p{M}_]+(?:['\u2019][\p{L}\p{M}]+)*/gu;
+/**
+ * A URL, the status that an import puts before a note, an identifier and a word with digits are not split here: their parts
+ * would always occur together.
+ */
+const written = /https?:\/\/[!-~]+|\(status: [^)\n]{1,200}\)|[\p{L}\p{N}\p{M}_]+(?:['\u2019][\p{L}\p{M}]+)*/gu;
 const isLetters = /^[\p{L}\p{M}'\u2019]{3,64}$/u;
 const charactersMax = 65_536;
 /** Topic words read from one memory. A long text names its topics early. */
