@@ -23,13 +23,13 @@ export function inheritedMetadata<Value>(metadata: Metadata<Value> = {}): Record
   return {
     ...(earlier.length > 0 && { [originKeys.firstVersion]: earlier.at(-1)! }),
     ...Object.fromEntries(own),
-    ...(earlier.length > 0 && { [originKeys.earlierVersions]: earlier }),
+    ...(earlier.length > 0 && { [metadataKeys.earlierVersions]: earlier }),
   };
 }
 
 /** The ids of the versions that a memory replaces, directly or not, latest first. */
 export function earlierVersionsOf(metadata: Metadata = {}): string[] {
-  const { [metadataKeys.supersedes]: older, [originKeys.earlierVersions]: earlier } = metadata;
+  const { [metadataKeys.supersedes]: older, [metadataKeys.earlierVersions]: earlier } = metadata;
   return typeof older === 'string' ? [older, ...[earlier].flat().filter((id) => typeof id === 'string')] : [];
 }
 

@@ -15,8 +15,6 @@ export const originKeys = {
   position: 'engram_position',
   /** From the third version of a memory on: the id of the first. A filter finds the later ones by it. */
   firstVersion: 'engram_first_version',
-  /** The ids of the versions before the one that is superseded, latest first. */
-  earlierVersions: 'engram_earlier_versions',
 } as const;
 
 export interface Project {

@@ -16,7 +16,13 @@ const word = fc.oneof({ weight: 5, arbitrary: fc.constantFrom(...related) }, { w
 const words = (most: number) => fc.array(word, { minLength: 1, maxLength: most }).map((list) => list.join(' '));
 const tags = fc.subarray(['work', 'home', 'tea time', 'a "b"\n']);
 const leapDayMs = Date.UTC(2024, 1, 29);
-const metadata = fc.constantFrom(undefined, { by: 'ada' }, { by: 'é'.repeat(253) }, { 'engram.supersedes': 'm1' });
+const metadata = fc.constantFrom(
+  undefined,
+  { by: 'ada' },
+  { by: 'é'.repeat(253) },
+  { 'engram.supersedes': 'm1' },
+  { 'engram.supersedes': 'm3', engram_earlier_versions: ['m2', 'm0'] },
+);
 
 const memories = fc
   .array(fc.record({ content: words(6), tags, metadata, minutes: fc.nat(9), confidence: fc.constantFrom(0.3, 1) }), {

@@ -11,7 +11,15 @@ const ids = ['m0', 'm1', 'm2', 'm3', 'm4', 'm5', 'm6', 'm7'];
 const value = fc.constantFrom<string | number | boolean>('ada', 'Ada', '3', 3, true, '', 'a=b');
 const filter = fc.record({ written_by: value, floor: value }, { requiredKeys: [] });
 const metadata = fc.record(
-  { written_by: value, floor: fc.oneof(value, fc.constant(['ada'])), 'engram.supersedes': fc.constantFrom(...ids) },
+  {
+    written_by: value,
+    floor: fc.oneof(value, fc.constant(['ada'])),
+    'engram.supersedes': fc.constantFrom(...ids),
+    engram_earlier_versions: fc.oneof(
+      value,
+      fc.array(fc.constantFrom<string | number>(...ids, 3, ''), { maxLength: 3 }),
+    ),
+  },
   { requiredKeys: [] },
 );
 const memories = fc
@@ -29,6 +37,9 @@ test('a recall finds what passes its filter and no other memory supersedes, what
       for (const memory of removed.slice(0, back)) index.add(memory);
       const left = all.filter((memory) => !removed.slice(back).includes(memory));
       const older = new Set(left.map(supersededBy));
+      for (const memory of left.filter(supersededBy))
+        for (const id of [memory.metadata!['engram_earlier_versions']].flat())
+          if (id !== memory.id) older.add(id as never);
       const cue: Cue = { ...(byText ? { text: 'tea' } : { afterMs: -1 }), metadata: wanted, superseded };
       const found = index.recall(cue, { limit: 100 }).hits.map(({ id }) => id);
       const hasValues = (memory: Memory): boolean =>

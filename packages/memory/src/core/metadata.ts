@@ -1,4 +1,4 @@
-/** What Engram reads in the metadata of a memory: values to filter by, and two keys that have an effect. */
+/** What Engram reads in the metadata of a memory: values to filter by, and the keys that have an effect. */
 import { describeValue, EngramError, isMemoryId, isWellFormed, parseRfc3339, type MemoryId } from '@engram/kernel';
 import { metadataKeys } from './reserved-names.js';
 import type { Memory } from './memory.js';
@@ -12,7 +12,7 @@ export type MetadataFilter = Readonly<Record<string, string | number | boolean>>
 /** The most keys of a filter, the most characters of a key and its value together, and the most keys of a memory that filters see. */
 export const metadataFilterLimits = { keysMax: 16, charactersMax: 255, keysSeenMax: 64 } as const;
 
-const none: readonly string[] = [];
+const none: readonly never[] = [];
 
 /** The values that a filter can find, each as `key=value`. */
 export function fieldsOf(metadata: Memory['metadata']): readonly string[] {
@@ -64,6 +64,18 @@ function complaintAbout(key: string, value: unknown): string | undefined {
 export function supersededBy({ metadata }: Pick<Memory, 'metadata'>): MemoryId | undefined {
   const id = metadata?.[metadataKeys.supersedes];
   return isMemoryId(id) ? id : undefined;
+}
+
+/** Each takes RAM in the index. */
+const earlierVersionsMax = 50;
+
+/** The memories that this one replaces, directly or as its earlier versions. */
+export function allSupersededBy(memory: Pick<Memory, 'id' | 'metadata'>): readonly MemoryId[] {
+  const older = supersededBy(memory);
+  if (older === undefined) return none;
+  const earlier: unknown = memory.metadata![metadataKeys.earlierVersions];
+  const named: unknown[] = Array.isArray(earlier) ? earlier.slice(0, earlierVersionsMax) : [];
+  return [older, ...named.filter(isMemoryId).filter((id) => id !== memory.id)];
 }
 
 /**

@@ -13,7 +13,7 @@ export const noTerms: TermChoice = { includes: () => false, includesNumbered: ()
 
 const [end, repeated, spelled, firstNumbered] = [0, 1, 2, 3];
 
-type Head = [MemoryId, whenMs: number, confidence: number, words: number, traits: number, number[], MemoryId?];
+type Head = [MemoryId, whenMs: number, confidence: number, words: number, traits: number, number[], ...MemoryId[]];
 
 /**
  * A few analysed memories in two strings. Objects, maps and typed arrays would take ten times the RAM. Each change copies
@@ -42,9 +42,9 @@ export class PackedMemories {
     return this.#heads.includes(`\n["${id}",`);
   }
 
-  /** Whether one of the memories supersedes the one with this id. Only the id of an older memory ends a head. */
+  /** Whether one of the memories supersedes the one with this id. Only the id of an older memory follows a comma. */
   isSuperseded(id: MemoryId): boolean {
-    return this.#heads.includes(`],"${id}"]`);
+    return this.#heads.includes(`,"${id}"`);
   }
 
   /** False only if no memory has the term. */
@@ -54,7 +54,7 @@ export class PackedMemories {
   }
 
   add({ id, whenMs, confidence, words, traits, stopWords, older, terms }: AnalysedMemory): void {
-    const head = [id, whenMs, confidence, words, traits, stopWords, ...(older === undefined ? [] : [older])];
+    const head = [id, whenMs, confidence, words, traits, stopWords, ...older];
     this.#heads = [this.#heads, JSON.stringify(head)].join('\n');
     this.renumber();
     this.#terms = [this.#terms, packed(terms, this.#numbers)].join('');
@@ -112,7 +112,7 @@ export class PackedMemories {
   /** The memories, with these of their terms. */
   unpacked(terms = this.terms(allTerms)): AnalysedMemory[] {
     const heads = JSON.parse(`[${this.#heads.slice(1).replaceAll('\n', ',')}]`) as Head[];
-    return heads.map(([id, whenMs, confidence, words, traits, stopWords, older], at) => {
+    return heads.map(([id, whenMs, confidence, words, traits, stopWords, ...older], at) => {
       return { id, whenMs, confidence, older, words, traits, stopWords, terms: terms[at]! };
     });
   }

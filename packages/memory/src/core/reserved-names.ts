@@ -6,6 +6,11 @@ export const metadataKeys = {
   source: 'source',
   /** The id of an earlier memory of the same space. Recalls leave that one out for as long as this one exists. */
   supersedes: 'engram.supersedes',
+  /**
+   * Beside `supersedes`: the ids of up to 50 versions before that one, latest first. Recalls leave them out too, so a chain of
+   * corrections outlasts one of its links. Earlier releases would refuse a further key that begins with `engram.`.
+   */
+  earlierVersions: 'engram_earlier_versions',
   /** An RFC 3339 time at which a node forgets the memory. */
   expiresAt: 'engram.expires_at',
 } as const;

@@ -1,4 +1,5 @@
 import type { MemoryId } from '@engram/kernel';
+import { FreeNumbers } from './free-numbers.js';
 import { grown } from './growable.js';
 import { StringTable } from './postings/string-table.js';
 import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
@@ -13,7 +14,13 @@ export class Superseded implements ImagePart {
   readonly #ids = new StringTable();
   /** By the number of such an id, how many memories supersede it. */
   #counts = new Uint32Array(0);
-  /** By the ordinal of a newer memory, the number of the older id plus 1. */
+  /** A newer memory has a list with a link for each id that it supersedes. */
+  readonly #links = new FreeNumbers();
+  /** By ordinal, the first link plus 1. */
+  #firstLinks = new Uint32Array(0);
+  /** By link, the next one plus 1. */
+  #nextLinks = new Uint32Array(0);
+  /** By link, the number of the older id. */
   #older = new Uint32Array(0);
   #flags = new Uint8Array(0);
 
@@ -33,36 +40,49 @@ export class Superseded implements ImagePart {
     return !this.areNone && this.#ids.find(0, id) !== undefined;
   }
 
-  /** @param older The memory that the added one supersedes. */
-  added(ordinal: number, id: MemoryId, older: MemoryId | undefined): void {
+  /** @param older The memories that the added one supersedes. */
+  added(ordinal: number, id: MemoryId, older: readonly MemoryId[]): void {
     if (this.hasId(id)) this.#flag(ordinal, 1);
-    if (older === undefined) return;
-    const number = this.#ids.find(0, older) ?? this.#ids.add(0, older);
-    this.#older = grown(this.#older, ordinal + 1);
-    this.#older[ordinal] = number + 1;
-    this.#counts = grown(this.#counts, number + 1);
-    this.#counts[number]!++;
-    this.#flag(this.#ordinalOf(older), 1);
+    for (const olderId of older) {
+      const number = this.#ids.find(0, olderId) ?? this.#ids.add(0, olderId);
+      const link = this.#links.take();
+      this.#firstLinks = grown(this.#firstLinks, ordinal + 1);
+      this.#nextLinks = grown(this.#nextLinks, link + 1);
+      this.#older = grown(this.#older, link + 1);
+      this.#nextLinks[link] = this.#firstLinks[ordinal]!;
+      this.#firstLinks[ordinal] = link + 1;
+      this.#older[link] = number;
+      this.#counts = grown(this.#counts, number + 1);
+      this.#counts[number]!++;
+      this.#flag(this.#ordinalOf(olderId), 1);
+    }
   }
 
   removed(ordinal: number): void {
     if (this.has(ordinal)) this.#flag(ordinal, 0);
-    const number = (this.#older[ordinal] ?? 0) - 1;
-    if (number < 0) return;
-    this.#older[ordinal] = 0;
-    if (--this.#counts[number]! > 0) return;
-    this.#flag(this.#ordinalOf(this.#ids.text(number) as MemoryId), 0);
-    this.#ids.remove(number);
+    while ((this.#firstLinks[ordinal] ?? 0) > 0) {
+      const link = this.#firstLinks[ordinal]! - 1;
+      const number = this.#older[link]!;
+      this.#firstLinks[ordinal] = this.#nextLinks[link]!;
+      this.#links.giveBack(link);
+      if (--this.#counts[number]! > 0) continue;
+      this.#flag(this.#ordinalOf(this.#ids.text(number) as MemoryId), 0);
+      this.#ids.remove(number);
+    }
   }
 
   writeTo(image: ImageWriter): void {
     this.#ids.writeTo(image);
-    image.addArrays(this.#counts, this.#older, this.#flags);
+    this.#links.writeTo(image);
+    image.addArrays(this.#counts, this.#firstLinks, this.#nextLinks, this.#older, this.#flags);
   }
 
   readFrom(image: ImageReader): void {
     this.#ids.readFrom(image);
+    this.#links.readFrom(image);
     this.#counts = image.array(this.#counts);
+    this.#firstLinks = image.array(this.#firstLinks);
+    this.#nextLinks = image.array(this.#nextLinks);
     this.#older = image.array(this.#older);
     this.#flags = image.array(this.#flags);
   }

@@ -28,7 +28,9 @@ const memories = fc
       memoryWith(`m${at}`, text, {
         tags,
         whenMs,
-        ...(supersedes !== null && { metadata: { 'engram.supersedes': `m${supersedes}` } }),
+        ...(supersedes !== null && {
+          metadata: { 'engram.supersedes': `m${supersedes}`, engram_earlier_versions: [`m${supersedes >> 1}`] },
+        }),
         ...(vector && { embedding: Float32Array.from(vector) }),
       }),
     ),

@@ -23,7 +23,12 @@ export interface NotesOrigin {
 }
 
 /** A `source` in the front matter says where the author has it from; the memory's source is the file. */
-const ownKeys: readonly string[] = [metadataKeys.source, 'headings', ...Object.values(originKeys)];
+const ownKeys: readonly string[] = [
+  metadataKeys.source,
+  metadataKeys.earlierVersions,
+  'headings',
+  ...Object.values(originKeys),
+];
 
 /** Yields a `FileNote` for each note of a file, and a `Draft` for each note of standard input. */
 export async function* readMarkdown(text: Text, origin: NotesOrigin): AsyncGenerator<Entry> {

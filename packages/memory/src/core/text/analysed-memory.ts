@@ -2,7 +2,7 @@ import type { MemoryId } from '@engram/kernel';
 import type { Memory } from '../memory.js';
 import { MemoryTerms } from './memory-terms.js';
 import { traitsOf } from '../memory-table.js';
-import { fieldsOf, supersededBy } from '../metadata.js';
+import { allSupersededBy, fieldsOf } from '../metadata.js';
 import { termCountMax } from '../postings/postings.js';
 import { Vocabulary } from '../postings/vocabulary.js';
 
@@ -11,8 +11,8 @@ export interface AnalysedMemory {
   readonly id: MemoryId;
   readonly whenMs: number;
   readonly confidence: number;
-  /** The memory that it supersedes. */
-  readonly older: MemoryId | undefined;
+  /** The memories that it supersedes. */
+  readonly older: readonly MemoryId[];
   readonly words: number;
   readonly traits: number;
   readonly stopWords: ArrayLike<number>;
@@ -45,7 +45,7 @@ export function analysed(memory: Memory): AnalysedMemory {
     id,
     whenMs,
     confidence,
-    older: supersededBy(memory),
+    older: allSupersededBy(memory),
     words: read.words,
     traits: traitsOf(read, tags, repetitions),
     stopWords: [...read.stopWords],

@@ -4,9 +4,6 @@ import { join, posix } from 'node:path';
 import { transformSync } from 'esbuild';
 import { expect, test } from 'vitest';
 
-/** Editions that a release gave another name, by the hash of their code. Its segments stay valid while the code does. */
-const releasedNames: Record<string, string> = { '5bbd16bad44ea865': '5f75b77e6d5f7af8' };
-
 /** The files that fill a segment. */
 const roots = [
   'core/memory-table.ts',
@@ -69,7 +66,7 @@ const hash = hashOf(readSource);
 
 test('the edition of segments changes with the code that fills them', () => {
   const path = 'node/segments/segment-edition.ts';
-  const current = readSource(path).replace(/sourceHash = '\w*'/, `sourceHash = '${releasedNames[hash] ?? hash}'`);
+  const current = readSource(path).replace(/sourceHash = '\w*'/, `sourceHash = '${hash}'`);
   if (process.env['UPDATE']) writeFileSync(join(source, path), current);
 
   expect(readSource(path), 'run `UPDATE=1 npx vitest run segment-edition`').toBe(current);
