@@ -119,6 +119,24 @@ test('a note that was forgotten on purpose stays away through edits and a rename
   expect(await sync()).toMatchObject({ already_stored: 3, removed: 0 });
 });
 
+test.each(['shop/handbook', 'shop'])('a sync of %s notices that the imported directory was renamed', async (path) => {
+  const { write, at, repository, sync, engram, find, texts } = newNotes();
+  repository('shop');
+  write('shop/docs/a.md', '- port 1\n- secret\n- plain\n- simple');
+  write('shop/private/b.md', '- plain\n- mine\n- only mine');
+  for (const directory of ['shop/docs', 'shop/private']) await sync(directory);
+  await engram('forget', (await find('secret')).id);
+  rmSync(at('shop/private'), { recursive: true });
+  renameSync(at('shop/docs'), at('shop/handbook'));
+  write('shop/handbook/a.md', '- port 2\n- secret\n- plain\n- simple');
+  expect(await engram('import', at(path), '--sync')).toMatchObject({
+    out: expect.stringContaining('0 removed, 1 forgotten before'),
+    err: expect.stringContaining('--sync --force removes it (shop/docs/a.md and 2 more)'),
+  });
+  expect(await sync(path, '--force')).toMatchObject({ removed: 3 });
+  expect(await texts()).toEqual(['a: plain', 'a: port 2', 'a: simple', 'b: mine', 'b: only mine', 'b: plain']);
+});
+
 test('the correction of a note holds through a move, a rename and a change of branch', async () => {
   const { write, at, sync, engram, find, texts } = newNotes();
   write('a.md', '- port 1\n- x\n- y');

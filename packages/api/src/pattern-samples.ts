@@ -1,7 +1,8 @@
 /** A sentence that shows what a pattern is about. It is read for each response, so nothing of it outlasts its memory. */
 import { EngramError, shorten, textStart, type MemoryId } from '@engram/kernel';
 import { analyse, type Pattern } from '@engram/memory/core';
-import { inBatches } from './repeats/search.js';
+import { inBatches } from './in-batches.js';
+import { callsAtOnce } from './repeats/search.js';
 
 /** Each sample costs reads, in a cluster from another node. */
 export const samplesMax = 50;
@@ -29,7 +30,7 @@ export function samplesOf(
         return '';
       },
     );
-  return inBatches(patterns.slice(0, samplesMax), async ({ label, sources }) => {
+  return inBatches(patterns.slice(0, samplesMax), callsAtOnce, async ({ label, sources }) => {
     const wanted = new Set(analyse(label).terms);
     let [best, most]: [Sample | undefined, number] = [undefined, 0];
     for (const id of sources.slice(-sourcesReadMax).reverse()) {

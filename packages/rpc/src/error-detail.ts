@@ -34,11 +34,11 @@ export interface FailureContext {
  * hold paths or data. The request id leads to the message in the logs.
  *
  * These fields of `error.details` are included if they have the right type: `retryAfterMs`, `node`, `space`, `epoch`,
- * `indeterminate`.
+ * `indeterminate`, `forgotten`.
  */
 export function errorToDetail(error: unknown, context: FailureContext = {}): ErrorDetail {
   const known = error instanceof EngramError ? error : internalError();
-  const { retryAfterMs, node = context.node, space, epoch, indeterminate } = known.details;
+  const { retryAfterMs, node = context.node, space, epoch, indeterminate, forgotten } = known.details;
   return {
     code: known.code,
     message: shorten(known.message, messageLengthMax),
@@ -50,6 +50,7 @@ export function errorToDetail(error: unknown, context: FailureContext = {}): Err
     epoch: typeof epoch === 'bigint' || isUint32(epoch) ? BigInt(epoch) : undefined,
     requestId: shorten(context.requestId ?? '', nameLengthMax),
     indeterminate: indeterminate === true,
+    ...(forgotten === true && { forgotten }),
   };
 }
 
@@ -68,6 +69,7 @@ export function detailToError(detail: ErrorDetail, fallback: ErrorCode = 'intern
       epoch: detail.epoch === undefined ? undefined : Number(detail.epoch),
       requestId: detail.requestId === '' ? undefined : detail.requestId,
       indeterminate: detail.indeterminate ? true : undefined,
+      forgotten: detail.forgotten,
     }),
   });
 }

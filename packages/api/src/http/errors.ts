@@ -9,9 +9,12 @@ import type { ErrorAnswer } from './schemas.js';
 type ErrorFields = Static<typeof ErrorAnswer>['error'];
 
 export function errorFields(error: unknown, requestId: string): ErrorFields {
-  const { code, message, hint, retryable, retryAfterMs, node, space, epoch, indeterminate } = errorToDetail(error, {
-    requestId,
-  });
+  const { code, message, hint, retryable, retryAfterMs, node, space, epoch, indeterminate, forgotten } = errorToDetail(
+    error,
+    {
+      requestId,
+    },
+  );
   return {
     code,
     message,
@@ -22,6 +25,7 @@ export function errorFields(error: unknown, requestId: string): ErrorFields {
     ...(space === undefined ? {} : { space }),
     ...(epoch === undefined ? {} : { epoch: Number(epoch) }),
     ...(indeterminate ? { indeterminate } : {}),
+    ...(forgotten ? { forgotten } : {}),
     request_id: requestId,
   };
 }

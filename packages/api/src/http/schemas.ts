@@ -44,6 +44,9 @@ export const ErrorDetail = Type.Object({
   space: Type.Optional(Type.String()),
   epoch: Type.Optional(Type.Integer()),
   indeterminate: Type.Optional(Type.Boolean({ description: 'True when the write may still turn out to be durable.' })),
+  forgotten: Type.Optional(
+    Type.Boolean({ description: 'True when a read finds no memory because it was forgotten or has expired.' }),
+  ),
   request_id: Type.String({ description: 'Identifies this request in the server log.' }),
 });
 

@@ -6,12 +6,13 @@ import { McpServer } from '@modelcontextprotocol/server';
 import { z } from 'zod';
 import { earlierVersionsOf, inheritedMetadata, inheritedTags } from '../corrections.js';
 import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
+import { inBatches } from '../in-batches.js';
 import { originKeys, projectMetadata, type Project } from '../origins.js';
 import { laterFirst } from '../repeats/close-texts.js';
 import { replacedAmong, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { preferring } from '../repeats/projects.js';
-import { copiesOf, inBatches, latestVersionOf, remembering, type Search } from '../repeats/search.js';
+import { callsAtOnce, copiesOf, latestVersionOf, remembering, type Search } from '../repeats/search.js';
 import { version } from '../version.js';
 import { excerptStarts } from './excerpts.js';
 import { listInOrder } from './ordered-list.js';
@@ -273,7 +274,7 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         if (target === undefined) return { forgotten: await memories.forget(id, where) };
         const { going, kept, isComplete } = await copiesToForget(searchIn(where), target, tags);
         // The named one goes last, so that a call that fails can be repeated.
-        await inBatches(going, (copy) => memories.forget(copy.id, where));
+        await inBatches(going, callsAtOnce, (copy) => memories.forget(copy.id, where));
         const forgotten = await memories.forget(id, where);
         // The memory is gone, whatever becomes of this advice.
         const returned = await returnedVersion(target, where).catch(() => undefined);

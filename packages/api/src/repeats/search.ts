@@ -3,6 +3,7 @@ import type { Cue } from '@engram/client';
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf, laterVersionFilters } from '../corrections.js';
+import { inBatches } from '../in-batches.js';
 import { groupBy, standingOf, textKey, type Copy, type Correction, type Standing } from './copies.js';
 
 export interface Hit {
@@ -28,22 +29,9 @@ const askedSinglyMax = 16;
 /** Of the copies of a text, this many are checked for a version behind a forgotten one. */
 const acrossGapsMax = 4;
 const versionsFollowedMax = 200;
-const callsAtOnce = 8;
+export const callsAtOnce = 8;
 /** A text is found by its beginning. */
 export const cueCharactersMax = 8_000;
-
-/** Calls `work` for each item, a few at a time. */
-export async function inBatches<Item, Result>(
-  items: readonly Item[],
-  work: (item: Item, index: number) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = [];
-  for (let at = 0; at < items.length; at += callsAtOnce)
-    results.push(
-      ...(await Promise.all(items.slice(at, at + callsAtOnce).map((item, index) => work(item, at + index)))),
-    );
-  return results;
-}
 
 /** Finds the corrections of memories that a recall of `cue` with `superseded` and `limit` has returned as `found`. */
 export function correctionFinder(
@@ -66,7 +54,7 @@ export function correctionFinder(
     if (asked > askedSinglyMax)
       current ??= search(cue, limit).then((answer) => new Set(answer.memories.map(({ memory }) => memory.id)));
     const uncorrected = await current;
-    const corrections = await inBatches(memories, async (older, at) => {
+    const corrections = await inBatches(memories, callsAtOnce, async (older, at) => {
       const direct = newersOf.get(older.id) ?? (uncorrected?.has(older.id) ? [] : await correctionsOf(search, older));
       const newers = direct.length > 0 || at >= acrossGapsMax ? direct : await versionsAfterGap(search, older);
       return newers.map((newer) => ({ older, newer }));

@@ -42,7 +42,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('--text-columns <names>', 'of a table: the columns that make the text, such as Title,Author')
     .option('--no-ignore', 'also read the files of a directory that Git ignores')
     .option('--sync', 'also remove the stored notes that the Markdown files have lost or changed')
-    .option('--force', 'with --sync: also empty a directory, and remove notes of 0.2.0 whose origin is in doubt')
+    .option('--force', 'with --sync: also empty a directory, and remove notes whose origin is in doubt')
     .option('--restore', 'store Markdown notes again that were forgotten on purpose')
     .option('--dry-run', 'change nothing; say what would be stored and removed, and show the first memories')
     .addHelpText(

@@ -2,6 +2,7 @@
 import { EngramClient, type Memory } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RoutedNodes } from '../../../test/routed-nodes.js';
+import { inheritedMetadata } from '../../corrections.js';
 
 let nodes: RoutedNodes;
 beforeAll(async () => void (nodes = await RoutedNodes.start(['n1', 'n2'])));
@@ -75,6 +76,32 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
       missing: [`${lisbon} was forgotten, or never stored`],
     });
     expect(await memory.history(lisbon)).toEqual({ memories: [], missing: [] });
+  });
+
+  test('a chain whose versions name the earlier ones survives the loss of its links', async () => {
+    const memory = clientOf(`links-${name}`);
+    let older: Memory | undefined;
+    for (const id of ['18', '20', '22', '24']) {
+      const metadata = older && { ...inheritedMetadata(older.metadata), 'engram.supersedes': older.id };
+      older = await memory.remember(`The runtime is Node ${id}`, { id, ...(metadata && { metadata }) });
+    }
+    const recalled = async () => (await memory.recall('runtime')).memories.map((hit) => hit.memory.id);
+    for (const id of ['20', '22']) {
+      await memory.forget(id);
+      expect(await recalled()).toEqual(['24']);
+      expect((await memory.list()).superseded).toContain('18');
+    }
+    await memory.forget('24');
+    expect(await recalled()).toEqual(['18']);
+  });
+
+  test('a read tells a forgotten id from an unknown one by a field', async () => {
+    const memory = clientOf('gone');
+    await memory.forget((await memory.remember('The ferry leaves', { id: name })).id);
+    const errorOf = async (id: string) =>
+      (await (await fetch(`${nodes.get(name).url}/api/v1/memory/${id}?space=gone`)).json()).error;
+    expect(await errorOf(name)).toMatchObject({ code: 'memory_not_found', forgotten: true });
+    expect(await errorOf('unknown')).not.toHaveProperty('forgotten');
   });
 
   test('a history ends where versions form a circle, and says when it is cut', async () => {

@@ -398,6 +398,11 @@ describe('Markdown', () => {
         'Cache > Decision (status: Superseded by 9): Use Redis',
       ],
     ],
+    [
+      'Proxy.md',
+      'status:: archived\n\n- Use Squid',
+      ['Proxy: status:: archived', 'Proxy (status: archived): Use Squid'],
+    ],
     ['Todo.md', '- Pack\n- id:: 64a1\n  collapsed:: true\n  Leave', ['Todo: Pack', 'Todo: Leave']],
     [
       'Plan.md',

@@ -56,7 +56,9 @@ export function statusOf(matter: Fields, notes: readonly Note[]): string | undef
         ? text
         : context.length <= 1 && /^[*_]*status[*_]*::?[*_]* +(.+)/im.exec(text)?.[1],
     )
-    .find((text) => text && /^\W*(super[sc]eded|deprecated|rejected|obsolete|withdrawn)\b/i.test(text));
+    .find(
+      (text) => text && /^\W*(super[sc]eded|deprecated|rejected|obsolete|outdated|archived|withdrawn)\b/i.test(text),
+    );
   const status = valueText(given) || stated;
   return status ? shorten(status.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1').replace(/\s+/g, ' '), 80) : undefined;
 }

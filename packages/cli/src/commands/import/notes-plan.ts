@@ -28,6 +28,8 @@ export type Verdict =
   | 'corrected'
   /** It stays: another import has stored it, of a file that this one does not read. */
   | 'foreign'
+  /** It stays without `--force`: the directory of its import is gone, and these files have most of the notes of that. */
+  | 'moved'
   /** It stays without `--force`: release 0.2.0 did not record enough to tell whose it is. */
   | 'doubtful';
 
@@ -141,13 +143,17 @@ export class NotesPlan {
   leftovers(): { readonly note: StoredNote; readonly verdict: Verdict; readonly isRecognised: boolean }[] {
     const all = [...this.#stored.files.values()].flat();
     const proven = this.#provenAmong(all.filter(({ isOnlyNamed }) => isOnlyNamed));
+    const lost = all.filter(({ lostImport }) => lostImport !== undefined);
+    const moved = this.#mostlyRecognised(groupBy(lost, ({ lostImport }) => lostImport));
     const leftOut = new Set(this.#tree.leftOut);
     const verdictOn = (note: StoredNote): Verdict => {
       if (note.isCorrected) return 'corrected';
+      if (moved.has(note) && !this.#present.has(note.name)) return 'moved';
       if (note.prefix !== undefined) return note.isOwn || this.#present.has(note.name) ? 'outdated' : 'foreign';
       return isAmong(note.name, leftOut) || (note.isOnlyNamed && !proven.has(note)) ? 'doubtful' : 'outdated';
     };
     return all
+      .filter((note) => moved.has(note) || !note.name.startsWith('../'))
       .filter((note) => !this.#kept.has(note) && !isAmong(note.name, this.#unread))
       .filter((note) => !(this.#hasRefusal && this.#recognised.has(note) && !this.#present.has(note.name)))
       .map((note) => ({ note, verdict: verdictOn(note), isRecognised: this.#recognised.has(note) }))
@@ -170,7 +176,11 @@ export class NotesPlan {
     for (const batch of batches)
       if (continues(imports.at(-1) ?? [], batch)) for (const note of batch) imports.at(-1)!.push(note);
       else imports.push([...batch]);
-    const isProven = (batch: StoredNote[]): boolean =>
+    return this.#mostlyRecognised(imports);
+  }
+
+  #mostlyRecognised(imports: readonly (readonly StoredNote[])[]): ReadonlySet<StoredNote> {
+    const isProven = (batch: readonly StoredNote[]): boolean =>
       2 * batch.filter((note) => this.#recognised.has(note)).length > batch.length;
     return new Set(imports.filter(isProven).flat());
   }

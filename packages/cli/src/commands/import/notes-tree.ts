@@ -1,7 +1,6 @@
 /** The Markdown files that one import reads in one project, and the names under which their notes are stored. */
 import { realpath } from 'node:fs/promises';
-import { basename, dirname, join, relative, sep } from 'node:path';
-import type { Project } from '@engram/api/origins';
+import { basename, dirname, join, posix, relative, sep } from 'node:path';
 import { repositoryOf, type Repository } from '../project.js';
 import type { Entry } from './entries.js';
 
@@ -20,7 +19,7 @@ export interface Place {
 }
 
 export interface TreeOrigin {
-  readonly project: Project | undefined;
+  readonly project: Repository | undefined;
   /** In a repository, its name and the path in it, which all worktrees and clones share. Otherwise the absolute path. */
   readonly source: string;
   /** Notes are stored under the first. The others are where the tree was before it had a remote, or a repository. */
@@ -53,7 +52,7 @@ export async function originOfFile(path: string, home: string): Promise<TreeOrig
 }
 
 export function sourceOf({ project, source }: TreeOrigin, name: string): string {
-  return project === undefined ? join(source, name) : joined(source, name);
+  return project === undefined ? join(source, name) : posix.join(source, name);
 }
 
 /** The path that a `source` has in a place. Clones may differ in the name that it begins with. */

@@ -3,6 +3,7 @@
  * removed, and nothing but the node is trusted, so a sync that stops anywhere loses nothing and the next one completes it.
  */
 import { EngramError } from '@engram/kernel';
+import { inBatches } from '@engram/api/in-batches';
 import type { ApiClient, BatchLine } from '../api-client.js';
 import type { Cli } from '../cli.js';
 import type { ImportOptions } from '../import.js';
@@ -15,7 +16,7 @@ import type { Report } from './report.js';
 import { withRetries } from './retry.js';
 import { send, type Destination } from './send.js';
 import { storedNotesOf, type StoredNote } from './stored-notes.js';
-import { atOnce, requestsAtOnce, Tombstones } from './tombstones.js';
+import { requestsAtOnce, Tombstones } from './tombstones.js';
 import { UnchangedFiles } from './unchanged-files.js';
 
 export interface NotesImport {
@@ -35,6 +36,7 @@ const remarks: Record<Verdict, string> = {
   outdated: 'a stored note that its file has lost or changed stays; --sync removes it',
   corrected: 'a note that its file has lost stays as the earlier version of its correction, and is not recalled',
   foreign: 'a note of a file that is gone or left out stays, because an import of another path has stored it',
+  moved: 'a note of a directory that seems to have moved here stays under its old path; --sync --force removes it',
   doubtful:
     'a note that Engram 0.2.0 imported stays, because it may be of another import or of another repository of this name; --sync --force removes it',
 };
@@ -68,8 +70,8 @@ class TreeImport {
 
   async run(): Promise<void> {
     const { cli, node, report, options } = this.#import;
-    const { sync = false, restore = false, dryRun = false, encoding } = options;
-    const cache = node && (await UnchangedFiles.open(cli, node, this.#space, this.#tree, encoding, !restore));
+    const { sync = false, restore = false, force = false, dryRun = false, encoding } = options;
+    const cache = node && (await UnchangedFiles.open(cli, node, this.#space, this.#tree, encoding, !restore && !force));
     const stored = await storedNotesOf({ list: (page) => this.#list(page) }, this.#space, this.#tree, cache?.changed);
     if (sync && !stored.isReadable)
       throw new EngramError('forbidden', `the key may not read space ${this.#space}, so nothing can be compared`, {
@@ -165,8 +167,9 @@ class TreeImport {
   async #withoutFormerlyForgotten(notes: readonly NewNote[]): Promise<readonly NewNote[]> {
     if (this.#import.options.restore === true) return notes;
     const forgotten = new Map<NewNote, string>();
-    await atOnce(
+    await inBatches(
       notes.filter(({ formerIds }) => formerIds.length > 0),
+      requestsAtOnce,
       async (note) => {
         for (const id of note.formerIds)
           if (await this.#tombstones.isForgottenOnPurpose(id))
@@ -182,7 +185,7 @@ class TreeImport {
   /** Of notes whose ids are forgotten, those that may return, each with its next generation. */
   async #underFreeIds(notes: readonly NewNote[]): Promise<NewNote[]> {
     const generations = new Map<NewNote, number>();
-    await atOnce(notes, async (note) =>
+    await inBatches(notes, requestsAtOnce, async (note) =>
       generations.set(note, await this.#tombstones.openGeneration(note.id, note.generation)),
     );
     const onPurpose = notes.filter((note) => generations.get(note) === note.generation);
@@ -207,7 +210,8 @@ class TreeImport {
     const { report, options, onStep } = this.#import;
     const going: StoredNote[] = [];
     for (const { note, verdict, isRecognised } of plan.leftovers()) {
-      const mayGo = verdict === 'outdated' || (verdict === 'doubtful' && options.force === true);
+      const mayGo =
+        verdict === 'outdated' || ((verdict === 'doubtful' || verdict === 'moved') && options.force === true);
       if (mayGo && options.sync === true) going.push(note);
       else {
         plan.unsettled.add(note.name);

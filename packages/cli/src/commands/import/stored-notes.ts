@@ -1,18 +1,20 @@
 /** Reads the notes that imports have stored of the files of a tree. No other memory can become a `StoredNote`. */
-import { isAbsolute } from 'node:path';
+import { existsSync } from 'node:fs';
+import { isAbsolute, join, posix } from 'node:path';
 import { EngramError, textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
+import { inBatches } from '@engram/api/in-batches';
 import { originKeys } from '@engram/api/origins';
 import type { ApiClient } from '../api-client.js';
 import { noteDetailsOf, notesPrefixOf } from './ids.js';
 import { joined, nameBelow, pathIn, type NotesTree, type Place } from './notes-tree.js';
 import { eachWithPrefix } from './prefix-list.js';
-import { atOnce } from './tombstones.js';
+import { requestsAtOnce } from './tombstones.js';
 
 export interface StoredNote {
   readonly id: string;
-  /** The name of its file in the tree. */
+  /** The name of its file in the tree. With a `lostImport`, it may lead out of the tree. */
   readonly name: string;
   /** The start of its text. */
   readonly text: string;
@@ -25,6 +27,8 @@ export interface StoredNote {
   readonly isInPlace: boolean;
   /** Whether an import of this tree, or of a directory around it, has stored it. */
   readonly isOwn: boolean;
+  /** The directory of the repository whose import has stored it, if that is gone. It may have been renamed. */
+  readonly lostImport?: string;
   /** Whether only the name of a repository says that it is of this tree, as in release 0.2.0. */
   readonly isOnlyNamed: boolean;
   /** Whether another memory supersedes it. */
@@ -73,28 +77,41 @@ export async function storedNotesOf(
     earlierIds.add(memory.id);
     add(earlierNoteOf(memory, tree));
   });
+  const lost = new Map<string, boolean>();
+  // Only a comparison of all files shows where a directory has gone.
+  const isLost = (path: string): boolean => {
+    if (!lost.has(path)) lost.set(path, only === undefined && !existsSync(join(tree.project!.root, path)));
+    return lost.get(path)!;
+  };
   const list = (place: Place, name: string | undefined): Promise<unknown> => {
     const prefix = notesPrefixOf(place.project, name === undefined ? undefined : joined(place.top, name));
-    return eachWithPrefix(client, { space, prefix }, (memory) => add(noteOf(memory, place, place === present)));
+    return eachWithPrefix(client, { space, prefix }, (memory) => add(noteOf(memory, place, place === present, isLost)));
   };
   const [present, ...former] = tree.places;
   const single = tree.files[0]?.name === '' ? '' : undefined;
   for (const place of former) await list(place, single);
   const names = only && new Set([...only, ...files.keys()]);
   if (names === undefined || names.size > listedSinglyMax) await list(present, single);
-  else await atOnce([...names], (name) => list(present, name));
+  else await inBatches([...names], requestsAtOnce, (name) => list(present, name));
   for (const name of files.keys()) if (names?.has(name) === false) files.delete(name);
   return { files, earlierIds, isReadable };
 }
 
-function noteOf(memory: Wire<'ListedMemory'>, place: Place, isInPlace: boolean): StoredNote | undefined {
+function noteOf(
+  memory: Wire<'ListedMemory'>,
+  place: Place,
+  isInPlace: boolean,
+  isLost: (path: string) => boolean,
+): StoredNote | undefined {
   const [, prefix, key, generation = '0'] = /^(.{31})([\da-f]{20})(?:\.(\d+))?$/.exec(memory.id) ?? [];
   const { [metadataKeys.source]: source, [originKeys.import]: imported } = memory.metadata ?? {};
   if (key === undefined || typeof source !== 'string' || typeof imported !== 'string') return undefined;
   const path = pathIn(place, source);
-  const name = nameBelow(place.top, path);
+  const importPath = pathIn(place, imported);
+  const isOwn = nameBelow(importPath, place.top) !== undefined;
+  const mayHaveMoved = !isOwn && place.project !== undefined && importPath !== path && isLost(importPath);
+  const name = mayHaveMoved ? posix.relative(`/${place.top}`, `/${path}`) : nameBelow(place.top, path);
   if (name === undefined || prefix !== notesPrefixOf(place.project, path)) return undefined;
-  const isOwn = nameBelow(pathIn(place, imported), place.top) !== undefined;
   return {
     ...summaryOf(memory),
     name,
@@ -103,6 +120,7 @@ function noteOf(memory: Wire<'ListedMemory'>, place: Place, isInPlace: boolean):
     generation: Number(generation),
     isInPlace,
     isOwn,
+    ...(mayHaveMoved && { lostImport: importPath }),
     isOnlyNamed: false,
   };
 }

@@ -5,6 +5,7 @@
  */
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
+import { inBatches } from '@engram/api/in-batches';
 import type { ApiClient, BatchLine } from '../api-client.js';
 import type { Cli } from '../cli.js';
 import type { Line } from './chunks.js';
@@ -23,8 +24,8 @@ const placeholder = {
 };
 
 /** Whether a read has failed because the memory was forgotten. Nodes of 0.2.0 do not say. */
-export function saysForgotten({ code, message }: EngramError): boolean {
-  return code === 'memory_not_found' && message.endsWith('it was forgotten.');
+export function saysForgotten({ details }: EngramError): boolean {
+  return details['forgotten'] === true;
 }
 
 export class Tombstones {
@@ -62,7 +63,7 @@ export class Tombstones {
   /** Forgets notes so that they can return. The marks come first: without one, a note would stay away. */
   async remove(ids: readonly string[]): Promise<void> {
     await this.bury(ids.map(markOf));
-    if (!this.#isDryRun) await atOnce(ids, (id) => this.#forget(id));
+    if (!this.#isDryRun) await inBatches(ids, requestsAtOnce, (id) => this.#forget(id));
   }
 
   /** Leaves a tombstone under each id that has no memory. */
@@ -75,7 +76,7 @@ export class Tombstones {
     });
     const results = new Map<Line, BatchLine>();
     await send(this.#cli, this.#node, lines, results);
-    await atOnce([...results], async ([{ place: id }, { error }]) => {
+    await inBatches([...results], requestsAtOnce, async ([{ place: id }, { error }]) => {
       if (error === undefined) await this.#forget(id);
       else if (error.code !== 'id_forgotten' && error.code !== 'id_conflict')
         throw new EngramError('precondition_failed', `the node refused to record ${id}: ${error.message}`, {
@@ -110,13 +111,6 @@ export class Tombstones {
       throw error;
     }
   }
-}
-
-/** Calls `work` for each item, several at a time. After an error, it starts no more, and waits for those under way. */
-export async function atOnce<Item>(items: readonly Item[], work: (item: Item) => Promise<unknown>): Promise<void> {
-  for (let at = 0; at < items.length; at += requestsAtOnce)
-    for (const result of await Promise.allSettled(items.slice(at, at + requestsAtOnce).map(work)))
-      if (result.status === 'rejected') throw result.reason;
 }
 
 const markOf = (id: string): string => `${id}.removed`;

@@ -43,11 +43,11 @@ export function memoryNotFound(space: SpaceId, id: MemoryId): EngramError {
   });
 }
 
-/** A read of a forgotten memory. `engram import` tells it from an unknown id by the end of the message. */
+/** A read of a forgotten memory. */
 export function memoryForgotten(space: SpaceId, id: MemoryId): EngramError {
   return new EngramError('memory_not_found', `There is no memory ${id} in space ${space}: it was forgotten.`, {
     hint: 'A forgotten memory cannot be restored. Store its text under a new id.',
-    details: { space, id },
+    details: { space, id, forgotten: true },
   });
 }
 

@@ -49,6 +49,8 @@ export interface ErrorDetail {
    * idempotency key, or with the same memory id.
    */
   indeterminate: boolean;
+  /** True when a read fails with `memory_not_found` because the memory was forgotten or has expired. */
+  forgotten?: boolean | undefined;
 }
 
 function createBaseErrorDetail(): ErrorDetail {
@@ -63,6 +65,7 @@ function createBaseErrorDetail(): ErrorDetail {
     epoch: undefined,
     requestId: "",
     indeterminate: false,
+    forgotten: undefined,
   };
 }
 
@@ -100,6 +103,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.indeterminate !== false) {
       writer.uint32(80).bool(message.indeterminate);
+    }
+    if (message.forgotten !== undefined) {
+      writer.uint32(88).bool(message.forgotten);
     }
     return writer;
   },
@@ -197,6 +203,14 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.indeterminate = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.forgotten = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -224,6 +238,7 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.epoch = (object.epoch !== undefined && object.epoch !== null) ? BigInt(object.epoch) : undefined;
     message.requestId = object.requestId ?? "";
     message.indeterminate = object.indeterminate ?? false;
+    message.forgotten = object.forgotten ?? undefined;
     return message;
   },
 };
