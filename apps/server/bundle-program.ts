@@ -6,14 +6,30 @@
  */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import { build, type Metafile, type Plugin } from 'esbuild';
+import { build, type BuildOptions, type Metafile, type Plugin } from 'esbuild';
 import { bundlePage } from '../../packages/api/src/page/bundle.js';
 import manifest from './package.json' with { type: 'json' };
 
-const outfile = 'dist/program.cjs';
 const peers = Object.keys(manifest.peerDependencies);
 
 export async function bundleProgram(): Promise<void> {
+  const metafile = await bundleScript('dist/program.cjs', {
+    external: [...Object.keys(manifest.dependencies), ...peers],
+    // Its default build is UMD, whose imports esbuild does not see.
+    alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
+    plugins: [page, optionalPeers, swaggerFiles, lazyMerkleTree],
+  });
+  // The same program with one command. It starts a node only as another process.
+  await bundleScript('dist/remind.cjs', {
+    external: ['fs-native-extensions'],
+    alias: { '@engram/cli/commands': '@engram/cli/commands/only-remind' },
+    plugins: [withoutServer],
+  });
+  writeFileSync('dist/third-party-licenses.txt', licensesOf(metafile));
+  await bundleWorkers();
+}
+
+async function bundleScript(outfile: string, options: BuildOptions): Promise<Metafile> {
   const { metafile } = await build({
     entryPoints: ['src/main.ts'],
     outfile,
@@ -22,10 +38,7 @@ export async function bundleProgram(): Promise<void> {
     platform: 'node',
     target: 'node20',
     conditions: ['@engram/source'],
-    external: [...Object.keys(manifest.dependencies), ...peers],
-    // Its default build is UMD, whose imports esbuild does not see.
-    alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
-    plugins: [page, optionalPeers, swaggerFiles, lazyMerkleTree],
+    ...options,
     supported: { 'dynamic-import': false },
     define: { 'import.meta': 'importMeta' },
     banner: { js: '(function (module, require, __dirname, importMeta, importPeer) {' },
@@ -45,8 +58,7 @@ export async function bundleProgram(): Promise<void> {
   // One character beyond Latin-1 would double the size in memory. esbuild escapes all but those in regular expressions.
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   writeFileSync(outfile, code.replace(/[\u0080-\uffff]/g, escaped));
-  writeFileSync('dist/third-party-licenses.txt', licensesOf(metafile));
-  await bundleWorkers();
+  return metafile;
 }
 
 /** `@engram/memory` and the launcher look for these files beside the module that they are in. */
@@ -63,6 +75,12 @@ async function bundleWorkers(): Promise<void> {
     lineLimit: 200,
   });
 }
+
+const withoutServer: Plugin = {
+  name: 'without-server',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /server[\\/]src[\\/]server\.ts$/ }, () => ({ contents: 'export const startServer = undefined;' })),
+};
 
 const page: Plugin = {
   name: 'page',

@@ -16,9 +16,13 @@ const directory = caches && !process.env['NODE_DISABLE_COMPILE_CACHE'] ? join(ca
 const argv = process.argv.slice(2);
 const reducerFault = postponeMemoryReducer(argv);
 headStart(argv, new URL('check-worker.js', import.meta.url));
-// These two run far more code than the other commands. V8 rejects code that was compiled with other flags.
-const variant = [['start', 'mcp'].find((name) => name === argv[0]), NODE_OPTIONS, ...process.execArgv].join(' ');
-const cached = compileCached(join(import.meta.dirname, 'program.cjs'), directory, variant);
+// These run far more code than the other commands. V8 rejects code that was compiled with other flags.
+const variant = [['start', 'mcp', 'import'].find((name) => name === argv[0]), NODE_OPTIONS, ...process.execArgv].join(
+  ' ',
+);
+// The bundle of the hooks contains the kernel.
+const isHook = argv[0] === 'remind';
+const cached = compileCached(join(import.meta.dirname, isHook ? 'remind.cjs' : 'program.cjs'), directory, variant);
 const program = { exports: {} as Partial<typeof Main> };
 const save = () => program.exports.withDefaultFlags?.(cached.save);
 
@@ -29,12 +33,14 @@ if (!argv.includes('--help') && !argv.includes('-h')) {
 }
 
 // Node.js 22 cannot require an ES module before 22.12. A static import would come before `postponeMemoryReducer`.
-const [kernel, forNode, internal, realms] = await Promise.all([
-  import('@engram/kernel'),
-  import('@engram/kernel/node'),
-  import('@engram/kernel/internal/node'),
-  import('@engram/kernel/internal/realms'),
-]);
+const [kernel, forNode, internal, realms] = isHook
+  ? []
+  : await Promise.all([
+      import('@engram/kernel'),
+      import('@engram/kernel/node'),
+      import('@engram/kernel/internal/node'),
+      import('@engram/kernel/internal/realms'),
+    ]);
 const imported: Record<string, unknown> = {
   '@engram/kernel': kernel,
   '@engram/kernel/node': forNode,

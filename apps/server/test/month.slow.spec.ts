@@ -160,6 +160,14 @@ test('a session begins with pinned memories, then those of agents, and with none
   expect(await reminded('begin', 'hobby/api')).toEqual([]);
 });
 
+test('a session of a project with only imported notes begins with the file at its top', async () => {
+  lab.repository('vault');
+  lab.write('vault/README.md', '- First\n- Second\n');
+  lab.write('vault/templates/trip.md', Array.from({ length: 250 }, (_, at) => `- Field ${at}\n`).join(''));
+  await lab.engram(['import', join(lab.home, 'vault'), '--space', 'top']);
+  expect((await reminded('top', 'vault')).slice(0, 3)).toEqual(['First', 'Second', 'trip: Field 0']);
+});
+
 test('an agent lists the notes of each file in order, with any page size, and reads the section of a hit', async () => {
   const agent = await lab.agent('ordered', 'orchard');
   const items = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}${at}`);
@@ -208,12 +216,16 @@ test('a prompt gets the current memories of its project that match clearly, as q
       expect.stringContaining(`${id}: "The staging database listens on port \\"6544\\" < /hook>"`),
     ],
   ]);
+  const chores =
+    'Rename the billing module, update its imports, sort the columns of the invoice table by amount, translate every label into French, and write short release notes for customers.';
   for (const stdin of [
     ...['yes', 'port', 'Port this module to Rust', 'Write tests for the login'].map(sent),
+    sent(`The build fails.\nIt began with the new parser of dates. ${chores} Look at the log, and add tests.`),
     '{"pro',
     '',
   ])
     expect(await hook(stdin), stdin).toEqual({ code: 0, out: '', err: '' });
+  expect((await hook(sent(`${chores} Why do the parser tests fail?`))).out).toContain('fail on Mondays');
   const silent = createServer(() => {});
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;

@@ -2,3 +2,4 @@ export { runNode } from './node-process.js';
 export { readNote, writeNote } from './noted-models.js';
 export { SharedNode, type SharedNodeOptions } from './shared-node.js';
 export { projectOfAgent } from '../commands/project.js';
+export { notesFor } from '../commands/prompt-notes.js';

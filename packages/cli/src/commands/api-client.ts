@@ -438,6 +438,7 @@ function errorOf(statusCode: number, text: string, retryAfter: string | undefine
       ...(wire.node === undefined ? {} : { node: wire.node }),
       ...(wire.space === undefined ? {} : { space: wire.space }),
       ...(wire.indeterminate === true ? { indeterminate: true } : {}),
+      ...(wire.forgotten === true ? { forgotten: true } : {}),
     },
   });
 }

@@ -1,7 +1,7 @@
 /** Lets `~` stand for the home directory in every path of the command line. Clients start `engram` without a shell that would do it. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { expandHome } from '@engram/kernel/internal/node';
 import type { Command } from 'commander';
 import { print, type Cli } from './cli.js';
@@ -23,6 +23,13 @@ const pathVariables = [
 
 export function homeOf(env: Cli['env']): string {
   return env[process.platform === 'win32' ? 'USERPROFILE' : 'HOME'] || homedir();
+}
+
+/** Where programs of a user keep their data on this system. */
+export function userDirectory(env: Cli['env']): string {
+  if (process.platform === 'win32') return join(env['LOCALAPPDATA'] || join(homeOf(env), 'AppData/Local'), 'engram');
+  if (process.platform === 'darwin') return join(homeOf(env), 'Library/Application Support/engram');
+  return join(env['XDG_DATA_HOME'] || join(homeOf(env), '.local/share'), 'engram');
 }
 
 export function withHomeExpanded(env: Cli['env']): Cli['env'] {

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { parseSpaceId } from '@engram/kernel';
@@ -7,7 +6,7 @@ import { settingNames, type Settings } from '../agents/noted-models.js';
 import type { Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { withModelOptions } from './fetch-models.js';
-import { homeOf } from './home-paths.js';
+import { userDirectory } from './home-paths.js';
 import { projectOfAgent } from './project.js';
 
 interface McpOptions extends ModelNames {
@@ -95,11 +94,4 @@ export function nodeUrl(url: string): string {
       'Write it like http://127.0.0.1:7432, and name a space with --space.',
     );
   return url.replace(/\/mcp\/?$/, '');
-}
-
-/** Where programs of a user keep their data on this system. */
-export function userDirectory(env: Cli['env']): string {
-  if (process.platform === 'win32') return join(env['LOCALAPPDATA'] || join(homeOf(env), 'AppData/Local'), 'engram');
-  if (process.platform === 'darwin') return join(homeOf(env), 'Library/Application Support/engram');
-  return join(env['XDG_DATA_HOME'] || join(homeOf(env), '.local/share'), 'engram');
 }

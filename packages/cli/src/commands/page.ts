@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { print, type Cli } from './cli.js';
-import { userDirectory } from './mcp.js';
+import { userDirectory } from './home-paths.js';
 
 const startMs = 30_000;
 

@@ -1,8 +1,7 @@
-import { Command } from 'commander';
-import { version } from '@engram/api/version';
+import type { Command } from 'commander';
 import { auditCommand } from './audit.js';
 import { benchCommand } from './bench.js';
-import { exitCodes, type Cli } from './cli.js';
+import type { Cli } from './cli.js';
 import { backupCommand } from './backup.js';
 import { capacityCommand } from './capacity.js';
 import { certsCommand } from './certs.js';
@@ -11,13 +10,10 @@ import { configCommand } from './config.js';
 import { conflictsCommand } from './conflicts.js';
 import { diagnosticsCommand } from './diagnostics.js';
 import { exportCommand } from './export.js';
-import { reportFailure } from './failures.js';
 import { fetchModelsCommand } from './fetch-models.js';
 import { forgetCommand } from './forget.js';
 import { historyCommand } from './history.js';
-import { expandPaths, withHomeExpanded } from './home-paths.js';
 import { importCommand } from './import.js';
-import { requireKnownCommand } from './known-command.js';
 import { keysCommand } from './keys.js';
 import { keyringCommand } from './keyring.js';
 import { listCommand } from './list.js';
@@ -30,6 +26,7 @@ import { purgeCommand } from './purge.js';
 import { reembedCommand } from './reembed.js';
 import { remindCommand } from './remind.js';
 import { restoreCommand } from './restore.js';
+import { emptyProgram, runProgram } from './run-program.js';
 import { setupCommand } from './setup.js';
 import { spacesCommand } from './spaces.js';
 import { startCommand, type Host } from './start.js';
@@ -39,18 +36,8 @@ import { upgradeCommand } from './upgrade.js';
 import { walSalvageCommand } from './wal-salvage.js';
 
 /** Runs the command line `engram <argv>` and returns the exit code. Never throws. */
-export async function runCli(argv: readonly string[], cli: Cli, host: Host): Promise<number> {
-  let code: number = exitCodes.ok;
-  const program = buildProgram({ ...cli, env: withHomeExpanded(cli.env) }, host, (chosen) => (code = chosen));
-  try {
-    requireKnownCommand(program, argv);
-    await program.parseAsync(argv, { from: 'user' });
-    return code;
-  } catch (error) {
-    const failed = reportFailure(cli, error, argv.includes('--json'));
-    // Clients run it when a session begins, and some end the session if it fails.
-    return argv[0] === 'remind' ? exitCodes.ok : failed;
-  }
+export function runCli(argv: readonly string[], cli: Cli, host: Host): Promise<number> {
+  return runProgram(argv, cli, (expanded, exit) => buildProgram(expanded, host, exit));
 }
 
 /**
@@ -58,24 +45,7 @@ export async function runCli(argv: readonly string[], cli: Cli, host: Host): Pro
  * (loaded-packages.slow.spec.ts).
  */
 export function buildProgram(cli: Cli, host: Host, exit: (code: number) => void): Command {
-  const program = new Command('engram');
-  program
-    .description('Durable memory for agents and services: store, recall, forget.')
-    .version(version, '-v, --version', 'print the version')
-    .helpOption('-h, --help', 'show help')
-    .helpCommand('help [command]', 'show help for a command')
-    .configureHelp({ helpWidth: 100 })
-    .showSuggestionAfterError(true)
-    .configureOutput({
-      writeOut: (text) => void cli.stdout.write(text),
-      // Parse errors are also thrown, and `reportFailure` prints them once. Only the usage text of an incomplete
-      // command is printed here.
-      writeErr: (text) => void (text.startsWith('Usage:') && cli.stderr.write(text)),
-      getOutHasColors: () => false,
-      getErrHasColors: () => false,
-    })
-    .hook('preAction', (_, command) => expandPaths(command, cli))
-    .exitOverride();
+  const program = emptyProgram(cli);
   startCommand(program, cli, exit, host);
   statusCommand(program, cli, exit);
   storeCommand(program, cli);

@@ -1,6 +1,6 @@
 /** Chooses the memories with which a session in a project begins. */
 import type { Cue } from '@engram/client';
-import { pinnedTag } from '@engram/memory/choices';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { filePrefixIn, originKeys, type Project } from '@engram/api/origins';
 import { filtersOf, mentions, recallDistinct, relationOf, textKey, type Copy, type Search } from '@engram/api/repeats';
 
@@ -10,6 +10,8 @@ export type Note = Copy & { readonly correctedBy?: string | undefined };
 export const notesMax = 5;
 /** Imported notes, and memories that have only a part of the name or are of another project, may come first. */
 const candidatesMax = 100;
+/** The most that a node returns. They are the latest, and an import stores the files at the top first. */
+const importedMax = 1_000;
 
 /**
  * Its pinned memories, then what was remembered in it or has its name as a tag, latest first, then memories that contain its
@@ -50,11 +52,14 @@ export async function notesAbout(search: Search, project: Project): Promise<read
     ...naming.filter(({ correctedBy }) => correctedBy === undefined),
   ];
   if (withoutCopies(notes).length < notesMax) {
-    const found = await Promise.all(stored.map((metadata) => search({ metadata }, 2 * candidatesMax)));
+    const found = await Promise.all(stored.map((metadata) => search({ metadata }, importedMax)));
     const positionOf = ({ metadata }: Copy): number => Number(metadata?.[originKeys.position]);
+    const depthOf = ({ metadata }: Copy): number => String(metadata?.[metadataKeys.source]).split('/').length;
     const ofFiles = found.flatMap(({ memories }) => memories.map(({ memory }) => memory));
     notes.push(
-      ...ofFiles.filter((note) => !Number.isNaN(positionOf(note))).sort((a, b) => positionOf(a) - positionOf(b)),
+      ...ofFiles
+        .filter((note) => !Number.isNaN(positionOf(note)))
+        .sort((a, b) => depthOf(a) - depthOf(b) || positionOf(a) - positionOf(b)),
     );
   }
   return withoutCopies(notes);

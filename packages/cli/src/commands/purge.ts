@@ -4,7 +4,7 @@ import type { Wire } from '@engram/api/http/types';
 import { isOfAgents } from '../agents/own-certificate.js';
 import type { ApiClient } from './api-client.js';
 import { exitCodes, harmless, jsonText, print, type Cli } from './cli.js';
-import { userDirectory } from './mcp.js';
+import { userDirectory } from './home-paths.js';
 import { namesNode, readDuration, withClient, withDefault, withRemoteOptions, type RemoteOptions } from './remote.js';
 import { renderTable } from './tables.js';
 

@@ -15,7 +15,7 @@ import {
 import { isOfAgents } from '../agents/own-certificate.js';
 import type { ApiClient, ApiClientOptions } from './api-client.js';
 import { print, type Cli } from './cli.js';
-import { userDirectory } from './mcp.js';
+import { userDirectory } from './home-paths.js';
 
 export interface RemoteOptions {
   readonly url?: string;

@@ -26,7 +26,7 @@ import { edited } from '../setup/part.js';
 import type { Path } from '../setup/syntax.js';
 import { nodeCommand } from '../setup/start-command.js';
 import { run, type FakeCli, type FakeCliOptions } from '../../test/fake-cli.js';
-import { userDirectory } from './mcp.js';
+import { userDirectory } from './home-paths.js';
 
 /** A stand-in for the built program, so that these tests need no build. `check-installed.mjs` has the real one. */
 const standIn = mkdtempSync(join(tmpdir(), 'engram-program-'));
@@ -514,9 +514,12 @@ describe('with models', () => {
 
   test('a terminal is offered one with its costs, and a yes is the same as the option', async () => {
     const { code, err } = await setup(['cursor'], typing('y\ny\n'));
-    expect([code, err]).toEqual([0, expect.stringMatching(/23 MB.*GB of RAM.*Use the model\? \[y\/N\] Make these/s)]);
-    expect(read('was-called')).toMatch(/^fetch-models .* --embedder minilm$/);
-    expect(serverArgs()).toMatch(/ --embedder minilm$/);
+    expect([code, err]).toEqual([
+      0,
+      expect.stringMatching(/134 MB.*GB of RAM.*multilingual.*Use the model\? \[y\/N\] Make these/s),
+    ]);
+    expect(read('was-called')).toMatch(/^fetch-models .* --embedder e5$/);
+    expect(serverArgs()).toMatch(/ --embedder e5$/);
   });
 
   test.each([

@@ -12,7 +12,8 @@ import type { StartCommand } from '../setup/start-command.js';
 import { print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
 import { choicesFor, withModelOptions } from './fetch-models.js';
-import { nodeUrl, userDirectory } from './mcp.js';
+import { userDirectory } from './home-paths.js';
+import { nodeUrl } from './mcp.js';
 import { defaultUrl } from './remote.js';
 
 interface SetupOptions extends ModelNames {

@@ -5,7 +5,7 @@ import { isOfAgents } from '../../agents/own-certificate.js';
 import type { ApiClient } from '../api-client.js';
 import { harmless, print, type Cli } from '../cli.js';
 import type { ImportForm, ImportOptions } from '../import.js';
-import { userDirectory } from '../mcp.js';
+import { userDirectory } from '../home-paths.js';
 import { defaultUrl, namesNode, withClient } from '../remote.js';
 
 type Action = (node: ApiClient | undefined) => Promise<number>;
