@@ -125,10 +125,11 @@ test('a node without a replica writes to the space that was created after a dele
 });
 
 test.each([
-  { isCreatedAgain: false, aheadMs: 0, expected: undefined },
-  { isCreatedAgain: true, aheadMs: 0, expected: [] },
-  { isCreatedAgain: true, aheadMs: 5_000, expected: [] },
-])('a node that has missed a deletion brings nothing back, whatever its clock says: %j', async (given) => {
+  { isCreatedAgain: false, aheadMs: 0 },
+  { isCreatedAgain: true, aheadMs: 0 },
+  { isCreatedAgain: true, aheadMs: 5_000 },
+  { isCreatedAgain: true, aheadMs: -5_000 },
+])('a node that has missed a deletion keeps only its later writes, whatever its clock says: %j', async (given) => {
   const cluster = await sixAvailable(7);
   const stranger = await isolateStranger(cluster);
   cluster.machines.find(({ id }) => id === stranger.id)!.skew(given.aheadMs);
@@ -139,6 +140,6 @@ test.each([
   await cluster.run(2_000);
   await ask(cluster, stranger, (memory) => memory.store({ ...draft, content: 'after' }));
   await heal(cluster);
-  expect(contentsOf(cluster)).toEqual(Array(3).fill(given.expected));
+  expect(contentsOf(cluster)).toEqual(Array(3).fill(['after']));
   expect(stranger.node!.engine.spaces().map((summary) => summary.space)).not.toContain(space);
 });
