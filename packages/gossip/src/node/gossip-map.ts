@@ -1,6 +1,6 @@
 import { describeValue, Driver, EngramError, msBetween, OptionsError, type Instant } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
-import { backgroundClock, systemClock, systemRandom, within } from '@engram/kernel/node';
+import { inContextOfCaller, type HostParts } from '@engram/kernel/internal/node';
+import { within } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
 import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
 import type { MapRecords, MapTree } from '../core/map-records.js';
@@ -13,6 +13,7 @@ import type { LiveMap, LiveMapEvents } from './shared-map.js';
 type Listeners = { readonly [Name in keyof LiveMapEvents]: Map<unknown, (about: LiveMapEvents[Name]) => void> };
 
 interface Parts<Value> {
+  readonly host: HostParts;
   readonly records: MapRecords<Value>;
   readonly link: Link;
   readonly file: MapFile | undefined;
@@ -28,6 +29,7 @@ const closeMs = 5_000;
 
 /** Drives the core of a shared map: connects it to the caller, the link and the file. */
 export class GossipMap<Value> implements LiveMap<Value> {
+  readonly #host: HostParts;
   readonly #records: MapRecords<Value>;
   readonly #link: Link;
   readonly #file: MapFile | undefined;
@@ -48,13 +50,14 @@ export class GossipMap<Value> implements LiveMap<Value> {
   #onProgress: (() => void) | undefined;
   #closed: Promise<void> | undefined;
 
-  constructor({ records, link, file, timing, empty }: Parts<Value>) {
+  constructor({ host, records, link, file, timing, empty }: Parts<Value>) {
+    this.#host = host;
     this.#records = records;
     this.#link = link;
     this.#file = file;
     this.#empty = empty;
-    this.#core = new MapCore(link.self, records, systemRandom(), timing);
-    this.#driver = new Driver(this.#core, backgroundClock, (effect) => this.#perform(effect));
+    this.#core = new MapCore(link.self, records, host.newRandom(), timing);
+    this.#driver = new Driver(this.#core, host.backgroundClock, (effect) => this.#perform(effect));
     if (file) file.onFailure = (error) => this.#emit('not-saved', { error });
   }
 
@@ -63,13 +66,13 @@ export class GossipMap<Value> implements LiveMap<Value> {
     this.#link.start({
       received: (from, bytes) => this.#dispatch({ kind: 'received', from, bytes }),
       peersChanged: (peers, compared) => {
-        this.#catchUp ??= new CatchUp(compared, systemClock);
+        this.#catchUp ??= new CatchUp(compared, this.#host.clock);
         this.#dispatch({ kind: 'peers', peers, compared });
       },
       refused: (peer, reason) => this.#report(peer, reason),
     });
     await this.#catchUp?.ended;
-    backgroundClock.soon(() => {
+    this.#host.clock.soon(() => {
       const held = this.#held ?? [];
       this.#held = undefined;
       for (const emit of held) emit();
@@ -153,7 +156,12 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   async #until(holds: () => boolean, ms: number): Promise<void> {
-    if (!holds()) await within(ms, new Promise<void>((resolve) => (this.#onProgress = () => holds() && resolve())));
+    if (!holds())
+      await within(
+        ms,
+        new Promise<void>((resolve) => (this.#onProgress = () => holds() && resolve())),
+        this.#host.clock,
+      );
     this.#onProgress = undefined;
   }
 
@@ -184,7 +192,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
           .send(effect.to, effect.bytes)
           .then((isDelivered) => this.#dispatch({ kind: 'pushed', to: effect.to, isDelivered }));
       case 'await-turn':
-        return backgroundClock.soon(() => this.#dispatch({ kind: 'turn-ended' }));
+        return this.#host.clock.soon(() => this.#dispatch({ kind: 'turn-ended' }));
       case 'merged':
         for (const { tree, key } of effect.records) this.#file?.changed(tree as MapTree, key);
         this.#catchUp?.received(effect.records);
@@ -199,7 +207,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   #report(peer: string, reason: string): void {
     const name = `${peer} ${reason}`;
-    const now = backgroundClock.now();
+    const now = this.#host.clock.now();
     const last = this.#reported.get(name);
     if (last !== undefined && msBetween(last, now) < reportedMs) return;
     if (this.#reported.size === reportsMax) this.#reported.clear();

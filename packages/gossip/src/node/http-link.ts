@@ -1,6 +1,7 @@
 import { Agent, createServer, request, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { partsOf } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
@@ -24,7 +25,7 @@ export class HttpLink implements Link {
   readonly #seal: Seal;
   readonly #server: Server = createServer((incoming, response) => void this.#answer(incoming, response));
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
-  readonly #budget = new TurnBudget();
+  readonly #budget = new TurnBudget(partsOf(undefined));
   #peers: readonly string[];
   #listener: LinkListener | undefined;
   /** The request that is being answered: messages for its sender are the answer. */

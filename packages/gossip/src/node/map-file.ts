@@ -1,13 +1,12 @@
-import { mkdir, open, readFile, type FileHandle } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
-import { isDiskFull, lockForWriting, removePath, replaceFile, syncDirectory } from '@engram/kernel/internal/node';
-import { nextTurn } from '@engram/kernel/node';
+import { isDiskFull, type AppendedFile, type HostParts, type MapDisk } from '@engram/kernel/internal/node';
 import type { MapRecords, MapTree } from '../core/map-records.js';
-import { excludeEarlierRelease } from './earlier-release.js';
+import { systemDisk } from './map-disk.js';
 import { headerOf, lineOf, recordsOf } from './map-file-format.js';
 
 type RecordKey = readonly [tree: MapTree, key: string];
+type MapHost = HostParts & { readonly mapDisk?: MapDisk };
 
 /** The file is rewritten when it has grown to twice its size, and by this much. */
 const growthBytesMin = 1024 * 1024;
@@ -18,12 +17,14 @@ const chunkLength = 64 * 1024;
 export class MapFile {
   /** Called when a write fails. The next change, or `saved`, tries again. */
   onFailure: (error: EngramError) => void = () => undefined;
+  readonly #host: MapHost;
+  readonly #disk: MapDisk;
   readonly #path: string;
   readonly #name: string;
   readonly #records: MapRecords<unknown>;
   readonly #unlock: () => Promise<void>;
   /** Undefined if the end of the file is unknown, so that the next write must replace it. */
-  #file: FileHandle | undefined;
+  #file: AppendedFile | undefined;
   #bytes = 0;
   #rewriteAtBytes = 0;
   #unsaved = new Map<string, RecordKey>();
@@ -32,7 +33,15 @@ export class MapFile {
   #isWriteQueued = false;
   #isClosed = false;
 
-  private constructor(path: string, name: string, records: MapRecords<unknown>, unlock: () => Promise<void>) {
+  private constructor(
+    path: string,
+    name: string,
+    records: MapRecords<unknown>,
+    unlock: () => Promise<void>,
+    host: MapHost,
+  ) {
+    this.#host = host;
+    this.#disk = host.mapDisk ?? systemDisk;
     this.#path = path;
     this.#name = name;
     this.#records = records;
@@ -40,15 +49,16 @@ export class MapFile {
   }
 
   /** Reads the file of a map into `records`, or creates it. */
-  static async open(directory: string, name: string, records: MapRecords<unknown>): Promise<MapFile> {
+  static async open(directory: string, name: string, records: MapRecords<unknown>, host: MapHost): Promise<MapFile> {
     if (typeof directory !== 'string' || directory === '')
       throw new OptionsError('directory', `must be a path, not ${describeValue(directory)}`);
-    const path = join(resolve(directory), `${encodeURIComponent(name)}.map`);
+    const disk = host.mapDisk ?? systemDisk;
+    const path = join(disk.resolve(directory), `${encodeURIComponent(name)}.map`);
     let unlock: (() => Promise<void>) | undefined;
     try {
-      await createDirectory(dirname(path));
-      unlock = await lockMap(path);
-      const file = new MapFile(path, name, records, unlock);
+      await disk.createDirectory(dirname(path));
+      unlock = await disk.lock(path);
+      const file = new MapFile(path, name, records, unlock, host);
       await file.#load();
       await file.#rewrite();
       return file;
@@ -82,7 +92,7 @@ export class MapFile {
   }
 
   async #load(): Promise<void> {
-    const content = await readFile(this.#path).catch((error: NodeJS.ErrnoException) => {
+    const content = await this.#disk.read(this.#path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
     });
     if (!content) return;
@@ -108,7 +118,7 @@ export class MapFile {
   }
 
   async #write(): Promise<void> {
-    await nextTurn();
+    await this.#host.nextTurn();
     const [file, changed] = [this.#file, this.#unsaved];
     this.#unsaved = new Map();
     this.#isWriteQueued = false;
@@ -124,23 +134,23 @@ export class MapFile {
 
   async #rewrite(): Promise<void> {
     const temporary = `${this.#path}.new`;
-    const file = await open(temporary, 'w', 0o600);
+    const file = await this.#disk.open(temporary, 'w');
     try {
       this.#bytes = await this.#append(file, headerOf(this.#name), this.#records.all()).finally(() => file.close());
     } catch (error) {
-      await removePath(temporary, { force: true });
+      await this.#disk.remove(temporary);
       throw error;
     }
     // Windows does not replace a file that is open.
     await this.#file?.close();
-    await replaceFile(temporary, this.#path);
-    await syncDirectory(dirname(this.#path));
-    this.#file = await open(this.#path, 'a');
+    await this.#disk.replace(temporary, this.#path);
+    await this.#disk.syncDirectory(dirname(this.#path));
+    this.#file = await this.#disk.open(this.#path, 'a');
     this.#rewriteAtBytes = 2 * this.#bytes + growthBytesMin;
   }
 
   /** Returns the number of bytes, when they are on the disk. */
-  async #append(file: FileHandle, start: string, keys: Iterable<RecordKey>): Promise<number> {
+  async #append(file: AppendedFile, start: string, keys: Iterable<RecordKey>): Promise<number> {
     let [chunk, bytes] = [start, 0];
     const writeChunk = async (): Promise<void> => {
       bytes += Buffer.byteLength(chunk);
@@ -155,28 +165,6 @@ export class MapFile {
     await file.datasync();
     return bytes;
   }
-}
-
-/** Maps share a directory, so each has a lock of its own. */
-async function lockMap(path: string): Promise<() => Promise<void>> {
-  const unlock = await lockForWriting(`${path}.lock`, path);
-  try {
-    const admit = await excludeEarlierRelease(`${path}.lock`, path);
-    return async () => {
-      await admit?.();
-      await unlock();
-    };
-  } catch (error) {
-    await unlock();
-    throw error;
-  }
-}
-
-async function createDirectory(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true });
-  if (first === undefined) return;
-  for (let created = path; created.length >= first.length; created = dirname(created))
-    await syncDirectory(dirname(created));
 }
 
 function failure(code: 'invalid_options' | 'unavailable', what: string, cause: unknown): EngramError {

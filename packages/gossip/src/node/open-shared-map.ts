@@ -1,4 +1,5 @@
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
+import { partsOf, type MapDisk } from '@engram/kernel/internal/node';
 import { MapRecords } from '../core/map-records.js';
 import { GossipMap } from './gossip-map.js';
 import { HttpLink } from './http-link.js';
@@ -43,22 +44,33 @@ export async function openSharedMap<Value>(
     allowUnauthenticated: true,
     swim: true,
     directory: true,
+    host: true,
     intervalMs: true,
     quietMaxMs: true,
     answerMs: true,
     messageBytesMax: true,
   });
-  const { name = 'map', listen, peers, key, allowUnauthenticated, swim, directory, ...timing } = options;
+  const { name = 'map', listen, peers, key, allowUnauthenticated, swim, directory, host: given, ...timing } = options;
+  const host = partsOf<{ mapDisk: MapDisk }>(given ?? swim?.host);
   if (typeof name !== 'string') throw new OptionsError('name', `must be a text, not ${describeValue(name)}`);
   for (const [option, value] of Object.entries({ listen, peers, key, allowUnauthenticated }))
     if (swim !== undefined && value !== undefined)
       throw new OptionsError(option, 'cannot be combined with swim, whose port, members and keyring the map uses');
+  if (host.mapDisk !== undefined && swim === undefined)
+    throw new OptionsError('swim', 'is needed on a simulated host, which has no HTTP');
 
-  const file = directory === undefined ? undefined : await MapFile.open(directory, name, records);
+  const file = directory === undefined ? undefined : await MapFile.open(directory, name, records, host);
   let link: Link | undefined;
   try {
-    link = swim === undefined ? await HttpLink.open(name, options) : new SwimLink(name, swim);
-    const map = new GossipMap({ records, link, file, timing, empty: isDataType(type) ? type.empty() : undefined });
+    link = swim === undefined ? await HttpLink.open(name, options) : new SwimLink(name, swim, host);
+    const map = new GossipMap({
+      host,
+      records,
+      link,
+      file,
+      timing,
+      empty: isDataType(type) ? type.empty() : undefined,
+    });
     await map.start();
     return map;
   } catch (error) {

@@ -1,4 +1,5 @@
 import type { EngramError } from '@engram/kernel';
+import type { ServiceHost } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
 import type { SwimCarrier } from './swim-link.js';
 
@@ -21,6 +22,8 @@ export interface SharedMapOptions extends GossipOptions {
   readonly swim?: SwimCarrier;
   /** Keeps the map in the file `<name>.map` of this directory, which is created if need be. @default none: only in RAM */
   readonly directory?: string;
+  /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default that of `swim`, or the real one */
+  readonly host?: ServiceHost | undefined;
 }
 
 /** What a shared map reports. */

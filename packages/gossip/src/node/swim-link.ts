@@ -1,4 +1,6 @@
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import type { HostParts } from '@engram/kernel/internal/node';
+import type { ServiceHost } from '@engram/kernel/node';
 import { neighboursOf } from '../core/map-core.js';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { TurnBudget } from './turn-budget.js';
@@ -7,6 +9,7 @@ import { TurnBudget } from './turn-budget.js';
 export interface SwimCarrier {
   readonly name: string;
   readonly address: string;
+  readonly host?: ServiceHost;
   readonly members: { readonly reachable: readonly { readonly name: string }[] };
   /** Reports every change of a member. */
   on(type: 'change', listener: () => void): () => void;
@@ -41,15 +44,19 @@ export class SwimLink implements Link {
   readonly #lanes = new Map<string, Lane>();
   readonly #incomplete = new Map<string, { readonly chunks: Uint8Array[]; bytes: number }>();
   readonly #stops: (() => void)[] = [];
-  readonly #budget = new TurnBudget();
+  readonly #budget: TurnBudget;
   #listener: LinkListener | undefined;
 
-  constructor(name: string, swim: SwimCarrier) {
+  constructor(name: string, swim: SwimCarrier, host: HostParts) {
     if (typeof swim?.request !== 'function' || typeof swim.handle !== 'function')
-      throw new OptionsError('swim', `must be what createSwim resolves with, not ${describeValue(swim)}`);
+      throw new OptionsError(
+        'swim',
+        `must be what createSwim resolves with, or the swim of a cluster node, not ${describeValue(swim)}`,
+      );
     if (Buffer.byteLength(name) > nameBytesMax)
       throw new OptionsError('name', `must have at most ${nameBytesMax} bytes for a map over swim`);
     this.#swim = swim;
+    this.#budget = new TurnBudget(host);
     this.#topic = `gossip/${name}`;
   }
 

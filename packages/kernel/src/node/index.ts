@@ -5,6 +5,7 @@
  */
 
 export { backgroundClock, systemClock, systemRandom, wallClockMs } from './system-clock.js';
+export { systemHost, type ServiceHost } from './service-host.js';
 export { abortAfter } from './abort-after.js';
 export { unlessAborted } from './unless-aborted.js';
 export { CloseStack, type Closable } from './close-stack.js';

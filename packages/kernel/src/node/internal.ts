@@ -4,6 +4,8 @@ export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js'
 export { checkSignal, onAbort } from './caller-signal.js';
 export { checkSpelling, warnIgnored } from './check-spelling.js';
 export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';
+export { createHost, partsOf, type HostParts } from './service-host.js';
+export type { AppendedFile, MapDisk } from './map-disk.js';
 export { withAnySignal } from './any-signal.js';
 export { isOutOfMemory, outOfMemory } from './system/out-of-memory.js';
 export { diskSpace, type DiskSpace } from './system/disk-space.js';

@@ -8,8 +8,15 @@ import {
   type Instant,
   type Wake,
 } from '@engram/kernel';
-import { checkSignal, checkSpelling, inContextOfCaller, onAbort, warnIgnored } from '@engram/kernel/internal/node';
-import { systemClock } from '@engram/kernel/node';
+import {
+  checkSignal,
+  checkSpelling,
+  inContextOfCaller,
+  onAbort,
+  warnIgnored,
+  partsOf,
+} from '@engram/kernel/internal/node';
+import type { ServiceHost } from '@engram/kernel/node';
 import { ReplicaTimes, SearchCore, type SearchAnswer, type SearchEffect, type SearchEvent } from '../core/index.js';
 
 /** What a replica is told with a question. */
@@ -55,6 +62,8 @@ export interface SearchOptions<Query, Hit> {
   readonly deadlineMs?: number;
   /** Whether another replica is asked as well when one takes longer than usual. @default true */
   readonly hedge?: boolean;
+  /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
+  readonly host?: ServiceHost | undefined;
   /** The source of time and timers, for tests. @default the clock of the machine */
   readonly clock?: Clock;
 }
@@ -134,7 +143,7 @@ class Running<Query, Hit> {
   constructor(options: SearchOptions<Query, Hit>, times: ReplicaTimes, query: Query, request: SearchRequest) {
     checkRequest(request);
     const { limit, deadlineMs = options.deadlineMs ?? 5_000, signal } = request;
-    const { clock = systemClock, order, key, hedge = true } = options;
+    const { clock = partsOf(options.host).clock, order, key, hedge = true } = options;
     this.#query = query;
     this.#request = request;
     const chosen = typeof options.shards === 'function' ? options.shards(query) : options.shards;
@@ -263,11 +272,12 @@ class Running<Query, Hit> {
 }
 
 function checkOptions<Query, Hit>(options: SearchOptions<Query, Hit>): void {
-  checkSpelling('createSearch', options, ['shards', 'order', 'key', 'deadlineMs', 'hedge', 'clock']);
+  checkSpelling('createSearch', options, ['shards', 'order', 'key', 'deadlineMs', 'hedge', 'host', 'clock']);
   const { shards, order, key, deadlineMs } = options ?? {};
   if (typeof order !== 'function') throw new OptionsError('order', 'must be a function that compares two hits');
   if (typeof key !== 'function') throw new OptionsError('key', 'must be a function that returns the key of a hit');
   if (deadlineMs !== undefined) checkDeadline(deadlineMs);
+  partsOf(options.host);
   if (typeof shards === 'function') return;
   if (typeof shards !== 'object' || shards === null || Object.keys(shards).length === 0)
     throw new OptionsError('shards', 'must have at least one shard, by its name');

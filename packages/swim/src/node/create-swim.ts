@@ -11,7 +11,8 @@ import {
   type Random,
   type TimerClock,
 } from '@engram/kernel';
-import { systemClock, systemRandom, wallClockMs } from '@engram/kernel/node';
+import { partsOf } from '@engram/kernel/internal/node';
+import { systemHost, systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
 import {
   checkMetadata,
   resolveSwimOptions,
@@ -97,6 +98,8 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly signal?: AbortSignal;
   /** Resolves host names. @default the machine's resolver */
   readonly lookup?: Lookup;
+  /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
+  readonly host?: ServiceHost | undefined;
   /** The source of time and timers, for tests. @default the machine's clock */
   readonly clock?: TimerClock;
   /**
@@ -125,7 +128,10 @@ export interface SwimMachine {
 export interface SwimHandle<M = Uint8Array>
   extends Omit<SwimNode<M>, keyof DeprecatedNodeMethods>,
     SwimRequests,
-    Required<DeprecatedNodeMethods> {}
+    Required<DeprecatedNodeMethods> {
+  /** The machine that this node runs on. A shared map over the node uses it too. */
+  readonly host: ServiceHost;
+}
 
 /**
  * Binds the sockets and creates a node that sends nothing until `join`. After an error nothing stays bound.
@@ -152,11 +158,13 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     changesBufferMax: true,
     signal: true,
     lookup: true,
+    host: true,
     clock: true,
     machine: true,
   });
-  const { signal, lookup = machineLookup, resolveTimeoutMs = 5_000, machine } = options;
-  const clock = withSoon(options.clock ?? systemClock);
+  const parts = partsOf<{ swim: SwimMachine }>(options.host);
+  const { signal, lookup = machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
+  const clock = withSoon(options.clock ?? parts.clock);
   for (const option of ['cluster', 'name', 'bind'] as const) {
     if (options[option] === undefined)
       throw new OptionsError(
@@ -224,6 +232,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     });
     const hosts = new HostResolver({ lookup, limitMs: resolveTimeoutMs, clock, reaches });
     node = new SwimDriver<M>({
+      host: options.host ?? systemHost,
       cluster,
       clusterId,
       name,

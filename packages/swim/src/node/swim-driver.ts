@@ -14,7 +14,7 @@ import {
 } from '@engram/kernel';
 import { checkSignal, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
-import { unlessAborted } from '@engram/kernel/node';
+import { unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import { withEpoch } from '../core/deprecated.js';
 import {
   SwimCore,
@@ -69,6 +69,7 @@ export type Streams = Pick<TcpTransport, 'received' | 'open' | 'send' | 'end' | 
 
 /** The parts that `createSwim` assembles. */
 export interface SwimParts<M> {
+  readonly host: ServiceHost;
   readonly cluster: ClusterId;
   readonly clusterId: string | undefined;
   readonly name: NodeId;
@@ -190,6 +191,10 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       catching(this.#stalls.clock, (error) => this.#fail(error)),
       (effect) => this.#perform(effect),
     );
+  }
+
+  get host(): ServiceHost {
+    return this.#parts.host;
   }
 
   get members(): SwimMembers<M> {
