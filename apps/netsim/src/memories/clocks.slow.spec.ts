@@ -39,3 +39,23 @@ test.each([
   await cluster.run(35_000);
   expect([await left(), warnings(primary)]).toEqual([['before', 'dated', 'during'], []]);
 });
+
+test.each(['store', 'batch'])(
+  'the first %s of a primary that starts with its clock behind is not dated back',
+  async (kind) => {
+    const { cluster, primary, follower } = await formed();
+    const draft = { space, content: 'a ticket', tags: [] };
+    const { storedAtMs } = (await answer(cluster, follower, (node) => node.store(draft))).memory;
+    for (const machine of cluster.machines) {
+      machine.kill();
+      machine.skew(machine === primary ? -yearMs : dayMs);
+    }
+    for (const machine of cluster.machines) machine.restart();
+    expect(await cluster.run(30_000, () => primary.process?.node?.replicated?.leads(0) === true, 1)).toBe(true);
+
+    const stored = await answer(cluster, primary, async (node) =>
+      kind === 'store' ? node.store(draft) : (await node.storeBatch([draft]))[0],
+    );
+    expect(stored.memory.storedAtMs).toBeGreaterThan(storedAtMs + dayMs);
+  },
+);

@@ -94,3 +94,11 @@ test('a jump is confirmed by a node that has not jumped, and not by one that has
     expect(run(1)).toHaveLength(Number(isSteady));
   }
 });
+
+test('of two nodes that disagree, the one that is behind stamps the time of the other, unless that is in doubt', () => {
+  const { now, judge } = machine(-yearMs);
+  judge.compare(now, [right]);
+  expect([judge.stampMs(now), judge.expiryMs(now)]).toEqual([startMs, undefined]);
+  judge.compare(now, [{ ...right, isSteady: false }]);
+  expect(judge.stampMs(now)).toBe(now.wallMs);
+});

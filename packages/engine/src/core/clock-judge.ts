@@ -12,6 +12,14 @@ export interface ToldTime {
   readonly isSteady: boolean;
 }
 
+/** The offsets that a comparison has found. */
+interface Vote {
+  readonly ownMs: number;
+  readonly majorityMs: number | undefined;
+  /** The latest of this clock and the steady ones. */
+  readonly latestMs: number;
+}
+
 /** Clocks that differ by less than this agree. Expiry is not more exact than that anyway. */
 const toleranceMs = 60_000;
 /** A node that seems to have been stopped for longer may have started with a wrong clock. */
@@ -31,7 +39,7 @@ export class ClockJudge {
   /** An offset that is believed if the clock does not go back before `untilMs`. */
   #candidate: { readonly offsetMs: number; readonly untilMs: number } | undefined;
   /** The last comparison with other nodes. It holds while this clock keeps its offset. */
-  #vote: { readonly ownMs: number; readonly majorityMs: number | undefined } | undefined;
+  #vote: Vote | undefined;
 
   /** @param holdMs How long a jump stops expiry at most. */
   constructor(reading: ClockReading, holdMs: number) {
@@ -53,15 +61,17 @@ export class ClockJudge {
     const ownMs = offsetOf(reading);
     const offsets = [ownMs, ...others.map(({ offsetMs }) => offsetMs)];
     const majorityMs = offsets.find((one) => 2 * offsets.filter((other) => agree(one, other)).length > offsets.length);
-    this.#vote = { ownMs, majorityMs };
+    const latestMs = Math.max(ownMs, ...others.flatMap(({ offsetMs, isSteady }) => (isSteady ? offsetMs : [])));
+    this.#vote = { ownMs, majorityMs, latestMs };
     if (majorityMs !== undefined && others.some(({ offsetMs, isSteady }) => isSteady && agree(offsetMs, majorityMs)))
       this.#trustedMs = majorityMs;
   }
 
-  /** The time for what is stored now: that of the majority, and never before the time that was believed last. */
+  /** The time for what is stored now: that of the majority, else the latest, and never before the time that was believed last. */
   stampMs(reading: ClockReading): number {
     const ownMs = offsetOf(reading);
-    const offsetMs = Math.max(this.#voteOn(ownMs)?.majorityMs ?? ownMs, this.#trustedMs);
+    const vote = this.#voteOn(ownMs);
+    const offsetMs = Math.max(vote?.majorityMs ?? vote?.latestMs ?? ownMs, this.#trustedMs);
     return agree(offsetMs, ownMs) ? reading.wallMs : Math.round(reading.monotonicMs + offsetMs);
   }
 
@@ -111,7 +121,7 @@ export class ClockJudge {
     return `is ${spanOf(Math.abs(ownMs - majorityMs))} ${side} the majority of the nodes; set it`;
   }
 
-  #voteOn(ownMs: number): { readonly majorityMs: number | undefined } | undefined {
+  #voteOn(ownMs: number): Vote | undefined {
     return this.#vote && agree(this.#vote.ownMs, ownMs) ? this.#vote : undefined;
   }
 }

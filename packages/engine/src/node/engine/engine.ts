@@ -264,6 +264,7 @@ export class Engine {
       commitLog: () => this.#commitLog,
       checkOpen: () => this.#checkOpen(),
       backdated: (space) => this.#upkeep.backdated(space),
+      firstClockComparison: () => this.wallClock.firstComparison(),
       hidesWrites: () => this.#unconfirmedFile !== undefined,
       mayWrite: (format) => this.mayWrite(format),
       wallClockMs: this.#wallClockMs,

@@ -31,6 +31,7 @@ export class GuardedClock {
   #comparing: Promise<boolean> | undefined;
   #savedMs = -Infinity;
   #isInDoubt = false;
+  #mayStamp = false;
 
   constructor(parts: GuardedClockParts) {
     this.#parts = parts;
@@ -47,6 +48,15 @@ export class GuardedClock {
   /** Compares with other nodes from now on. */
   join(ask: AskTimes): void {
     this.#ask = ask;
+  }
+
+  /**
+   * What the first stores of a primary wait for. A node that has started with its clock behind would date memories back, and they
+   * would expire early. Undefined once another node has told its time, or one such wait has ended.
+   */
+  firstComparison(): Promise<void> | undefined {
+    if (this.#mayStamp || this.#ask === undefined) return undefined;
+    return this.compare().then(() => void (this.#mayStamp = true));
   }
 
   /** The time for what is stored now, in milliseconds since 1970. */
@@ -102,6 +112,7 @@ export class GuardedClock {
     // If the machine has slept meanwhile, the answers are old.
     if (others === undefined || hasJumped(before, after)) return false;
     this.#judge.compare(after, others);
+    this.#mayStamp ||= others.length > 0;
     return true;
   }
 

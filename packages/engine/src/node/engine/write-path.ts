@@ -46,6 +46,8 @@ export interface WritePathParts {
   hidesWrites(): boolean;
   mayWrite(format: number): boolean;
   wallClockMs(): number;
+  /** See `GuardedClock.firstComparison`. */
+  firstClockComparison(): Promise<void> | undefined;
 }
 
 /** An item of a batch that is about to be appended. */
@@ -85,7 +87,10 @@ export class WritePath {
       // Its caller may have given up long ago, and deleted the space since.
       if (generation !== undefined && generation !== this.#generationOf(draft.space))
         throw deletedMeanwhile(draft.space);
-      const prepared = this.plan(draft, options.idempotencyKey, undefined, options.retryAgeMs);
+      const until = this.#parts.firstClockComparison();
+      const prepared: StorePlan = until
+        ? { kind: 'wait', until }
+        : this.plan(draft, options.idempotencyKey, undefined, options.retryAgeMs);
       switch (prepared.kind) {
         case 'settled':
           return {
@@ -106,7 +111,14 @@ export class WritePath {
     }
   }
 
-  async storeBatch(drafts: readonly MemoryDraft[], options: WriteOptions = {}): Promise<readonly BatchResult[]> {
+  /** @param generations By item, as for `store`. */
+  async storeBatch(
+    drafts: readonly MemoryDraft[],
+    options: WriteOptions = {},
+    generations?: readonly number[],
+  ): Promise<readonly BatchResult[]> {
+    const until = this.#parts.firstClockComparison();
+    if (until) return this.#storeBatchAfter(until, drafts, options);
     const { firstItem = 0 } = options;
     if (options.ack !== undefined) this.#commitLog.checkLevel(options.ack);
     const results = new Array<BatchResult>(drafts.length);
@@ -114,6 +126,7 @@ export class WritePath {
     const later: (readonly [index: number, generation: number])[] = [];
     for (const [index, draft] of drafts.entries()) {
       try {
+        if (generations && generations[index] !== this.#generationOf(draft.space)) throw deletedMeanwhile(draft.space);
         const level = this.levelOf(draft.space, options.ack);
         const prepared = this.plan(
           draft,
@@ -156,6 +169,18 @@ export class WritePath {
     }
     await done;
     return results;
+  }
+
+  #storeBatchAfter(
+    until: Promise<void>,
+    drafts: readonly MemoryDraft[],
+    options: WriteOptions,
+  ): Promise<readonly BatchResult[]> {
+    const spaces = drafts.map(({ space }) => space);
+    const generations = spaces.map((space) => this.#generationOf(space));
+    let done = until.then(() => this.storeBatch(drafts, options, generations));
+    for (const space of new Set(spaces)) done = this.waitingStores.track(space, done);
+    return done;
   }
 
   async forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
