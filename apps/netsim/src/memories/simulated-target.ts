@@ -58,10 +58,11 @@ export class SimulatedTarget implements Target {
     this.#cluster.retire(node);
   }
 
-  marksOnDisks(): ReadonlyMap<string, string> {
+  marksOnDisks(nodes: readonly string[]): ReadonlyMap<string, string> {
     const found = new Map<string, string>();
     for (const [file, bytes] of this.#cluster.files())
-      for (const [mark] of bytes.toString('latin1').matchAll(markPattern)) found.set(mark, file);
+      if (nodes.some((node) => file.startsWith(`${node}:`)))
+        for (const [mark] of bytes.toString('latin1').matchAll(markPattern)) found.set(mark, file);
     return found;
   }
 

@@ -69,6 +69,7 @@ export interface FilterStep extends Written {
 export interface PurgeState {
   readonly id: string;
   readonly state: 'done' | 'running' | 'incomplete';
+  readonly nodes: readonly { readonly node: string }[];
 }
 
 /** The requests of one client to one node. Each resolves once the node has responded or died. */
@@ -107,8 +108,8 @@ export interface Target {
   /** The time of day at which `nowMs` was 0. */
   readonly epochMs: number;
   sleep(ms: number): Promise<unknown>;
-  /** The first words of contents that are in any file of any node, each with such a file. */
-  marksOnDisks(): ReadonlyMap<string, string>;
+  /** The first words of contents that are in any file of these nodes, each with such a file. */
+  marksOnDisks(nodes: readonly string[]): ReadonlyMap<string, string>;
   /** Switches a node off for good. */
   retire(node: string): void;
 }

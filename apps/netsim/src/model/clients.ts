@@ -8,6 +8,7 @@ import {
   type Outcome,
   type Policy,
   type Stored,
+  type Shown,
   type Target,
   type WriteTerms,
 } from './api.js';
@@ -67,6 +68,7 @@ export class Clients {
   readonly #emptied = new Set<string>();
   #keys = 0;
   #hasInterruptedExpiry = false;
+  #conflicts: readonly Shown[] = [];
 
   constructor({ target, journal, random, habits }: ClientsOptions) {
     this.#target = target;
@@ -292,10 +294,11 @@ export class Clients {
   async #resolveConflict(node: string): Promise<void> {
     const api = this.#target.api(node);
     const listed = await api.conflicts();
-    const ours =
-      listed.outcome === 'ok' ? listed.result.memories.filter(({ space }) => this.#spaces.includes(space)) : [];
-    if (ours.length === 0) return;
-    const { space, id } = this.#random.pick(ours);
+    // A client also acts on an earlier list, or no decision would meet a fault that prevents listing.
+    if (listed.outcome === 'ok')
+      this.#conflicts = listed.result.memories.filter(({ space }) => this.#spaces.includes(space));
+    if (this.#conflicts.length === 0) return;
+    const { space, id } = this.#random.pick(this.#conflicts);
     this.#journal.of(space).resolvedIds.add(id);
     const call = this.#journal.begin(['resolve'], node, {});
     this.#journal.end(call, await api.resolveConflict(space, id, this.#random.chance(0.7) ? 'keep_both' : 'undo'));

@@ -208,7 +208,12 @@ class SpaceJudge {
     const say = (text: string): void => this.#report('space-is-whole', read.endMs, `${where(read)} lists ${text}`);
     if (wrong)
       say(`${this.#space}/${wrong.id} as ${wrong.isSuperseded ? 'corrected, without' : 'current, with'} a correction`);
-    const dimensions = new Set([...shown].flatMap(({ draft }) => draft.embedding?.length ?? []));
+    // A node that has missed a deletion checks against the old dimension. Its memory is kept, and found by its words.
+    const mayDiffer = (store: Store): boolean =>
+      (store.reached === 'provisional' || store.outcome === 'unknown') &&
+      this.#journal.deletions.some((deletion) => mayAct(deletion) && deletion.startMs < store.endMs);
+    const checked = [...shown].filter(({ stores }) => !stores.some(mayDiffer));
+    const dimensions = new Set(checked.flatMap(({ draft }) => draft.embedding?.length ?? []));
     if (dimensions.size > 1) say(`vectors of ${[...dimensions].join(' and ')} dimensions in ${this.#space}`);
   }
 

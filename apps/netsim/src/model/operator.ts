@@ -4,6 +4,7 @@ import type { ClientsOptions } from './clients.js';
 
 export class Operator {
   readonly #options: ClientsOptions;
+  #leaving: string | undefined;
 
   constructor(options: ClientsOptions) {
     this.#options = options;
@@ -40,7 +41,11 @@ export class Operator {
     } while (report?.state !== 'done' && !givesUp());
     const isDone = report?.state === 'done';
     journal.end(call, outcomeOf(isDone));
-    if (isDone) journal.purges.push({ ...call, onDisks: target.marksOnDisks() });
+    if (!isDone) return report;
+    // A decommissioned node leaves the roster before it is switched off, and its disk is out of reach from then on.
+    const hasLeft = (node: string): boolean =>
+      node === this.#leaving && report!.nodes.every((each) => each.node !== node);
+    journal.purges.push({ ...call, onDisks: target.marksOnDisks(target.nodes().filter((node) => !hasLeft(node))) });
     return report;
   }
 
@@ -64,6 +69,7 @@ export class Operator {
       await target.sleep(500);
     }
     const call = journal.begin(['removal'], this.#anyNode(), {});
+    this.#leaving = call.node;
     const decommission = async (): Promise<boolean> => {
       for (const untilMs = call.startMs + removalMsMax; target.nowMs() < untilMs; await target.sleep(500)) {
         const asked = await target.api(this.#anyNode()).decommission(call.node);

@@ -240,7 +240,8 @@ class SimulatedDatabase implements StoreDatabase {
   async rewrite(signal: AbortSignal, mayOverwrite = false): Promise<void> {
     const { clock, commitMs = () => 1, isFull = () => false } = this.#options;
     const [freed, removals] = [this.#tables.freed.length, this.#tables.removals];
-    await sleep(clock, 10 * commitMs(), signal);
+    // One by one, because a disk that hangs at the beginning may come back.
+    for (let commits = 0; commits < 10; commits++) await sleep(clock, commitMs(), signal);
     signal.throwIfAborted();
     const { usedBytes } = this.#tables;
     const fits = usedBytes <= this.#freeBytes;

@@ -61,9 +61,9 @@ export class Servers implements Target {
     return pause(ms);
   }
 
-  marksOnDisks(): ReadonlyMap<string, string> {
+  marksOnDisks(nodes: readonly string[]): ReadonlyMap<string, string> {
     const found = new Map<string, string>();
-    for (const server of this.members)
+    for (const server of nodes.map(numberOf))
       for (const name of readdirSync(this.#dataOf(server), { recursive: true, encoding: 'utf8' })) {
         const file = join(this.#dataOf(server), name);
         for (const [mark] of textOf(file).matchAll(markPattern)) found.set(mark, file);

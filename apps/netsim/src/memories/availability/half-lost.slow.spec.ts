@@ -143,3 +143,25 @@ test.each([
   expect(contentsOf(cluster)).toEqual(Array(3).fill(['after']));
   expect(stranger.node!.engine.spaces().map((summary) => summary.space)).not.toContain(space);
 });
+
+test('a provisional vector with the dimension of a deleted space is found by its words, and the new dimension stays', async () => {
+  const cluster = await sixAvailable(7);
+  const [other] = cluster.holders(space) as [EngramProcess];
+  const store = (node: EngramProcess, content: string, length: number) =>
+    ask(cluster, node, (memory) => memory.store({ ...draft, content, embedding: new Float32Array(length).fill(1) }));
+  await store(other, 'a deleted zebra', 4);
+  const stranger = await isolateStranger(cluster);
+  await deleteSpace(cluster, other);
+  await store(other, 'a lion', 5);
+  await cluster.run(2_000);
+  await store(stranger, 'a late zebra', 4);
+  await heal(cluster);
+
+  const found = async (cue) =>
+    (await ask(cluster, other, (memory) => memory.recall({ cue, spaces: [space], limit: 10 }))).memories.map(
+      ({ memory }) => memory.content,
+    );
+  expect(await found({ text: 'zebra' })).toEqual(['a late zebra']);
+  expect(await found({ embedding: new Float32Array(5).fill(1) })).toEqual(['a lion']);
+  expect(cluster.holders(space).map(({ node }) => node!.engine.space(space).dimension)).toEqual([5, 5, 5]);
+});
