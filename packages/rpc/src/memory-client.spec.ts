@@ -336,3 +336,25 @@ test('a server that ends the stream before the last answer causes an error', asy
   expect((await answers.next()).value).toMatchObject({ sequence: 1n });
   await expect(answers.next()).rejects.toMatchObject({ code: 'unavailable', details: { indeterminate: true } });
 });
+
+test('calls that wait for a stream keep their order, expire unsent, and outlast close', async () => {
+  const seen: string[] = [];
+  let release!: () => void;
+  const released = new Promise<void>((resolve) => (release = resolve));
+  const client = (await clientOf(
+    {
+      forgetMatching: async ({ tag }) => (seen.push(tag!), await released, ForgetMatchingResponse.create()),
+      list: async () => ({ memories: [], superseded: [] }),
+    },
+    { deadlineMs: 60_000 },
+  )) as ReturnType<typeof createMemoryClient>;
+  await client.list({});
+  const tags = Array.from({ length: 140 }, (_, at) => `${at}`);
+  const calls = Promise.all(tags.map((tag) => client.forgetMatching({ tag })));
+  const late = await client.forgetMatching({ tag: 'late' }, { deadlineMs: 1 }).catch((error) => error);
+  expect([late.code, late.details.indeterminate]).toEqual(['deadline_exceeded', undefined]);
+  client.close();
+  release();
+  await calls;
+  expect(seen).toEqual(tags);
+});

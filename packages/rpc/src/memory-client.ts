@@ -7,6 +7,7 @@ import {
   type ChannelCredentials,
   type ServiceError,
 } from '@grpc/grpc-js';
+import { CallWindow } from './call-window.js';
 import { decodeMessage, defaultMessageBytesMax, encodePartial, type PartialCodec } from './codec.js';
 import { methodPath, type MethodDefinition } from './definition.js';
 import { statusToError, writeStatusToError } from './error-detail.js';
@@ -177,6 +178,7 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClientHa
     if (token !== undefined) metadata.set(sessionHeader, token);
     return metadata;
   };
+  const inFlight = new CallWindow();
   let closed = false;
   const requireOpen = (): void => {
     if (closed) throw new EngramError('unavailable', 'This client is closed.', { hint: 'Create another client.' });
@@ -190,24 +192,26 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClientHa
   ) => {
     requireOpen();
     const bytes = encodePartial(method.requestType, request, `the request of ${method.name}`);
-    const answer = await new Promise<Buffer>((resolve, reject) => {
-      const settle = (failure: ServiceError | null, value?: Buffer): void => {
-        if (failure !== null || value === undefined) reject((reads ? statusToError : writeStatusToError)(failure));
-        else resolve(value);
-      };
-      const callOptions = deadlineIn(call.deadlineMs ?? deadlineMs);
-      const metadata = headers(call.requestId, reads && session.token);
-      const made = client.makeUnaryRequest(
-        methodPath(MemoryDefinition, method),
-        sameBytes,
-        sameBytes,
-        bytes,
-        metadata,
-        callOptions,
-        settle,
-      );
-      made.once('metadata', (answered) => session.recordWrite(textIn(answered, sessionHeader)));
-    }).catch(rethrow);
+    const callOptions = deadlineIn(call.deadlineMs ?? deadlineMs);
+    const send = (): Promise<Buffer> =>
+      new Promise((resolve, reject) => {
+        const settle = (failure: ServiceError | null, value?: Buffer): void => {
+          if (failure !== null || value === undefined) reject((reads ? statusToError : writeStatusToError)(failure));
+          else resolve(value);
+        };
+        const metadata = headers(call.requestId, reads && session.token);
+        const made = client.makeUnaryRequest(
+          methodPath(MemoryDefinition, method),
+          sameBytes,
+          sameBytes,
+          bytes,
+          metadata,
+          callOptions,
+          settle,
+        );
+        made.once('metadata', (answered) => session.recordWrite(textIn(answered, sessionHeader)));
+      });
+    const answer = await inFlight.run(call.deadlineMs ?? deadlineMs, send).catch(rethrow);
     return decodeMessage(method.responseType, answer, `the answer of ${method.name}`);
   };
 
@@ -256,7 +260,7 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClientHa
     },
     close() {
       closed = true;
-      client.close();
+      inFlight.afterWaiting(() => client.close());
     },
   };
 }

@@ -1,0 +1,32 @@
+import { EngramError } from '@engram/kernel';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { CallWindow } from './call-window.js';
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
+afterEach(() => void vi.useRealTimers());
+
+test.each([Infinity, 200])(
+  'at three times the capacity of a node that queues %d ms, little is sent in vain',
+  async (queueMs) => {
+    const calls = new CallWindow();
+    const tookMs: number[] = [];
+    let [freeMs, refused] = [0, 0];
+    const serve = async (beganMs: number): Promise<void> => {
+      if (freeMs - performance.now() > queueMs) {
+        refused += 1;
+        throw new EngramError('overloaded', 'full');
+      }
+      freeMs = Math.max(freeMs, performance.now()) + 5;
+      tookMs.push(freeMs - beganMs);
+      await new Promise((resolve) => setTimeout(resolve, freeMs - performance.now()));
+    };
+    for (let ms = 0; ms < 4_000; ms += 100) {
+      const beganMs = performance.now();
+      for (let at = 0; at < 60; at++) calls.run(2_000, () => serve(beganMs)).catch(() => undefined);
+      await vi.advanceTimersByTimeAsync(100);
+    }
+    expect(tookMs.length).toBeGreaterThan(800);
+    expect(Math.max(...tookMs)).toBeLessThan(2_000);
+    expect(refused).toBeLessThan(200);
+  },
+);
