@@ -90,6 +90,7 @@ export class EngramClient {
   readonly #stores: Stores;
   readonly #space: string;
   readonly #timeoutMs: number;
+  readonly #isPatient: boolean;
 
   /** @throws EngramError `invalid_options` if an option has no meaning */
   constructor(options: EngramClientOptions | string = {}) {
@@ -107,6 +108,7 @@ export class EngramClient {
       throw optionError('consistency', `must be primary, any or linearizable, not ${String(consistency)}`);
     this.#space = space;
     this.#timeoutMs = timeoutMs;
+    this.#isPatient = given.timeoutMs === undefined;
     // Browsers refuse a `fetch` that is called as a method of something else.
     const fetch: Fetch = given.fetch ?? ((to, init) => globalThis.fetch(to, init));
     this.#requests = new Requests({ urls, discover, key, consistency, timeoutMs, fetch });
@@ -118,7 +120,8 @@ export class EngramClient {
     const { ack: _ack, timeoutMs = this.#timeoutMs, signal: _signal, ...given } = details;
     checkTimeout(timeoutMs);
     const draft = this.#complete(Object.assign(given, { content }));
-    return this.#stores.store(draft.space, draftFields(draft), given.id !== undefined, timeoutMs, details);
+    const isPatient = this.#isPatient && details.timeoutMs === undefined;
+    return this.#stores.store(draft.space, draftFields(draft), given.id !== undefined, timeoutMs, isPatient, details);
   }
 
   /**

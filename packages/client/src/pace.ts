@@ -8,15 +8,19 @@ export const slowMsOf = (timeoutMs: number): number => Math.min(1_000, timeoutMs
 export class Pace {
   /** Of the latest successful requests. */
   latencyMs = 0;
+  /** For how long requests have gone on succeeding since the latest call. */
+  workedOffMs = 0;
   #retries = retriesMax;
   #calledAt = 0;
 
   /** Notes a new call, and returns the time. */
   begin(): number {
+    this.workedOffMs = 0;
     return (this.#calledAt = performance.now());
   }
 
   succeeded(tookMs: number): void {
+    this.workedOffMs = performance.now() - this.#calledAt;
     this.latencyMs += (tookMs - this.latencyMs) / 8;
     this.#retries = Math.min(retriesMax, this.#retries + 0.2);
   }
@@ -30,7 +34,7 @@ export class Pace {
 
   /** Whether a call has waited too long to finish. One that might just finish makes way for newer calls, if there are any. */
   isTooLate(beganAt: number, timeoutMs: number): boolean {
-    const neededMs = 1.25 * this.latencyMs + Math.min(slowMsOf(timeoutMs), this.#calledAt - beganAt);
+    const neededMs = 1.25 * this.latencyMs + Math.min(slowMsOf(timeoutMs), Math.max(0, this.#calledAt - beganAt));
     return performance.now() - beganAt > Math.max(timeoutMs / 2, timeoutMs - neededMs);
   }
 }

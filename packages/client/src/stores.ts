@@ -1,3 +1,4 @@
+import { BySpace } from './by-space.js';
 import { EngramError } from './engram-error.js';
 import { indeterminate, isOverload, isTransient, mayHaveArrived, tooLate } from './failures.js';
 import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
@@ -27,7 +28,9 @@ interface Store {
   /** When the first of them was sent. */
   sentAt: number;
   readonly query: string;
-  readonly beganAt: number;
+  beganAt: number;
+  /** Whether its time stands still while a burst is worked off before it. That ends when it is sent. */
+  isPatient: boolean;
   readonly timeoutMs: number;
   /** A request that takes longer holds up no other calls. */
   readonly slowMs: number;
@@ -36,7 +39,7 @@ interface Store {
   tries: number;
   lastError?: EngramError;
   /** The lane in which it waits. */
-  waiting?: Set<Store>;
+  waiting?: BySpace<Store>;
   /** Tells the request that carries it that the call has ended. */
   onEnd?: (() => void) | undefined;
   isEnded: boolean;
@@ -45,7 +48,7 @@ interface Store {
 
 /** Calls that may share a request. */
 interface Lane {
-  readonly waiting: Set<Store>;
+  readonly waiting: BySpace<Store>;
   inFlight: number;
 }
 
@@ -85,6 +88,7 @@ export class Stores {
     fields: object,
     isIdGiven: boolean,
     timeoutMs: number,
+    isPatient: boolean,
     { ack, signal }: AtLevel & WithinTime,
   ): Promise<StoredMemory> {
     return new Promise((resolve, reject) => {
@@ -95,6 +99,7 @@ export class Stores {
         isIdGiven,
         query: ack === undefined ? '' : `?ack=${encodeURIComponent(ack)}`,
         beganAt: this.#pace.begin(),
+        isPatient,
         timeoutMs,
         slowMs: slowMsOf(timeoutMs),
         unsure: 0,
@@ -114,16 +119,28 @@ export class Stores {
         },
       };
       const stopListening = onAbort(signal, () => store.end(undefined, signal!.reason));
-      const timer = setTimeout(() => fail(store), timeoutMs);
+      let { beganAt } = store;
+      const expire = (): void => {
+        const gainedMs = this.#startOf(store) - beganAt;
+        beganAt += gainedMs;
+        if (gainedMs >= 1) timer = setTimeout(expire, Math.ceil(gainedMs));
+        else fail(store);
+      };
+      let timer = setTimeout(expire, timeoutMs);
       this.#enqueue(store);
     });
+  }
+
+  /** From when the time of a call counts. */
+  #startOf({ beganAt, isPatient }: Store): number {
+    return isPatient ? beganAt + this.#pace.workedOffMs : beganAt;
   }
 
   #enqueue(store: Store): void {
     if (store.isEnded) return;
     const { space, isApart, query, slowMs } = store;
     const key = `${isApart ? space : this.#requests.urlOf(space)} ${query} ${slowMs}`;
-    const lane = this.#lanes.get(key) ?? { waiting: new Set(), inFlight: 0 };
+    const lane = this.#lanes.get(key) ?? { waiting: new BySpace<Store>(), inFlight: 0 };
     this.#lanes.set(key, lane);
     store.waiting = lane.waiting.add(store);
     // Calls of the same turn of the event loop go together.
@@ -140,9 +157,11 @@ export class Stores {
       for (const store of waiting) {
         if (!this.#keeps(store)) continue;
         characters += store.json.length;
-        if (batch.length > 0 && (batch.length === batchMax || characters > charactersMax)) break;
+        if (batch.length > 0 && characters > charactersMax) break;
         waiting.delete(store);
-        batch.push(store);
+        store.beganAt = this.#startOf(store);
+        store.isPatient = false;
+        if (batch.push(store) === batchMax) break;
       }
       if (batch.length === 0) break;
       // A batch that is full by its length counts like one that is full by its count.
@@ -159,8 +178,12 @@ export class Stores {
 
   /** Ends a call that is not worth sending. One that waits for a failover uses all of its time. */
   #keeps(store: Store): boolean {
-    const { lastError, beganAt, timeoutMs } = store;
-    if (!store.isEnded && (!lastError || isOverload(lastError)) && this.#pace.isTooLate(beganAt, timeoutMs))
+    const { lastError, timeoutMs } = store;
+    if (
+      !store.isEnded &&
+      (!lastError || isOverload(lastError)) &&
+      this.#pace.isTooLate(this.#startOf(store), timeoutMs)
+    )
       fail(store);
     return !store.isEnded;
   }

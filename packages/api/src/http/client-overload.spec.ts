@@ -21,7 +21,7 @@ const times = (length, call) => Array.from({ length }, () => outcomeOf(call()));
 const settled = async (calls) => (await vi.advanceTimersByTimeAsync(30_000), Promise.all(calls));
 
 /** A node that serves one item at a time, also for callers who have left. */
-function steadyNode(itemMs) {
+function steadyNode(itemMs, options = { timeoutMs: 2_000 }) {
   const node = { items: 0, freeAt: 0 };
   const fetch = (url, { body, signal }) => {
     const results = [JSON.parse(body)].flat().map(() => ({ outcome: 'stored', memories: [] }));
@@ -35,7 +35,7 @@ function steadyNode(itemMs) {
       signal.addEventListener('abort', () => reject(signal.reason));
     });
   };
-  return { node, memory: new EngramClient({ fetch, timeoutMs: 2_000 }) };
+  return { node, memory: new EngramClient({ fetch, ...options }) };
 }
 
 test.each([
@@ -57,6 +57,31 @@ test.each([
 test('a burst may use nearly all of its time', async () => {
   const { memory } = steadyNode(2);
   expect(new Set(await settled(times(15 * 64, () => memory.remember('tea'))))).toEqual(new Set(['ok']));
+});
+
+test('a burst outlasts the default time limit, but not one that was given', async () => {
+  const burst = (ofClient, ofCall) => {
+    const { memory } = steadyNode(7, ofClient);
+    return settled(times(1_700, () => memory.remember('tea', ofCall))).then((all) => all.every((one) => one === 'ok'));
+  };
+  const limit = { timeoutMs: 10_000 };
+  expect([await burst({}), await burst(limit), await burst({}, limit)]).toEqual([true, false, false]);
+});
+
+test('a burst ends within the default time limit of the latest response', async () => {
+  const { node, memory } = steadyNode(7, {});
+  let ended = 0;
+  times(2_000, () => memory.remember('tea').finally(() => ended++));
+  await vi.advanceTimersByTimeAsync(1_000);
+  node.freeAt = 1e6;
+  await vi.advanceTimersByTimeAsync(11_000);
+  expect(ended).toBe(2_000);
+});
+
+test('a call does not wait for the burst of another space', async () => {
+  const { memory } = steadyNode(4);
+  times(1_000, () => memory.remember('tea'));
+  expect(await settled(times(1, () => memory.remember('tea', { space: 'quiet' })))).toEqual(['ok']);
 });
 
 test('refusals for overload are retried within a budget, which a bulk load does not need', async () => {
