@@ -58,6 +58,18 @@ test('an overloaded node refuses alike on both paths, answers probes and other s
   ).toEqual(['one', 'two']);
 });
 
+test('an MCP call waits in the queue of the space that it names', async () => {
+  const queues = new RequestQueues(new ManualClock());
+  const admit = vi.spyOn(queues, 'admit');
+  const { server, close } = await httpNode({}, {}, () => ({ queues }));
+  onTestFinished(close);
+  for (const given of [{ space: 'named' }, '{"space":"quoted"}', { space: '' }, null]) {
+    const payload = { jsonrpc: '2.0', id: 1, method: 'tools/call', params: { name: 'recall', arguments: given } };
+    await server.inject({ method: 'POST', url: '/mcp?space=usual', headers, payload });
+  }
+  expect(admit.mock.calls.map(([, { space }]) => space)).toEqual(['named', 'quoted', 'usual', 'usual']);
+});
+
 test('requests yield only while every turn of the event loop accepts a connection', async () => {
   const [server, resume] = [new EventEmitter(), vi.fn()];
   const queues = { yield: vi.fn(() => resume) };

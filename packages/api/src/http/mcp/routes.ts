@@ -47,6 +47,11 @@ function readMessage(bytes: Buffer): Promise<unknown> {
   return readJson(bytes, 'as-strings');
 }
 
+function spaceArgumentOf(message: unknown): string | undefined {
+  const space = (message as { params?: { arguments?: { space?: unknown } } } | undefined)?.params?.arguments?.space;
+  return typeof space === 'string' && space !== '' ? space : undefined;
+}
+
 function mcpRoute(server: HttpServer, context: RouteContext): void {
   // Loaded when the first agent calls, because that takes as long as half of a start.
   let load: Promise<(request: FastifyRequest, signal: AbortSignal) => McpHandler> | undefined;
@@ -98,7 +103,8 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
         return wellFormedJson(await answer.text());
       };
       // The protocol costs more than most operations, so a message is admitted as a whole first.
-      const space = request.headers['x-memory-space'] ?? request.query.space ?? '';
+      const space =
+        spaceArgumentOf(parsedBody) ?? request.headers['x-memory-space'] ?? request.query.space ?? 'default';
       const caller = callerOf(request as FastifyRequest, signal);
       return context.queues.admit('mcp', { space, items: 1, caller, run: () => turnForShortWork().then(run) });
     },
