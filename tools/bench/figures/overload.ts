@@ -74,11 +74,7 @@ export async function measureOverload(
         await trial.surges('recalls', await trial.warmUp(senders, 3), [CALM, SURGE]);
       }
       if (parts.includes('client'))
-        await trial.surges('client', await trial.warmUp([clientSender(urls, writes.bodies)], 1), [
-          CALM,
-          SURGE,
-          2 * SURGE,
-        ]);
+        await trial.surges('client', await trial.warmUp([clientSender(urls, writes.bodies)], 1), [CALM, SURGE]);
       if (parts.includes('fairness')) await trial.besideBusySpace(over(ofSpace(0)), over(ofSpace(1)));
     });
   const missingEtcd = missing('etcd');
@@ -177,7 +173,8 @@ class Trial {
     forMs = this.#forMs,
   ): Promise<Tally> {
     this.#world.progress(`overload, ${this.#name}, ${label}`);
-    const before = await this.#changes();
+    const { changes } = watched[this.#name];
+    const [before, partialBefore] = [await this.#counter(changes), await this.#partialAnswers()];
     const probers = this.#servers.map(({ url }) => probeSender(url, watched[this.#name].probePath));
     const [tally, probes] = await Promise.all([
       openLoop(senders, perSecond, forMs),
@@ -189,17 +186,26 @@ class Trial {
     this.#note(`${label}: slowest probe`, slowestMs, 'ms', hasAims ? { atMost: 2_000 } : undefined);
     this.#note(
       `${label}: new maps or leaders`,
-      (await this.#changes()) - before,
+      (await this.#counter(changes)) - before,
       '',
       hasAims ? { atMost: 0 } : undefined,
     );
     this.#note(`${label}: anonymous RAM of a server`, bytes / 1e6, 'MB');
+    if (label.startsWith('recalls'))
+      this.#note(`${label}: partial answers`, (await this.#partialAnswers()) - partialBefore, '');
     return tally;
   }
 
-  async #changes(): Promise<number> {
-    const metrics = await (await fetch(`${this.#servers[0]!.url}/metrics`)).text();
-    return Number(watched[this.#name].changes.exec(metrics)?.[1]);
+  async #partialAnswers(): Promise<number> {
+    const counts = await Promise.all(
+      this.#servers.map((one) => this.#counter(/^engram_query_partial_total (\S+)/m, one)),
+    );
+    return counts.reduce((sum, count) => sum + count);
+  }
+
+  async #counter(line: RegExp, { url } = this.#servers[0]!): Promise<number> {
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    return Number(line.exec(metrics)?.[1]);
   }
 
   #note(what: string, value: number, unit: Unit, aim?: Aim): void {

@@ -1,6 +1,7 @@
 /** What our own packages need from the machine, and to behave inside another program. It may change in any release. */
 
 export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js';
+export { lengthenShortTurns } from './long-work.js';
 export { checkSignal, onAbort } from './caller-signal.js';
 export { checkSpelling, warnIgnored } from './check-spelling.js';
 export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';

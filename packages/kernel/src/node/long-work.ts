@@ -44,6 +44,7 @@ export class LongWork {
   }
 }
 
+let areTurnsLong = false;
 let turnBeganMs = 0;
 let turnIsKnown = false;
 /** Resolves when the latest caller may work. */
@@ -60,13 +61,18 @@ export function turnForShortWork(): Promise<void> {
   return latest;
 }
 
+/** While this is on, short work gets the turns of long work: more of it is done, and everything else waits longer. */
+export function lengthenShortTurns(isOn: boolean): void {
+  areTurnsLong = isOn;
+}
+
 function waitIfDue(): Promise<void> | undefined {
   if (!turnIsKnown) {
     turnIsKnown = true;
     turnBeganMs = performance.now();
     setImmediate(() => (turnIsKnown = false));
   }
-  return performance.now() - turnBeganMs >= shortTurnMs ? nextTurn() : undefined;
+  return performance.now() - turnBeganMs >= (areTurnsLong ? turnMs : shortTurnMs) ? nextTurn() : undefined;
 }
 
 /** Resolves after other waiting work has run. */

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ManualClock } from '@engram/kernel';
-import { expect, test, vi } from 'vitest';
+import { nextTurn, turnForShortWork } from '@engram/kernel/node';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { operationsAlone } from '../requests/index.js';
 import { admitted } from './admitted-operations.js';
 import { notAdmitted, RequestQueues } from './request-queues.js';
@@ -96,4 +97,38 @@ test('the wait of connections in the kernel counts as delay', async () => {
   resume();
   await expect(third).rejects.toBe(notAdmitted);
   expect(await Promise.all(waiting)).toEqual(['stored', 'stored']);
+});
+
+test('a few forwarded reads start while connections wait, or their node would seem to hang', () => {
+  const clock = new ManualClock();
+  const queues = new RequestQueues(clock);
+  const [started, caller] = [[], { remainingMs: () => Infinity }];
+  queues.yield();
+  for (const lane of ['recall', 'forwarded_write', 'forwarded_read', 'forwarded_recall'])
+    for (let at = 0; at < 9; at++)
+      void queues.admit(lane, { space: 'a', items: 1, caller, run: () => started.push(lane) });
+  clock.advance(30);
+  expect(started).toEqual(['forwarded_read', 'forwarded_read', 'forwarded_recall', 'forwarded_recall']);
+});
+
+test('recalls get longer turns while they are overloaded, unless connections wait', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const doneInOneTurn = async () => {
+    await nextTurn();
+    let done = 0;
+    const counted = new Promise((resolve) => setImmediate(() => resolve(done)));
+    await Promise.all([0, 1, 2].map(() => turnForShortWork().then(() => (vi.advanceTimersByTime(2), done++))));
+    return counted;
+  };
+  const { clock, engine, as, hold } = start();
+  engine.recall = () => new Promise(() => undefined);
+  for (let at = 0; at < 4; at++) void as().recall({ spaces: ['a'] });
+  clock.advance(150);
+  expect(await doneInOneTurn()).toBe(3);
+  const resume = hold();
+  expect(await doneInOneTurn()).toBe(1);
+  resume();
+  clock.advance(2_000);
+  expect(await doneInOneTurn()).toBe(1);
 });

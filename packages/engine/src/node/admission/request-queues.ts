@@ -1,6 +1,6 @@
 /** Drives the lanes of a node: starts the requests that they admit, and rejects the others. */
 import { after, EngramError, nowMs, type Clock, type SpaceId } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { inContextOfCaller, lengthenShortTurns } from '@engram/kernel/internal/node';
 import { PendingWrites } from '../engine/pending-writes.js';
 import type { Queued } from '../../core/admission/fair-queue.js';
 import { Lane, type LaneLimits, type Ticket } from '../../core/admission/lane.js';
@@ -16,7 +16,7 @@ const costly: LaneLimits = { ...cheap, requestsLeast: 16, stalledMs: 500 };
 const laneLimits = {
   write: cheap,
   read: cheap,
-  recall: costly,
+  recall: { ...costly, runMs: 100 },
   mcp: { ...costly, requestsLeast: 32 },
   forwarded_write: { ...cheap, requestsLeast: 512, waitMs: 2_000 },
   forwarded_read: { ...cheap, requestsLeast: 256, waitMs: 2_000 },
@@ -24,6 +24,13 @@ const laneLimits = {
 } satisfies Record<string, LaneLimits>;
 
 export type LaneName = keyof typeof laneLimits;
+
+/**
+ * While the queues yield, this many forwarded reads still start in each tick. Other nodes would take silence for a hang and ask a second
+ * replica, which doubles the work and makes the answer partial.
+ */
+const trickle = 2;
+const trickles = (name: LaneName): boolean => name === 'forwarded_recall' || name === 'forwarded_read';
 
 /** How often waiting requests are looked at while none ends. */
 const tickMs = 25;
@@ -67,6 +74,7 @@ export class RequestQueues {
   readonly #clock: Clock;
   readonly #lanes = new Map<LaneName, Lane<Request>>();
   #yieldsSinceMs: number | undefined;
+  #trickledMs = -Infinity;
   #isDrainDue = false;
   #isTicking = false;
 
@@ -159,7 +167,13 @@ export class RequestQueues {
 
   #yieldFrom(sinceMs: number | undefined): void {
     this.#yieldsSinceMs = sinceMs;
-    for (const lane of this.#lanes.values()) lane.noteBacklog(sinceMs ?? Infinity);
+    for (const [name, lane] of this.#lanes) if (!trickles(name)) lane.noteBacklog(sinceMs ?? Infinity);
+    this.#fitTurns();
+  }
+
+  /** Each turn of the event loop refuses all that has arrived. With the usual millisecond, recalls would get little of the CPU. */
+  #fitTurns(): void {
+    lengthenShortTurns(this.#yieldsSinceMs === undefined && this.#lanes.get('recall')!.isOverloaded);
   }
 
   #mayStart(atMs: number): boolean {
@@ -167,16 +181,20 @@ export class RequestQueues {
   }
 
   #drain(atMs: number): void {
-    for (const lane of this.#lanes.values()) {
+    const mayTrickle = atMs - this.#trickledMs >= tickMs;
+    if (mayTrickle) this.#trickledMs = atMs;
+    for (const [name, lane] of this.#lanes) {
       for (let late; (late = lane.nextToRefuse(atMs)); ) late.resume!(false);
       if (this.#mayStart(atMs)) startWaiting(lane, atMs);
+      else if (mayTrickle && trickles(name)) startWaiting(lane, atMs, trickle);
       if (lane.waiting > 0) this.#keepTicking();
     }
+    this.#fitTurns();
   }
 }
 
-function startWaiting(lane: Lane<Request>, atMs: number): void {
-  for (let request; (request = lane.nextToRun(atMs)); ) {
+function startWaiting(lane: Lane<Request>, atMs: number, most = Infinity): void {
+  for (let request, left = most; left > 0 && (request = lane.nextToRun(atMs)); left--) {
     const { caller } = request;
     const isAwaited = !caller.isGone?.() && !caller.signal?.aborted && caller.remainingMs() > lane.neededMs;
     if (!isAwaited) lane.end(request, atMs, false);
