@@ -76,6 +76,30 @@ test('a memory that names its own time is forgotten then, also after a restart, 
   }
 });
 
+test('a memory that was listed as due stays if another version of it is pinned, later or without a time', async () => {
+  const memory = { id: parseMemoryId('tea'), space: notes, content: 'tea', confidence: 1, whenMs: 0, storedAtMs: 0 };
+  const until = (ms: number) => ({
+    ...memory,
+    tags: [],
+    metadata: { 'engram.expires_at': new Date(ms).toISOString() },
+  });
+  const versions = [until(dayMs), { ...until(dayMs), tags: [pinnedTag] }, until(dayMs + 1), { ...memory, tags: [] }];
+  let due: Memory[] = [];
+  await new Expiry({
+    store: {
+      lifetimes: new Map(),
+      expired: () => new Map([[notes, [memory.id]]]),
+      generationOf: () => 0,
+      list: () => ({ memories: [] }),
+    },
+    leads: () => true,
+    forget: async (_space, _ids, { isDue }) => (due = versions.filter(isDue)).length,
+    isRestoring: async () => false,
+    believedMs: async () => dayMs,
+  }).round();
+  expect(due).toEqual([until(dayMs)]);
+});
+
 /** A space in a map, which counts how often it is read. */
 function space(ttlMs: number) {
   const memories = new Map<MemoryId, Memory>();
