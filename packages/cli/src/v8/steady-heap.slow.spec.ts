@@ -7,12 +7,15 @@ import { growthPercent } from './steady-heap.js';
 const MiB = 2 ** 20;
 
 test.each([
-  [50, 192, 300],
   [128, 192, 150],
   [50, 48, 75],
   [2_000, 192, 50],
 ])('a heap of %i MiB with room for %i MiB of garbage grows by %i %%', (heap, room, percent) => {
   expect(growthPercent(heap * MiB, room * MiB)).toBe(percent);
+});
+
+test('with ample room, V8 decides how the heap grows', () => {
+  expect(growthPercent(50 * MiB, 192 * MiB)).toBe(0);
 });
 
 /** The tag of cached code is a hash of V8's flags. Returns for each step whether they are those of the start. */
@@ -23,7 +26,7 @@ async function flagsUnchanged(...nodeFlags: string[]): Promise<Record<string, bo
     import { withDefaultFlags } from '${new URL('v8-flags.ts', import.meta.url)}';
     const [first, seen] = [tag(), {}];
     heap.postponeMemoryReducer(['start']);
-    heap.keepHeapSteady(['start'], { limitBytes: Infinity, collectGarbage: () => console.error('collected') }, { warn: console.error });
+    heap.keepHeapSteady(['start'], { limitBytes: ${16 * MiB}, collectGarbage: () => console.error('collected') }, { warn: console.error });
     seen.starting = tag() === first;
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     seen.running = tag() === first;

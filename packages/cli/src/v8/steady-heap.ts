@@ -11,14 +11,17 @@ const isNode20 = process.versions.node.startsWith('20.');
 /** The node of agents shares a laptop with its user and mostly rests, so its size matters more than its latency. */
 const restsMostly = (argv: readonly string[]): boolean => argv.some((arg) => arg.startsWith('--stop-when-idle'));
 
-/** By how much the heap may grow until the next full collection. The garbage stays within `roomBytes`, or half of a large heap. */
+/**
+ * By how much the heap may grow until the next full collection, so that the garbage stays within `roomBytes`, or half of a large heap.
+ * With ample room it is 0, which leaves the choice to V8.
+ */
 export function growthPercent(heapBytes: number, roomBytes: number): number {
-  return Math.min(Math.max(25 * Math.floor((4 * roomBytes) / heapBytes), 50), 300);
+  return roomBytes >= 2 * heapBytes ? 0 : Math.max(25 * Math.floor((4 * roomBytes) / heapBytes), 50);
 }
 
 /**
- * V8 lets the heap of a lightly loaded process grow by only a tenth, so it collects all of it every few seconds, and each
- * time discards compiled code. The flags are set a second later, because they also disable the cached code of Node.js itself.
+ * V8 knows nothing of the node's limit, and under load lets the heap grow to four times its live size.
+ * The flags are set a second later, because they also disable the cached code of Node.js itself.
  */
 export function keepHeapSteady(argv: readonly string[], ram: Ram, log: Pick<Log, 'warn'>): void {
   const roomBytes = Math.min((restsMostly(argv) ? 48 : 192) * MiB, ram.limitBytes / 8);
