@@ -31,17 +31,17 @@ const filesMax = 24;
  * @param variant separates the runs of one script that need different code
  */
 export function compileCached(file: string, directory: string | undefined, variant: string): CachedScript {
+  // No closure may refer to these megabytes, or `save` would keep them for the life of the process.
   const source = readFileSync(file);
-  const compile = (cachedData?: Buffer) =>
-    new Script(source.toString('latin1'), { filename: file, ...(cachedData && { cachedData }) });
   // `crc32` is missing before Node.js 22.2, apart from 20.
-  if (directory === undefined || zlib.crc32 === undefined) return { script: compile(), save: () => undefined };
+  if (directory === undefined || zlib.crc32 === undefined)
+    return { script: compile(file, source), save: () => undefined };
 
   // Of the source V8 compares only the length. The code contains the path, for stack traces.
   const key = [source, `${file} ${variant}`].map((part) => zlib.crc32(part).toString(16));
   const entry = join(directory, [process.version, process.arch, ...key].join('-'));
   const code = read(directory, entry);
-  const script = compile(code);
+  const script = compile(file, source, code);
   let isSaved = code !== undefined && !script.cachedDataRejected;
   const save = () => {
     const fault = isSaved ? undefined : write(directory, entry, script);
@@ -49,6 +49,10 @@ export function compileCached(file: string, directory: string | undefined, varia
     return fault && `compiled code cannot be kept in ${directory}, so each start takes longer: ${fault}`;
   };
   return { script, save };
+}
+
+function compile(filename: string, source: Buffer, cachedData?: Buffer): Script {
+  return new Script(source.toString('latin1'), { filename, ...(cachedData && { cachedData }) });
 }
 
 /** An entry is a checksum followed by the code. V8 does not verify the code, and would crash on a damaged one. */

@@ -72,6 +72,8 @@ export const measured = {
   /** RAM of a process without memories, and of a memory without its embedding, in a store of a million. */
   processBytes: 150e6,
   memoryBytes: 364,
+  /** A small node keeps less garbage, so its process takes only this share of its RAM. */
+  smallProcess: { share: 0.3, bytesMin: 80e6 },
   /** What the index of a space takes beyond that, unless the space is small and has no vectors (`npm run bench -- ram-plan`). */
   space: { perByte: 5.5, perRootOfBytes: 670 },
   smallSpace: { memoriesMax: 32, bytesMax: 8_192 },
@@ -95,7 +97,7 @@ export function planCapacity(needs: Needs): Plan {
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];
   const cores = (needs.writes * writeMs + needs.recalls * recallMs) / 1_000;
   const free = 1 - headroom;
-  const ramLeft = needs.ram * free - measured.processBytes;
+  const ramLeft = needs.ram * free - ramOfProcess(needs.ram);
   // Copies that move to another node are on both for a while.
   const diskLeft = (needs.disk - measured.logBytes) / 2;
   /** A node has at most one copy of a memory. So where each has room for all of them, nothing moves when one is away. */
@@ -134,7 +136,7 @@ export function planCapacity(needs: Needs): Plan {
     node: {
       // A second one writes to the disk and indexes embeddings beside the requests.
       cores: 2,
-      ram_bytes: Math.ceil((measured.processBytes + ofNode * ramOfMemory) / free),
+      ram_bytes: Math.ceil((ramOfProcess(needs.ram) + ofNode * ramOfMemory) / free),
       disk_bytes: Math.ceil(2 * ofNode * diskBytes + measured.logBytes),
     },
     backup_bytes: Math.ceil(
@@ -147,6 +149,12 @@ export function planCapacity(needs: Needs): Plan {
       ...problemsOfSize(needs, 'disk', memories * diskBytes, diskLeft),
     ],
   };
+}
+
+/** What a node with this much RAM needs without any memories. */
+export function ramOfProcess(ram: number): number {
+  const { share, bytesMin } = measured.smallProcess;
+  return Math.min(Math.max(share * ram, bytesMin), measured.processBytes);
 }
 
 function ramOfVector({ memories, spaces, dimensions }: Needs): number {

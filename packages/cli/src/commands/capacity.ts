@@ -1,7 +1,15 @@
 /** `engram capacity`: how many nodes a cluster needs, and how large. */
 import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError, type Command } from 'commander';
-import { gigabytes, measured, planCapacity, slownessOf, type Needs, type Plan } from '../capacity/plan.js';
+import {
+  gigabytes,
+  measured,
+  planCapacity,
+  ramOfProcess,
+  slownessOf,
+  type Needs,
+  type Plan,
+} from '../capacity/plan.js';
 import { parseSize } from '../config/sizes.js';
 import { exitCodes, jsonText, print, type Cli } from './cli.js';
 import { UsageError } from './failures.js';
@@ -94,10 +102,10 @@ function needsOf(options: CapacityOptions, found: Partial<Needs>, slowness: numb
       `with --copies ${copies}, writes go on while ${survivable} ${survivable === 1 ? 'node is' : 'nodes are'} away, not ${failures}`,
       `Write --copies ${2 * failures + 1}, or fewer --failures.`,
     );
-  if (ram * (1 - headroom) <= measured.processBytes || disk <= measured.logBytes)
+  if (ram * (1 - headroom) <= ramOfProcess(ram) || disk <= measured.logBytes)
     throw new UsageError(
       'a node of this size has no room for memories',
-      `Raise --ram or --disk, or lower --headroom: a node needs ${gigabytes(measured.processBytes)} of RAM and ${gigabytes(measured.logBytes)} of disk for itself.`,
+      `Raise --ram or --disk, or lower --headroom: a node needs ${gigabytes(ramOfProcess(ram))} of RAM and ${gigabytes(measured.logBytes)} of disk for itself.`,
     );
   return {
     memories,

@@ -44,6 +44,11 @@ export function tightestOf(readings: readonly RamReading[]): RamReading {
   return readings.reduce((tightest, reading) => (shareOf(reading) > shareOf(tightest) ? reading : tightest));
 }
 
+/** Whether a node with these readings after a collection can become full before the next one. */
+export function isNearlyFull(readings: readonly RamReading[]): boolean {
+  return shareOf(tightestOf(readings)) >= ramShares.full - growthMin;
+}
+
 /**
  * Readings show growth at once, but allocators keep what is freed and use it again. So the readings decide when a node
  * stops, and its own accounts decide when it may go on: it takes as much as it has forgotten, and rebuilds as much as it

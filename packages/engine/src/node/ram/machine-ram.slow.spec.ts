@@ -30,6 +30,17 @@ test.concurrent('without the files of Linux, what recall threads can read counts
   expect(growths.map((bytes) => Math.round(Number(bytes) / (128 * MiB)))).toEqual([1, 1]);
 });
 
+test.concurrent('only a node that is nearly full asks V8 for its free pages', async () => {
+  const lines = await printedBy(`
+    (await import('node:vm')).default.runInNewContext = () => (options) => options?.flavor && console.log(options.flavor);
+    (await import('node:module')).syncBuiltinESMExports();
+    for (const share of [0.5, 0.9]) {
+      console.log(String(share));
+      machineRam(ram.read()[0].usedBytes / share, undefined, () => undefined).collectGarbage();
+    }`);
+  expect(lines).toEqual(['0.5', '0.9', 'last-resort']);
+});
+
 test.concurrent('without WebAssembly, the log says once that JavaScript is used', async () => {
   const lines = await printedBy('delete globalThis.WebAssembly; newKernels(1_024); ram.read(); ram.read();');
   expect(lines).toEqual([expect.stringContaining('WebAssembly cannot be used')]);

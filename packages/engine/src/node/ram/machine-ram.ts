@@ -6,7 +6,7 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { runInNewContext } from 'node:vm';
 import type { Log } from '@engram/kernel';
 import { avoidWebAssembly, webAssemblyUse } from '@engram/memory/internal/web-assembly';
-import type { RamReading } from '../../core/ram/ram-budget.js';
+import { isNearlyFull, type RamReading } from '../../core/ram/ram-budget.js';
 import type { RamHost } from './ram-guard.js';
 import {
   cgroupLimit,
@@ -27,6 +27,7 @@ const outsideV8Bytes = 64 * MiB;
 /** A collection stops the process. With a larger live heap it would take long enough to cost a lease. */
 const collectedHeapBytesMax = 512 * MiB;
 const shrunkHeapBytesMax = 256 * MiB;
+const releasedHeapBytesMax = 64 * MiB;
 
 /**
  * Measures this process against the least of its cgroup, its rlimits, the physical RAM and `configuredBytes`, and its heap
@@ -62,6 +63,7 @@ export function machineRam(configuredBytes = Infinity, log?: Pick<Log, 'warn'>, 
     collectGarbage() {
       try {
         collectGarbage();
+        if (isNearlyFull(readings())) releaseFreePages();
       } catch (error) {
         fellBack('V8 cannot be asked to collect garbage; the node may refuse stores earlier', error);
       }
@@ -117,7 +119,7 @@ async function shrink(): Promise<void> {
   if (error) throw error;
 }
 
-type Collect = (options?: { readonly type: 'minor' }) => void;
+type Collect = (options?: { readonly type: 'minor' | 'major'; readonly flavor?: 'last-resort' }) => void;
 let liveHeapBytes = 0;
 let collect = (globalThis as { gc?: Collect }).gc;
 
@@ -137,4 +139,12 @@ function collectGarbage(): void {
   // Array buffers are freed by another thread, for which the next collection waits.
   collect({ type: 'minor' });
   liveHeapBytes = getHeapStatistics().used_heap_size;
+}
+
+/**
+ * From Node.js 22 on, V8 keeps the pages that a collection frees, and they can be a tenth of a small limit. It gives them up only in
+ * its last-resort collection, which takes several times as long. Node.js 20 ignores the flavor.
+ */
+function releaseFreePages(): void {
+  if (liveHeapBytes <= releasedHeapBytesMax) collect?.({ type: 'major', flavor: 'last-resort' });
 }
