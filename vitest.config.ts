@@ -84,6 +84,10 @@ export default defineConfig({
           '--max-semi-space-size=64',
           '--initial-old-space-size=256',
           '--single-threaded-gc',
+          // Later test files run the same code again.
+          '--no-flush-bytecode',
+          // Node.js 20 has only the costly one of V8's optimizers, and uses it for much code that a test is nearly done with.
+          ...(process.version.startsWith('v20.') ? ['--interrupt-budget=400000'] : []),
           // To optimize all of the ONNX runtime would cost more than the tests of models.
           '--wasm-tiering-budget=100000000',
           '--conditions=@engram/source',

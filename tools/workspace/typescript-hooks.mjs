@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { threadId } from 'node:worker_threads';
 
 const require = createRequire(import.meta.url);
@@ -22,11 +22,24 @@ export function resolve(specifier, context, nextResolve) {
     const url = new URL(specifier.replace(/js$/, 'ts'), parentURL);
     if (existsSync(url)) return { url: url.href, format: 'module', shortCircuit: true };
   }
+  if (specifier === 'typebox' && parentURL.endsWith('.ts'))
+    return { url: pathToFileURL(bundledTypebox()).href, format: 'module', shortCircuit: true };
   return nextResolve(specifier, { ...context, conditions: [...context.conditions, '@engram/source'] });
+}
+
+/** It has hundreds of modules, and each import of each one is a call to the thread of these hooks. */
+function bundledTypebox() {
+  const file = join(cache, `typebox-${require('../../node_modules/typebox/package.json').version}.mjs`);
+  const options = { entryPoints: [require.resolve('typebox')], bundle: true, format: 'esm', write: false };
+  if (!existsSync(file)) keep(file, require('esbuild').buildSync(options).outputFiles[0].text);
+  return file;
 }
 
 /** Synchronous, as `registerHooks` demands. */
 export function load(url, context, nextLoad) {
+  // Node.js would read it in four steps on other threads.
+  if (context.format === 'module' && /^file:.*\.m?js$/.test(url))
+    return { format: 'module', source: readFileSync(fileURLToPath(url)), shortCircuit: true };
   if (!/^file:.*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
   const text = readFileSync(fileURLToPath(url), 'utf8');
   const options = {
@@ -46,7 +59,12 @@ export function load(url, context, nextLoad) {
   if (existsSync(file)) return { format: 'module', source: readFileSync(file), shortCircuit: true };
 
   const { code } = require('esbuild').transformSync(text, options);
-  // Other processes read the cache at the same time, and must not see half a file.
+  keep(file, code);
+  return { format: 'module', source: code, shortCircuit: true };
+}
+
+/** Other processes read the cache at the same time, and must not see half a file. */
+function keep(file, code) {
   const partial = `${file}.${process.pid}-${threadId}`;
   writeFileSync(partial, code);
   try {
@@ -54,5 +72,4 @@ export function load(url, context, nextLoad) {
   } catch {
     // On Windows, another process has written the same file and is reading it.
   }
-  return { format: 'module', source: code, shortCircuit: true };
 }
