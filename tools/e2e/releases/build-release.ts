@@ -1,8 +1,9 @@
 /** Builds a release from the history of this repository, once. */
-import { execFileSync, execSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { installDependencies } from './release-dependencies.js';
 import { root } from './releases.js';
 
 /** @returns the root of the built checkout */
@@ -28,15 +29,7 @@ export function buildRelease(commit: string): string {
   try {
     git(root, 'clone', '--quiet', '--no-checkout', '.', own);
     git(own, 'checkout', '--quiet', '--detach', commit);
-    // This variable would point npm at this checkout.
-    const env = Object.fromEntries(
-      Object.entries(process.env).filter(([name]) => !/^npm_config_local_prefix$/i.test(name)),
-    );
-    // The release runs with the dependencies of its lock file. Its build tools would take minutes to install, so today's build it.
-    execSync(
-      'npm ci --workspace packages --workspace apps/server --ignore-scripts --prefer-offline --no-audit --no-fund',
-      { cwd: own, env, stdio: 'inherit' },
-    );
+    installDependencies(own);
     buildPackages(own);
     if (!isBuilt()) {
       rmSync(checkout, { recursive: true, force: true });
@@ -51,11 +44,17 @@ export function buildRelease(commit: string): string {
 
 /** Nothing reads the declarations, which would take most of the time. The libraries of later releases write them in `onSuccess`. */
 function buildPackages(checkout: string): void {
-  const tsup = (folder: string, options: object): void => {
-    const program = `require(${JSON.stringify(join(root, 'node_modules/tsup'))}).build(${JSON.stringify({ dts: false, silent: true, ...options })})`;
-    execFileSync(process.execPath, ['--eval', program], { cwd: join(checkout, folder), stdio: 'inherit' });
-  };
-  for (const name of readdirSync(join(checkout, 'packages')))
-    if (existsSync(join(checkout, 'packages', name, 'tsup.config.ts'))) tsup(`packages/${name}`, { onSuccess: '' });
-  tsup('apps/server', {});
+  const libraries = readdirSync(join(checkout, 'packages'))
+    .map((name) => join(checkout, 'packages', name))
+    .filter((folder) => existsSync(join(folder, 'tsup.config.ts')));
+  // One process builds all, because tsup takes longer to load than to build. esbuild keeps the directory in which it was loaded.
+  const program = `
+    const require = process.getBuiltinModule('module').createRequire(${JSON.stringify(join(root, 'node_modules/tsup/package.json'))});
+    for (const folder of process.argv.slice(1)) {
+      process.chdir(folder);
+      for (const file in require.cache) if (/node_modules.(tsup|bundle-require|esbuild)\\b/.test(file)) delete require.cache[file];
+      await require('tsup').build({ dts: false, silent: true, ...(!folder.endsWith('server') && { onSuccess: '' }) });
+    }`;
+  for (const folders of [libraries, [join(checkout, 'apps/server')]])
+    execFileSync(process.execPath, ['--input-type=module', '--eval', program, ...folders], { stdio: 'inherit' });
 }
