@@ -29,8 +29,9 @@ export function resolve(specifier, context, nextResolve) {
 
 /** It has hundreds of modules, and each import of each one is a call to the thread of these hooks. */
 function bundledTypebox() {
-  const file = join(cache, `typebox-${require('../../node_modules/typebox/package.json').version}.mjs`);
-  const options = { entryPoints: [require.resolve('typebox')], bundle: true, format: 'esm', write: false };
+  const entry = require.resolve('typebox');
+  const file = join(cache, `typebox-${require(join(entry, '../../package.json')).version}.mjs`);
+  const options = { entryPoints: [entry], bundle: true, format: 'esm', write: false };
   if (!existsSync(file)) keep(file, require('esbuild').buildSync(options).outputFiles[0].text);
   return file;
 }
