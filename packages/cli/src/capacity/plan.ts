@@ -73,7 +73,7 @@ export const measured = {
   processBytes: 150e6,
   memoryBytes: 364,
   /** A small node keeps less garbage, so its process takes only this share of its RAM. */
-  smallProcess: { share: 0.3, bytesMin: 80e6 },
+  smallProcess: { share: 0.25, bytesMin: 75e6 },
   /** What the index of a space takes beyond that, unless the space is small and has no vectors (`npm run bench -- ram-plan`). */
   space: { perByte: 5.5, perRootOfBytes: 670 },
   smallSpace: { memoriesMax: 32, bytesMax: 8_192 },

@@ -123,8 +123,8 @@ test('a plan with more nodes than were ever measured says that it is a projectio
 
 test('a node of 256 MiB is planned for about as many short memories as it takes', async () => {
   const node = ['--ram', '256MiB', '--headroom', '0.2', '--copies', '1', '--size', '100B'];
-  expect(await plan('--memories', '330k', ...node)).toMatchObject({ nodes: 1 });
-  expect(await run(['capacity', '--memories', '400k', ...node])).toMatchObject({ code: 3 });
+  expect(await plan('--memories', '372k', ...node)).toMatchObject({ nodes: 1 });
+  expect(await run(['capacity', '--memories', '393k', ...node])).toMatchObject({ code: 3 });
 });
 
 test('a file of `engram bench` replaces the speed of the measured machine', async () => {

@@ -12,12 +12,12 @@ const MiB = 2 ** 20;
 /** A shrink discards optimised code. */
 const shrinkEveryMs = 10_000;
 
-/** From Node.js 24 on, the rest of a node takes about this much more, mostly for V8's second optimising compiler. */
-const laterBytes = 12 * MiB;
+/** The rest of a node takes at least this much more than on Node.js 22: 20 keeps free pages, and later versions have a second optimiser. */
+const extraBytes = 12 * MiB;
 
 /** The size of each of its two halves, which together get a sixteenth of the limit. V8 doubles it, so it is a power of two. */
 export function semiSpaceBytes(limitBytes: number, nodeMajor: number): number {
-  const wanted = (limitBytes / 16 - (nodeMajor >= 24 ? laterBytes : 0)) / 2;
+  const wanted = (limitBytes / 16 - (nodeMajor === 22 ? 0 : extraBytes)) / 2;
   return 2 ** Math.floor(Math.log2(Math.min(Math.max(wanted, 2 * MiB), 16 * MiB)));
 }
 
