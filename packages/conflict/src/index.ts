@@ -17,6 +17,7 @@ export { Counter } from './core/counter.js';
 export { ObservedMap } from './core/observed-map.js';
 export { ObservedSet } from './core/observed-set.js';
 export { Register } from './core/register.js';
+export type { Delta } from './core/delta.js';
 export type { Replicated, ReplicatedJson } from './core/replicated.js';
 
 // Exported again from the kernel, so that users of this name need not install it.

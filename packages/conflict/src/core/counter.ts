@@ -1,17 +1,9 @@
 import { describeValue, wrongArgument } from '@engram/kernel';
 import { recogniseCopies } from '@engram/kernel/internal/realms';
+import { flatDeltas } from './delta.js';
 import { malformed, readRows, readText } from './read-json.js';
-import {
-  byKey,
-  checkActor,
-  emptyState,
-  joinByKey,
-  readState,
-  Replicated,
-  rules,
-  state,
-  type Rules,
-} from './replicated.js';
+import { byKey, checkActor, emptyState, readState, Replicated, rules, state, type Rules } from './replicated.js';
+import { joinByKey, put, trieOf } from './trie.js';
 
 /** The sums of one actor, and how much of each a map has removed. All four only grow, so the larger one is the later one. */
 type Sums = readonly [up: number, down: number, upRemoved: number, downRemoved: number];
@@ -28,6 +20,10 @@ export class Counter extends Replicated<Content> {
   static readonly #rules: Rules<Content> = {
     type: 'Counter',
     empty: new Map(),
+    deltas: flatDeltas(
+      () => Counter.#rules,
+      () => [],
+    ),
     isEmpty: (content) => content.size === 0,
     join: (mine, theirs) =>
       joinByKey(mine, theirs, (a = none, b = none) => [
@@ -36,7 +32,7 @@ export class Counter extends Replicated<Content> {
         Math.max(a[2], b[2]),
         Math.max(a[3], b[3]),
       ]),
-    clear: (content) => new Map([...content].map(([actor, [up, down]]) => [actor, [up, down, up, down]])),
+    clear: (content) => trieOf(new Map([...content].map(([actor, [up, down]]) => [actor, [up, down, up, down]]))),
     write: (content) =>
       byKey(content).map(([actor, sums]) => [actor, ...(sums[2] + sums[3] > 0 ? sums : sums.slice(0, 2))]),
     read: (json, _known, path) => readRows(json, path, [3, 5], readSums),
@@ -91,7 +87,7 @@ export class Counter extends Replicated<Content> {
       throw wrongArgument(
         `${describeValue(actor)} cannot count more than ${Number.MAX_SAFE_INTEGER} in one direction.`,
       );
-    return new Counter({ ...this[state], content: new Map(this[state].content).set(actor, sums) });
+    return new Counter({ ...this[state], content: put(this[state].content, actor, sums) });
   }
 }
 

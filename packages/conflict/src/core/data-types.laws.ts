@@ -94,6 +94,30 @@ describe.each<[string, Type, fc.Arbitrary<Operation>]>([
     expect(() => mergeLaws(merge, histories({ empty, apply, merge, operations }), { equals, runs })).not.toThrow();
   });
 
+  test('loses nothing and stays readable when deltas are late, repeated or missing', () => {
+    const step = fc.record({ replica: fc.nat(2), batch: fc.array(operations, { maxLength: 2 }), back: fc.nat(4) });
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 20, size: 'max' }), (steps) => {
+        const replicas = [empty, empty, empty];
+        const sent: { delta: unknown; after: Replicated }[] = [];
+        for (const { replica, batch, back } of steps) {
+          const before = replicas[replica]!;
+          const message = sent.at(-1 - back);
+          const received = (message && before.mergeDelta(message.delta)) ?? before;
+          if (message) expect(text(received.merge(message.after))).toBe(text(before.merge(message.after)));
+          expect(received === before).toBe(text(classes[type].from(received.toJSON())) === text(before));
+          const after = batch.reduce((state, operation) => apply(state, operation, `r${replica}`), received);
+          sent.push({ delta: JSON.parse(text(after.deltaSince(before))), after });
+          replicas[replica] = after;
+        }
+        expect(text(sent.reduce((state, { delta }) => state.mergeDelta(delta)!, empty))).toBe(
+          text(replicas.reduce(merge)),
+        );
+      }),
+      { numRuns: Math.ceil(runs / 4) },
+    );
+  });
+
   test('shows what a log of all operations means, also when old states arrive as JSON', () => {
     const step = fc.record({ replica: fc.nat(2), operation: fc.option(operations, { freq: 2 }), back: fc.nat(5) });
     fc.assert(

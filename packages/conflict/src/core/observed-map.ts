@@ -1,6 +1,7 @@
-import { describeValue, wrongArgument } from '@engram/kernel';
+import { describeValue, hash64, wrongArgument } from '@engram/kernel';
 import { recogniseCopies } from '@engram/kernel/internal/realms';
 import { Counter } from './counter.js';
+import type { DotVisitor, Patching } from './delta.js';
 import { joinDots, nextDot, readDots, writeDots, type Dots } from './dots.js';
 import { ObservedSet } from './observed-set.js';
 import { malformed, readRows, readText } from './read-json.js';
@@ -9,13 +10,14 @@ import {
   byKey,
   checkActor,
   emptyState,
-  joinByKey,
   readState,
   Replicated,
   rules,
   state,
   type Rules,
+  type Contexts,
 } from './replicated.js';
+import { forEachDifference, joinByKey, put, sumOfHashes } from './trie.js';
 import { VersionVector } from './version-vector.js';
 
 /** The value of one type under one key. Without dots it is removed, and only remembers how much was taken from counters. */
@@ -45,13 +47,9 @@ export class ObservedMap extends Replicated<Content> {
   static readonly #rules: Rules<Content> = {
     type: 'ObservedMap',
     empty: new Map(),
+    deltas: { changes: changedFields, patch: patchFields, digest: (content) => sumOfHashes(content, hashOf) },
     isEmpty: (content) => content.size === 0,
-    join: (mine, theirs, contexts) =>
-      joinByKey(mine, theirs, (a, b) => {
-        const { key, rules: own } = (a ?? b)!;
-        const content = own.join(a?.content ?? own.empty, b?.content ?? own.empty, contexts);
-        return unlessEmpty({ key, rules: own, dots: joinDots(a?.dots, b?.dots, contexts), content });
-      }),
+    join: (mine, theirs, contexts) => joinByKey(mine, theirs, (a, b) => joinFields(a, b, contexts)),
     clear: (content) => without(content, [...content.keys()]),
     write: (content) =>
       byKey(content).map(([, field]) => [
@@ -61,7 +59,7 @@ export class ObservedMap extends Replicated<Content> {
         field.rules.write(field.content),
       ]),
     read: (json, known, path, depth) => {
-      if (depth === depthMax) throw malformed(`The depth of ${path}`, depth + 1, `at most ${depthMax}`);
+      checkDepth(depth, path);
       return readRows(json, path, [4], (row, here) => readField(row, known, here, depth));
     },
     create: (initial) => new ObservedMap(initial),
@@ -138,8 +136,11 @@ export class ObservedMap extends Replicated<Content> {
         `The update of ${describeValue(key)} must return the result of operations on the ${own.type} that it is given: not another one, a merge or a promise.`,
       );
     const { dot, known } = nextDot(changed.known, actor);
-    const content = without(this[state].content, idsOf(key));
-    content.set(id, { key, rules: own, dots: [dot], content: changed.content });
+    const others = without(
+      this[state].content,
+      idsOf(key).filter((other) => other !== id),
+    );
+    const content = put(others, id, { key, rules: own, dots: [dot], content: changed.content });
     return new ObservedMap({ ...this[state], known, content });
   }
 
@@ -154,8 +155,10 @@ export class ObservedMap extends Replicated<Content> {
   }
 }
 
+let allTypes: readonly Rules<unknown>[] | undefined;
+
 function types(): readonly Rules<unknown>[] {
-  return [Counter, ObservedMap, ObservedSet, Register].map((type) => type.empty()[rules]);
+  return (allTypes ??= [Counter, ObservedMap, ObservedSet, Register].map((type) => type.empty()[rules]));
 }
 
 function rulesOf(type: { empty(): Replicated }): Rules<unknown> {
@@ -179,33 +182,96 @@ function unlessEmpty(field: Field): Field | undefined {
   return field.dots.length === 0 && field.rules.isEmpty(field.content) ? undefined : field;
 }
 
-function without(content: Content, ids: readonly string[]): Map<string, Field> {
-  const left = new Map(content);
+function without(content: Content, ids: readonly string[]): Content {
+  let left = content;
   for (const id of ids) {
     const field = content.get(id);
     const rest = field && unlessEmpty({ ...field, dots: [], content: field.rules.clear(field.content) });
-    if (rest) left.set(id, rest);
-    else left.delete(id);
+    left = put(left, id, rest);
   }
   return left;
 }
 
+function joinFields(a: Field | undefined, b: Field | undefined, contexts: Contexts): Field | undefined {
+  const { key, rules: own } = (a ?? b)!;
+  const content = own.join(a?.content ?? own.empty, b?.content ?? own.empty, contexts);
+  return unlessEmpty({ key, rules: own, dots: joinDots(a?.dots, b?.dots, contexts), content });
+}
+
+const textOf = (dots: Dots = []): string => JSON.stringify(dots.map(({ actor, counter }) => [actor, counter]));
+
+function hashOf(id: string, { rules: own, dots, content }: Field): bigint {
+  return hash64(JSON.stringify(id) + textOf(dots), own.deltas!.digest(content));
+}
+
+/** The row of a changed field has the changes of its value in the place of its content. */
+function changedFields(before: Content, after: Content, visit: DotVisitor): readonly unknown[] {
+  const changes: unknown[] = [];
+  forEachDifference(before, after, (id, was, is) => {
+    const { key, rules: own } = (was ?? is)!;
+    const inner = own.deltas!.changes(was?.content ?? own.empty, is?.content ?? own.empty, visit);
+    if (inner.length === 0 && textOf(was?.dots) === textOf(is?.dots)) return;
+    for (const field of [was, is]) field?.dots.forEach(visit);
+    changes.push(is ? [key, own.type, writeDots(is.dots), inner] : id);
+  });
+  return changes;
+}
+
+function patchFields(
+  mine: Content,
+  changes: readonly unknown[],
+  patching: Patching,
+  path: string,
+  depth: number,
+): Content {
+  checkDepth(depth, path);
+  const { contexts, visit } = patching;
+  let fields = mine;
+  for (const id of changes.filter((change) => typeof change === 'string')) {
+    const was = mine.get(id);
+    if (!was) continue;
+    const rest = joinFields(was, undefined, contexts);
+    if (!rest || hashOf(id, rest) !== hashOf(id, was)) fields = put(fields, id, rest);
+  }
+  const rows = changes.filter((change) => typeof change !== 'string');
+  const patched = readRows(rows, path, [4], (row, here) => {
+    const { key, own, dots: theirs, inner } = readRow(row, contexts[1], here);
+    theirs.forEach(visit);
+    const id = idOf(own, key);
+    const was = mine.get(id);
+    const dots = joinDots(was?.dots, theirs, contexts);
+    const content = own.deltas!.patch(was?.content ?? own.empty, inner, patching, `${here}[3]`, depth + 1);
+    const isSame = was && content === was.content && textOf(dots) === textOf(was.dots);
+    return [id, isSame ? was : { key, rules: own, dots, content }];
+  });
+  for (const [id, field] of patched) fields = put(fields, id, unlessEmpty(field));
+  return fields;
+}
+
+function checkDepth(depth: number, path: string): void {
+  if (depth === depthMax) throw malformed(`The depth of ${path}`, depth + 1, `at most ${depthMax}`);
+}
+
+function readRow(
+  [name, type, dots, inner]: readonly unknown[],
+  known: VersionVector,
+  path: string,
+): { key: string; own: Rules<unknown>; dots: Dots; inner: readonly unknown[] } {
+  const key = readText(name, `${path}[0]`);
+  const own = types().find((candidate) => candidate.type === type);
+  if (!own) throw malformed(`${path}[1]`, type, 'the name of a data type');
+  if (!Array.isArray(inner)) throw malformed(`${path}[3]`, inner, 'an array');
+  return { key, own, dots: readDots(dots, known, `${path}[2]`), inner };
+}
+
 function readField(
-  [name, type, dots, content]: readonly unknown[],
+  row: readonly unknown[],
   known: VersionVector,
   path: string,
   depth: number,
 ): readonly [string, Field] {
-  const key = readText(name, `${path}[0]`);
-  const own = types().find((candidate) => candidate.type === type);
-  if (!own) throw malformed(`${path}[1]`, type, 'the name of a data type');
-  if (!Array.isArray(content)) throw malformed(`${path}[3]`, content, 'an array');
-  const field = unlessEmpty({
-    key,
-    rules: own,
-    dots: readDots(dots, known, `${path}[2]`),
-    content: own.read(content, known, `${path}[3]`, depth + 1),
-  });
+  const { key, own, dots, inner } = readRow(row, known, path);
+  const field = unlessEmpty({ key, rules: own, dots, content: own.read(inner, known, `${path}[3]`, depth + 1) });
   if (!field) throw malformed(`The number of actors in ${path}[2]`, 0, 'at least 1');
   return [idOf(own, key), field];
 }

@@ -1,17 +1,9 @@
 import { recogniseCopies } from '@engram/kernel/internal/realms';
+import { flatDeltas } from './delta.js';
 import { joinDots, nextDot, readDots, writeDots, type Dots } from './dots.js';
 import { canonical, malformed, readRows } from './read-json.js';
-import {
-  byKey,
-  checkActor,
-  emptyState,
-  joinByKey,
-  readState,
-  Replicated,
-  rules,
-  state,
-  type Rules,
-} from './replicated.js';
+import { byKey, checkActor, emptyState, readState, Replicated, rules, state, type Rules } from './replicated.js';
+import { joinByKey, put } from './trie.js';
 
 /** By the canonical text of the item. */
 type Content = ReadonlyMap<string, { readonly item: unknown; readonly dots: Dots }>;
@@ -28,6 +20,10 @@ export class ObservedSet<Item = unknown> extends Replicated<Content> {
   static readonly #rules: Rules<Content> = {
     type: 'ObservedSet',
     empty: new Map(),
+    deltas: flatDeltas(
+      () => ObservedSet.#rules,
+      ({ dots }) => dots,
+    ),
     isEmpty: (content) => content.size === 0,
     join: (mine, theirs, contexts) =>
       joinByKey(mine, theirs, (a, b) => {
@@ -79,14 +75,14 @@ export class ObservedSet<Item = unknown> extends Replicated<Content> {
   add(actor: string, item: Item): ObservedSet<Item> {
     const { dot, known } = nextDot(this[state].known, actor);
     const { text, value } = canonical(item, 'The item');
-    const content = new Map(this[state].content).set(text, { item: value, dots: [dot] });
+    const content = put(this[state].content, text, { item: value, dots: [dot] });
     return new ObservedSet({ ...this[state], known, content });
   }
 
   /** Removes an item, if it is there. */
   remove(actor: string, item: Item): ObservedSet<Item> {
     checkActor(actor);
-    const content = new Map(this[state].content);
-    return content.delete(canonical(item, 'The item').text) ? new ObservedSet({ ...this[state], content }) : this;
+    const content = put(this[state].content, canonical(item, 'The item').text, undefined);
+    return content !== this[state].content ? new ObservedSet({ ...this[state], content }) : this;
   }
 }

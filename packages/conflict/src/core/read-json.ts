@@ -1,9 +1,10 @@
 import { canonicalJson, describeValue, EngramError, frozenJson } from '@engram/kernel';
+import { trieOf } from './trie.js';
 
 /** The error for a part of a state that `toJSON` cannot have written. */
 export function malformed(path: string, found: unknown, expected: string): EngramError {
   return new EngramError('invalid_argument', `${path} must be ${expected}, not ${describeValue(found)}.`, {
-    hint: 'Pass what toJSON returned. A text must be parsed first, with JSON.parse.',
+    hint: 'Pass what toJSON returned, or to mergeDelta what deltaSince returned. A text must be parsed first, with JSON.parse.',
     details: { field: path },
   });
 }
@@ -33,7 +34,7 @@ export function readRows<Value>(
     if (map.has(key)) throw malformed(`${here}[0]`, row[0], 'different from those before it');
     map.set(key, value);
   }
-  return map;
+  return trieOf(map);
 }
 
 /** Reads a key or an actor. */

@@ -1,8 +1,10 @@
 import { describeValue, wrongArgument } from '@engram/kernel';
 import { recogniseCopies } from '@engram/kernel/internal/realms';
+import { flatDeltas } from './delta.js';
 import { joinDots, nextDot } from './dots.js';
 import { canonical, malformed, readRows, readText } from './read-json.js';
-import { byKey, emptyState, joinByKey, readState, Replicated, rules, state, type Rules } from './replicated.js';
+import { byKey, emptyState, readState, Replicated, rules, state, type Rules } from './replicated.js';
+import { joinByKey } from './trie.js';
 import type { Dot, VersionVector } from './version-vector.js';
 
 interface Write {
@@ -26,6 +28,10 @@ export class Register<Value = unknown> extends Replicated<Content> {
   static readonly #rules: Rules<Content> = {
     type: 'Register',
     empty: new Map(),
+    deltas: flatDeltas(
+      () => Register.#rules,
+      ({ dot }) => [dot],
+    ),
     isEmpty: (content) => content.size === 0,
     join: (mine, theirs, contexts) =>
       joinByKey(mine, theirs, (a, b) => {

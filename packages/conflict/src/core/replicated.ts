@@ -1,5 +1,6 @@
-import { describeValue, wrongArgument } from '@engram/kernel';
+import { describeValue, hash64, wrongArgument } from '@engram/kernel';
 import { recogniseCopies } from '@engram/kernel/internal/realms';
+import { deltaBetween, withDelta, type Delta, type DeltaRules } from './delta.js';
 import { malformed, readCounters } from './read-json.js';
 import { VersionVector } from './version-vector.js';
 
@@ -18,6 +19,8 @@ export type Contexts = readonly [mine: VersionVector, theirs: VersionVector];
 export interface Rules<Content> {
   readonly type: string;
   readonly empty: Content;
+  /** Every type has them. They are optional because this interface is part of the released declarations. */
+  readonly deltas?: DeltaRules<Content>;
   isEmpty(content: Content): boolean;
   join(mine: Content, theirs: Content, contexts: Contexts): Content;
   /** Removes all that is here, and nothing that is done elsewhere meanwhile. */
@@ -37,6 +40,8 @@ export interface State<Content> {
 /** Keys of the members that the data types share with each other, and not with users. */
 export const rules = Symbol.for('engram.rules');
 export const state = Symbol('state');
+/** By this member, `@engram/gossip` recognises the types whose deltas it sends. */
+const digest = Symbol.for('engram.digest');
 
 /** What `Counter`, `ObservedSet`, `Register` and `ObservedMap` have in common. All are immutable. */
 export abstract class Replicated<Content = unknown> {
@@ -60,17 +65,29 @@ export abstract class Replicated<Content = unknown> {
 
   /** The effect of all operations that one of the two has seen, in whatever order and however often states are merged. */
   merge(other: this): this {
-    const own = this[rules];
-    if ((other as this | undefined)?.[rules]?.type !== own.type)
-      throw wrongArgument(
-        `${own.type}.merge takes another ${own.type}, not ${other?.[rules]?.type ?? describeValue(other)}. Read JSON with ${own.type}.from first.`,
-      );
-    // A value from another copy of this package has other rules, and keeps its state under another key.
-    const [mine, theirs] = [this[state], other[rules] === own ? other[state] : readState(own, other)];
-    return own.create({
-      known: mine.known.merge(theirs.known),
-      content: own.join(mine.content, theirs.content, [mine.known, theirs.known]),
-    }) as this;
+    return this[rules].create(joined(this[rules], this[state], stateOf(this[rules], other, 'merge'))) as this;
+  }
+
+  /** What this state has and `earlier` lacks, as JSON for `mergeDelta`. */
+  deltaSince(earlier: this): Delta {
+    const before = stateOf(this[rules], earlier, 'deltaSince');
+    return deltaBetween(this[rules], before, joined(this[rules], before, this[state]));
+  }
+
+  /**
+   * Merges what `deltaSince` returned. Returns this same object if nothing is new, and undefined if this replica has missed an
+   * operation that the delta builds on: merge the sender's whole state then.
+   *
+   * @throws EngramError `invalid_argument` for anything but a delta of this type
+   */
+  mergeDelta(delta: unknown): this | undefined {
+    const next = withDelta(this[rules], this[state], delta);
+    return next === this[state] ? this : next && (this[rules].create(next) as this);
+  }
+
+  /** @internal A hash of the state. After a change, only the changed entries are hashed again. */
+  [digest](): bigint {
+    return hash64(JSON.stringify([...this[state].known]), this[rules].deltas!.digest(this[state].content));
   }
 
   /** For `JSON.stringify` and `from`. Equal states give equal texts. */
@@ -82,6 +99,22 @@ export abstract class Replicated<Content = unknown> {
       content: this[rules].write(this[state].content),
     };
   }
+}
+
+function stateOf<Content>(own: Rules<Content>, other: Replicated<Content> | undefined, method: string): State<Content> {
+  if (other?.[rules]?.type !== own.type)
+    throw wrongArgument(
+      `${own.type}.${method} takes another ${own.type}, not ${other?.[rules]?.type ?? describeValue(other)}. Read JSON with ${own.type}.from first.`,
+    );
+  // A value from another copy of this package has other rules, and keeps its state under another key.
+  return other[rules] === own ? other[state] : readState(own, other);
+}
+
+function joined<Content>(own: Rules<Content>, mine: State<Content>, theirs: State<Content>): State<Content> {
+  return {
+    known: mine.known.merge(theirs.known),
+    content: own.join(mine.content, theirs.content, [mine.known, theirs.known]),
+  };
 }
 
 /** The state before the first operation. */
@@ -104,19 +137,6 @@ export function readState<Content>(own: Rules<Content>, json: unknown): State<Co
 export function checkActor(actor: string): void {
   if (typeof actor !== 'string' || actor === '')
     throw wrongArgument(`The first argument is the actor: the name of this replica, not ${describeValue(actor)}.`);
-}
-
-/** Joins two maps key by key. A key whose `join` is undefined is left out. */
-export function joinByKey<Value>(
-  mine: ReadonlyMap<string, Value>,
-  theirs: ReadonlyMap<string, Value>,
-  join: (mine: Value | undefined, theirs: Value | undefined) => Value | undefined,
-): ReadonlyMap<string, Value> {
-  const joined = new Map<string, Value>();
-  const keep = (key: string, value: Value | undefined): unknown => value !== undefined && joined.set(key, value);
-  for (const [key, value] of mine) keep(key, join(value, theirs.get(key)));
-  for (const [key, value] of theirs) if (!mine.has(key)) keep(key, join(undefined, value));
-  return joined;
 }
 
 /** The entries in the order of their keys, which is the same in every locale. */

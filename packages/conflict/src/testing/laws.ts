@@ -33,6 +33,16 @@ function formula<State>(term: Term<State>): string {
   return 'state' in term ? (term.name ?? text(term.state)) : `merge(${term.map(formula).join(', ')})`;
 }
 
+interface WithDeltas<State> {
+  deltaSince(earlier: State): unknown;
+  mergeDelta(delta: unknown): State | undefined;
+}
+
+function hasDeltas(state: unknown): boolean {
+  const { deltaSince, mergeDelta } = (state ?? {}) as Partial<WithDeltas<unknown>>;
+  return typeof deltaSince === 'function' && typeof mergeDelta === 'function';
+}
+
 /** The laws of a merge, the simplest first. */
 export function lawsOf<State>({ merge, equals, contains }: Subject<State>): readonly Law<State>[] {
   const valueOf = (term: Term<State>): State =>
@@ -67,6 +77,24 @@ export function lawsOf<State>({ merge, equals, contains }: Subject<State>): read
       ),
     ),
     law(2, ([a, b]) => same('monotone', [[a, b], a], [a, b], 'A replica that hears an old state again would go back.')),
+    law(3, ([a, b, c]) => {
+      if (!hasDeltas(a.state)) return undefined;
+      const after = valueOf([a, b]) as State & WithDeltas<State>;
+      const delta = after.deltaSince(a.state);
+      const mergedInto = (term: Term<State>): State | undefined =>
+        (valueOf(term) as WithDeltas<State>).mergeDelta(delta);
+      const story = (term: Term<State>, result: State | undefined): string =>
+        `A delta disagrees with the whole state: ${formula(term)}.mergeDelta(${formula([a, b])}.deltaSince(${formula(a)})) gives ${text(result)}`;
+      for (const term of [a, [a, c], [a, b]] as const) {
+        const [result, expected] = [mergedInto(term), merge(valueOf(term), after)];
+        if (result === undefined || !equals(result, expected))
+          return `${story(term, result)}, and a merge gives ${text(expected)}.`;
+      }
+      // A replica that has missed something may refuse the delta, or take a part of it.
+      const early = mergedInto(c);
+      if (early === undefined || equals(merge(early, after), merge(c.state, after))) return undefined;
+      return `${story(c, early)}, which a merge of the whole state does not repair. Return undefined for a delta that comes too early.`;
+    }),
   ];
   if (!contains) return laws;
   const dropsNothing = law(2, ([a, b]) => {

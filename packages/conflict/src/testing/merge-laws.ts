@@ -31,6 +31,7 @@ export interface MergeLawsOptions<State> {
  * idempotent, commutative, associative and monotone, that it changes none of its arguments, and with `contains` that it
  * drops nothing. With {@link histories} it also checks that each operation survives a merge with its past, and that `apply`
  * changes no state in place. Throws with a shrunk example that breaks a law, and what would follow from it.
+ * If the states have the methods `deltaSince` and `mergeDelta`, it checks that deltas and whole states agree.
  *
  * @param states Any states. Use {@link histories} for states with a common past, where most bugs are.
  */
