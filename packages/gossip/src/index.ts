@@ -9,7 +9,14 @@
  * @packageDocumentation
  */
 export { openSharedMap } from './node/open-shared-map.js';
-export type { LiveMap, LiveMapEvents, SharedMap, SharedMapEvents, SharedMapOptions } from './node/shared-map.js';
+export type {
+  LiveMap,
+  LiveMapEvents,
+  SharedMap,
+  SharedMapEvents,
+  SharedMapOptions,
+  WriteOptions,
+} from './node/shared-map.js';
 export type { SwimCarrier } from './node/swim-link.js';
 export type { DataType, Mergeable } from './node/value-codec.js';
 

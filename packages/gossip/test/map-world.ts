@@ -92,7 +92,10 @@ export class MapWorld {
       records,
       core,
       driver,
-      set: (key, value) => driver.dispatch({ kind: 'written', tree: records.set(key, value), key }),
+      set: (key, value) => {
+        records.set(key, value);
+        driver.dispatch({ kind: 'written', changes: records.takeChanges() });
+      },
     };
   }
 }

@@ -76,12 +76,13 @@ try {
   );
 
   const bursts = [];
-  for (const way of names) {
+  for (const [round, way] of [...names, ...names, ...names].entries()) {
     const heapBefore = await askAll<number>('heapBytes');
     const before = await askAll<Usage>('usage');
     await askAll('watch');
-    const ms = await spread(way, (WARM_UP + CHANGES) * PROCESSES, BURST);
-    await pause(1_000);
+    const ms = await spread(way, (WARM_UP + CHANGES + round) * PROCESSES, BURST);
+    // The maps hash the new keys afterwards, which counts as their CPU and must not slow the next burst.
+    await pause(way === 'tcp' ? 500 : 3_000);
     const after = await askAll<Usage>('usage');
     const heapAfter = await askAll<number>('heapBytes');
     bursts.push({
@@ -92,7 +93,9 @@ try {
       'heap kept, MB': rounded(Math.max(...heapAfter.map((bytes, at) => bytes - heapBefore[at]!)) / 1e6),
     });
   }
-  console.log(`${BURST} keys, set in one loop, reach ${PROCESSES} processes. The baseline stores nothing.`);
+  console.log(
+    `${BURST} keys, set in one loop, reach ${PROCESSES} processes, three times. The baseline stores nothing.`,
+  );
   console.table(bursts);
 } finally {
   for (const member of members) member.kill();

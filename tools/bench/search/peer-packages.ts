@@ -12,6 +12,7 @@ export const versions = {
   '@lancedb/lancedb': '0.37.1',
   'apache-arrow': '18.1.0',
   hashring: '3.2.0',
+  yjs: '13.6.27',
 };
 
 export const requirePackage = createRequire(join(packagesDirectory, 'package.json'));

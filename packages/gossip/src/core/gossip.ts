@@ -54,6 +54,15 @@ export type GossipEffect =
   /** A peer sends what cannot be read, or claims differences that do not exist. It is left alone for a while. */
   | { readonly kind: 'peer-reported'; readonly peer: string; readonly reason: string };
 
+/** How a shared map takes part in its comparisons. */
+interface Hooks {
+  /** The text that the fingerprint of a record is made of. */
+  contentOf(tree: string, key: string): string | undefined;
+  /** The last chance to `reindex` before the roots go to this peer. */
+  beginning(peer: string): void;
+  withholds(peer: string, tree: string, key: string): boolean;
+}
+
 /** A key that this process and a peer send to each other again and again. */
 interface Dispute {
   readonly peer: string;
@@ -96,6 +105,8 @@ const fingerprintsMax = 65_536;
  * the nodes that differ, and exchange the records below them. All messages stand alone, so any of them may be lost.
  */
 export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
+  /** @internal */
+  hooks?: Hooks;
   readonly #records: GossipRecords<Value>;
   readonly #random: Random;
   readonly #options: Required<GossipOptions>;
@@ -128,13 +139,13 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
       case 'changed':
         this.#disputes.delete(`${event.tree} ${event.key}`);
         this.#index(event.tree, event.key);
-        this.#expectDifferences(now);
+        this.expectDifferences(now);
         break;
       case 'peers':
         this.#meet(event.peers, now);
         break;
       case 'hurry':
-        this.#expectDifferences(now);
+        this.expectDifferences(now);
         this.#beginOneNow(now);
         break;
       case 'received':
@@ -153,8 +164,15 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     return next;
   }
 
+  /** @internal Updates a fingerprint, and begins nothing. */
+  reindex(tree: string, key: string): void {
+    const before = this.#trees.get(tree)?.sum;
+    this.#index(tree, key);
+    if (this.#disputes.size > 0 && this.#trees.get(tree)?.sum !== before) this.#disputes.delete(`${tree} ${key}`);
+  }
+
   #index(tree: string, key: string): void {
-    const json = this.#jsonOf(tree, key);
+    const json = this.hooks ? this.hooks.contentOf(tree, key) : this.#jsonOf(tree, key);
     this.#trees.get(tree)?.set(key, json === undefined ? undefined : fingerprintOf(key, json));
   }
 
@@ -177,8 +195,8 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
         });
   }
 
-  /** Ends the long pauses between exchanges with peers that were equal. */
-  #expectDifferences(now: Instant): void {
+  /** @internal Ends the long pauses between exchanges with peers that were equal. */
+  expectDifferences(now: Instant): void {
     for (const peer of this.#peers.values()) {
       if (peer.quietMs === this.#options.intervalMs || peer.isReported) continue;
       peer.quietMs = this.#options.intervalMs;
@@ -199,6 +217,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     peer.isReported = false;
     peer.waiting = { since: now, tries };
     peer.nextAt = plusMs(now, answerMs * tries);
+    this.hooks?.beginning(name);
     this.#send(
       name,
       [...this.#trees].map(([tree, { root }]) => ({ kind: 'root', tree, root })),
@@ -290,7 +309,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
       this.#fruitless(from, tree, now);
       return [];
     }
-    return this.#parcelled(name, missing, theirs.size === 0 ? [] : [{ node, fingerprints: [...theirs] }]);
+    return this.#parcelled(from, name, missing, theirs.size === 0 ? [] : [{ node, fingerprints: [...theirs] }]);
   }
 
   #merged(
@@ -322,14 +341,16 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
       const merged = tree.get(key);
       if (merged !== before) changed.push(key);
       // The other end gets what both versions became, unless that is what it has sent.
-      if (merged === theirs) this.#disputes.delete(`${name} ${key}`);
+      // A map may hash something else than the JSON, and drops a record that has expired or was collected.
+      const isSettled = merged === theirs || (this.hooks && (this.#jsonOf(name, key) ?? json) === json);
+      if (isSettled) this.#disputes.delete(`${name} ${key}`);
       else if (this.#dispute(from, name, key, `the merge of ${key} gives one result here and another one there`))
         keys.add(key);
     }
     const peer = this.#peers.get(from);
     if (peer) peer.hasMoved ||= changed.length + keys.size > 0;
     if (changed.length > 0) this.#effects.push({ kind: 'merged', from, tree: name, keys: changed });
-    return this.#parcelled(name, [...keys], []);
+    return this.#parcelled(from, name, [...keys], []);
   }
 
   /** Returns whether the peer gets an answer about the key. Reports the peer once when that does not end. */
@@ -346,6 +367,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
 
   /** Records in parts of about the size of a message. */
   #parcelled(
+    to: string,
     tree: string,
     keys: readonly string[],
     wanted: Extract<Part, { kind: 'records' }>['wanted'],
@@ -356,6 +378,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     for (const key of keys) {
       // Further records would not fit into the messages of this event.
       if (bytes > messagesMax * messageBytesMax) break;
+      if (this.hooks?.withholds(to, tree, key)) continue;
       const json = this.#jsonOf(tree, key);
       if (json === undefined) continue;
       records.push([key, json]);

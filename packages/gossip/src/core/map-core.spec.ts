@@ -42,8 +42,8 @@ test('a burst goes in small pushes, and leaves nothing in the queue', () => {
   expect(world.msUntilAllHave('key 10000', 1)).toBeLessThan(1_000);
   world.world.runFor(50);
   expect(world.processes.map(({ records, core }) => [records.size, core.queued])).toEqual(Array(2).fill([10_000, 0]));
-  expect(world.pushes).toBe(40);
-  expect(world.pushBytesMax).toBeLessThan(10_000);
+  expect(world.pushes).toBe(10);
+  expect(world.pushBytesMax).toBeLessThan(13_000);
 });
 
 test('nothing stays queued for a peer that is down, and the next push makes it catch up', () => {
@@ -91,6 +91,8 @@ test('a comparison during a burst does not fetch what the pushes bring', () => {
   const [a, b] = world.processes;
   let sent = 0;
   for (let key = 1; key <= 5_000; key++) a!.set(`key ${key}`, 1);
+  // Hashes the keys, so that the writer answers while the burst lasts.
+  a!.driver.dispatch({ kind: 'loaded', changes: [] });
   world.msUntilAllHave('key 1', 1);
   b!.driver.dispatch({ kind: 'peers', peers: ['n0'], compared: [] });
   b!.driver.dispatch({ kind: 'peers', peers: ['n0'], compared: ['n0'] });

@@ -1,14 +1,18 @@
-import { canonicalJson, plusMs, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
+import { plusMs, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
-import { decodeMessage, encodePart, type Part } from './gossip-messages.js';
-import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions, type GossipRecords } from './gossip.js';
-import { isMapTree, mapTrees } from './map-records.js';
-import { routeOf, type Route } from './push-messages.js';
-import { PushQueue, recordsPerPushMax, type RecordId } from './push-queue.js';
+import { DeltaPeers } from './delta-peers.js';
+import { EarlyDeltas } from './early-deltas.js';
+import { decodeMessage, type Part } from './gossip-messages.js';
+import type { GossipEffect, GossipOptions } from './gossip.js';
+import { earlier, MapComparison } from './map-comparison.js';
+import type { MapRecords } from './map-records.js';
+import { creationsTree, plainTree, textOf, type Change, type RecordId } from './map-trees.js';
+import { encodeNotices, noticeOf, readTree, routeOf, type Notice, type Route } from './push-messages.js';
+import { PushQueue } from './push-queue.js';
 
 export type MapEvent =
-  /** A record was written by this process, or read from its disk. */
-  | ({ readonly kind: 'written' | 'loaded' } & RecordId)
+  /** Records were written by this process or have expired, or were read from its disk. */
+  | { readonly kind: 'written' | 'loaded'; readonly changes: readonly Change[] }
   /** Changes are pushed to all `peers`. `compared` are those of them with which this process begins comparisons. */
   | { readonly kind: 'peers'; readonly peers: readonly string[]; readonly compared: readonly string[] }
   | { readonly kind: 'received'; readonly from: string; readonly bytes: Uint8Array }
@@ -25,26 +29,33 @@ export type MapEffect =
   | { readonly kind: 'push'; readonly to: string; readonly bytes: Uint8Array }
   /** Answer with `turn-ended` when the work at hand is done, so that its changes share a push. */
   | { readonly kind: 'await-turn' }
-  | { readonly kind: 'merged'; readonly from: string; readonly records: readonly RecordId[] }
+  | { readonly kind: 'merged'; readonly from: string; readonly records: readonly Change[] }
   | { readonly kind: 'equal'; readonly peer: string }
   | { readonly kind: 'peer-reported'; readonly peer: string; readonly reason: string };
 
 const callersMax = 256;
+const deferredMax = 64;
+/** Writes may come faster than they are hashed between them. */
+const deferredMsMax = 1_000;
 /** A comparison that brings more is a process catching up, and its peers probably have the records. */
 const repairsPushedMax = 32;
 /** The silence after which an unfinished comparison begins again. */
 const followUpMs = 100;
-/** Bounds the turn that handles a message of a comparison: a few hundred small records. */
-const comparisonBytesMax = 8_000;
-/** A burst is over when no full push has arrived for this long. */
+/** A push with this many records is part of a burst. */
+const burstRecordsMin = 256;
+/** This long after a burst, a receiver compares with its successor. */
+const afterBurstMs = 2_000;
+/** A burst is over when no such push has arrived for this long. */
 const burstGapMs = 250;
 /** A burst holds up comparisons for at most this long, so that endless writes do not prevent repairs. */
 const burstMaxMs = 5_000;
 
 /** Keeps a shared map equal to those of its peers: pushes changes at once, and repairs the rest by comparisons. */
 export class MapCore implements Core<MapEvent, MapEffect> {
-  readonly #records: GossipRecords<unknown>;
-  readonly #comparison: GossipCore<unknown>;
+  readonly #records: MapRecords<unknown>;
+  readonly #comparison: MapComparison;
+  readonly #deltaPeers = new DeltaPeers();
+  readonly #early = new EarlyDeltas();
   readonly #queue: PushQueue;
   #listed = new Set<string>();
   #compared: readonly string[] = [];
@@ -57,18 +68,20 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   #mayFollowUp = new Set<string>();
   readonly #followUps = new Map<string, Instant>();
   #burst: { readonly since: Instant; readonly until: Instant } | undefined;
+  /** Messages of comparisons that wait for changes to be hashed. */
+  readonly #deferred: { readonly from: string; readonly bytes: Uint8Array; readonly until: Instant }[] = [];
   #awaitsTurn = false;
   #effects: MapEffect[] = [];
 
   /** @param self The name of this process in the peer lists of others. */
-  constructor(self: string, records: GossipRecords<unknown>, random: Random, options: GossipOptions = {}) {
+  constructor(self: string, records: MapRecords<unknown>, random: Random, options: GossipOptions = {}) {
     this.#records = records;
-    this.#comparison = new GossipCore(mapTrees, records, random, {
-      ...options,
-      messageBytesMax: Math.min(options.messageBytesMax ?? Infinity, comparisonBytesMax),
-    });
-    this.#queue = new PushQueue(self, options.messageBytesMax ?? 60_000, ({ tree, key }) =>
-      encodePart({ kind: 'records', tree, records: [[key, canonicalJson(records.get(tree, key))]], wanted: [] }),
+    this.#comparison = new MapComparison(records, this.#deltaPeers, random, options);
+    this.#queue = new PushQueue(
+      self,
+      options.messageBytesMax ?? 60_000,
+      ({ tree, key }) => this.#jsonOf(tree, key),
+      (peer) => this.#deltaPeers.takesDeltas(peer) === true,
     );
   }
 
@@ -85,14 +98,17 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   handle(event: MapEvent | Wake, now: Instant): readonly MapEffect[] {
     this.#effects = [];
     switch (event.kind) {
-      case 'written':
       case 'loaded':
-        this.#compare({ kind: 'changed', tree: event.tree, key: event.key }, now);
-        if (event.kind === 'loaded') break;
-        this.#queue.write(event);
+        for (const change of event.changes) this.#comparison.changed(change, now);
+        this.#comparison.prepare();
+        break;
+      case 'written':
+        this.#note(event.changes, now);
+        for (const change of event.changes) if (!change.isDropped) this.#queue.write(change);
         this.#awaitTurn();
         break;
       case 'peers':
+        for (const name of event.peers) if (!this.#listed.has(name)) this.#notify(name, ['hello']);
         this.#listed = new Set(event.peers);
         this.#compared = event.compared;
         for (const name of event.peers) this.#callers.delete(name);
@@ -104,7 +120,10 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         break;
       case 'pushed':
         if (event.isDelivered) {
-          if (this.#queue.confirm(event.to)) this.#compareWith(event.to, now);
+          if (this.#queue.confirm(event.to)) {
+            this.#deltaPeers.setInStep(event.to, false);
+            this.#compareWith(event.to, now);
+          }
         } else if (this.#queue.fail(event.to, now) && this.#callers.delete(event.to)) this.#updateTargets();
         this.#awaitTurn();
         break;
@@ -117,8 +136,10 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         this.#push(now);
         break;
       case 'wake':
+        this.#askForRecords(now);
         this.#followUp(now);
         this.#compare(event, now);
+        this.#resume(now);
         this.#push(now);
         break;
     }
@@ -126,9 +147,8 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   }
 
   nextWake(): Instant | undefined {
-    let next = this.#comparison.nextWake();
-    for (const at of [this.#queue.nextWake(), ...this.#followUps.values()])
-      if (at !== undefined && (next === undefined || at < next)) next = at;
+    let next = earlier(this.#comparison.nextWake(), earlier(this.#queue.nextWake(), this.#early.nextWake()));
+    for (const at of this.#followUps.values()) next = earlier(next, at);
     return next;
   }
 
@@ -142,24 +162,47 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   }
 
   #updateTargets(): void {
-    this.#queue.setPeers(new Set([...this.#listed, ...this.#callers]));
+    const targets = new Set([...this.#listed, ...this.#callers]);
+    this.#queue.setPeers(targets);
+    this.#deltaPeers.keepOnly(targets);
   }
 
   #received(from: string, bytes: Uint8Array, now: Instant): void {
-    const decoded = decodeMessage(bytes);
-    const parts = decoded.kind === 'parts' ? decoded.parts : [];
+    const parts = partsOf(bytes);
     if (this.#queue.heardFrom(from)) this.#awaitTurn();
     if (routeOf(parts[0])) return this.#receivedPush(from, parts, now);
     if (parts[0]?.kind === 'root') this.#calledBy(from);
+    if (noticeOf(parts[0])) return this.#receivedNotices(from, parts);
     // A comparison would fetch what the next pushes bring. The process that began it tries again.
     if (this.#burst && now < this.#burst.until && now < plusMs(this.#burst.since, burstMaxMs)) return;
+    // A peer that begins again while it waits would be sent everything twice.
+    if (parts[0]?.kind === 'root' && this.#deferred.some((waiting) => waiting.from === from)) return;
+    if (this.#deferred.length < deferredMax && this.#comparison.needsTime(now))
+      this.#deferred.push({ from, bytes, until: plusMs(now, deferredMsMax) });
+    else this.#receivedComparison(from, bytes, parts, now);
+  }
 
-    const effects = this.#compare({ kind: 'received', from, bytes }, now);
-    const records = effects.flatMap((effect) =>
-      effect.kind === 'merged' ? effect.keys.map((key) => ({ tree: effect.tree, key })) : [],
-    );
+  #resume(now: Instant): void {
+    const [first] = this.#deferred;
+    if (!first || (now < first.until && this.#comparison.needsTime(now))) return;
+    for (const { from, bytes } of this.#deferred.splice(0)) this.#receivedComparison(from, bytes, partsOf(bytes), now);
+  }
+
+  #receivedComparison(from: string, bytes: Uint8Array, parts: readonly Part[], now: Instant): void {
+    const tookDeltas = this.#deltaPeers.takesDeltas(from);
+    const { effects, isEqual } = this.#comparison.received(from, bytes, parts, now);
+    this.#perform(effects);
+    const records = this.#records.takeChanges();
     if (records.length > 0) this.#repaired(from, records, now);
-    if (parts.length > 0 && effects.filter(({ kind }) => kind === 'equal').length === parts.length) {
+    // It may have answered roots that were out of date.
+    if (tookDeltas !== false && this.#deltaPeers.takesDeltas(from) === false) this.#mayFollowUp.add(from);
+    if (this.#records.hasCreations && isFromEarlierRelease(parts))
+      this.#effects.push({
+        kind: 'peer-reported',
+        peer: from,
+        reason: 'it runs a release before 0.3.0, and does not see the keys that were set with ttlMs or collectDeletes',
+      });
+    if (isEqual) {
       this.#effects.push({ kind: 'equal', peer: from });
       this.#mayFollowUp.delete(from);
       this.#followUps.delete(from);
@@ -175,12 +218,41 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     }
   }
 
-  #repaired(from: string, records: readonly RecordId[], now: Instant): void {
+  #repaired(from: string, records: readonly Change[], now: Instant): void {
     this.#mayFollowUp = new Set(this.#compared);
+    for (const change of records) this.#comparison.repaired(change, now);
     this.#effects.push({ kind: 'merged', from, records });
-    if (records.length > repairsPushedMax) return void this.#compare({ kind: 'hurry' }, now);
-    this.#queue.passOn(records, from, undefined);
+    const news = records.filter(({ isDropped }) => !isDropped);
+    if (news.length > repairsPushedMax) this.#compare({ kind: 'hurry' }, now);
+    else {
+      this.#queue.passOn(news, from, undefined);
+      this.#awaitTurn();
+    }
+    this.#retryEarly(news, now);
+  }
+
+  #notify(to: string, notices: readonly Notice[]): void {
+    if (this.#records.hasDeltas) this.#effects.push({ kind: 'send', to, bytes: encodeNotices(notices) });
+  }
+
+  #receivedNotices(from: string, parts: readonly Part[]): void {
+    this.#deltaPeers.learn(from, true);
+    for (const notice of parts.map(noticeOf)) {
+      if (typeof notice === 'object') this.#queue.resend(notice, from);
+      if (notice !== 'hello') continue;
+      this.#deltaPeers.setInStep(from, false);
+      this.#notify(from, ['welcome']);
+    }
     this.#awaitTurn();
+  }
+
+  #askForRecords(now: Instant): void {
+    const due = this.#early.due(now);
+    for (const peer of new Set(due.map(({ from }) => from)))
+      this.#notify(
+        peer,
+        due.filter(({ from }) => from === peer),
+      );
   }
 
   #calledBy(name: string): void {
@@ -191,38 +263,80 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   }
 
   #receivedPush(from: string, parts: readonly Part[], now: Instant): void {
-    if (parts.length > recordsPerPushMax) {
+    const isBurst =
+      parts.reduce((sum, part) => sum + (part.kind === 'records' ? part.records.length : 0), 0) >= burstRecordsMin;
+    if (isBurst) {
       const since = this.#burst && now < this.#burst.until ? this.#burst.since : now;
       this.#burst = { since, until: plusMs(now, burstGapMs) };
+      if (this.#deferred.length === 0) this.#comparison.postponeHashing(now);
+      // In case the writer cannot reach it.
+      if (this.#queue.successor !== undefined) this.#followUps.set(this.#queue.successor, plusMs(now, afterBurstMs));
     }
-    const groups: { readonly route: Route; readonly news: RecordId[] }[] = [];
+    let route!: Route;
+    const records: Change[] = [];
+    let couldBeDelta = false;
     for (const part of parts) {
-      const route = routeOf(part);
-      if (route) groups.push({ route, news: [] });
-      else if (part.kind === 'records' && isMapTree(part.tree))
-        for (const [key, json] of part.records)
-          if (this.#merge(from, part.tree, key, json, now)) groups.at(-1)!.news.push({ tree: part.tree, key });
+      route = routeOf(part) ?? route;
+      const { tree, isDelta = false } = readTree(part.tree) ?? {};
+      if (part.kind !== 'records' || tree === undefined) continue;
+      for (const [key, json] of part.records)
+        if (!this.#merge(from, tree, key, json, isDelta)) this.#early.add({ tree, key, json, from, route }, now);
+      for (const change of this.#passOn(from, route, isBurst, now)) {
+        records.push(change);
+        couldBeDelta ||= !isDelta && change.delta !== undefined;
+      }
     }
-    const records = groups.flatMap(({ news }) => news);
-    if (records.length === 0) return;
-    this.#effects.push({ kind: 'merged', from, records });
-    for (const { route, news } of groups) this.#queue.passOn(news, from, route);
-    this.#awaitTurn();
+    if (couldBeDelta && this.#deltaPeers.takesDeltas(from) !== false) this.#notify(from, ['welcome']);
+    if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
+    this.#retryEarly(records, now);
   }
 
-  /** Returns whether the record has changed. */
-  #merge(from: string, tree: string, key: string, json: string, now: Instant): boolean {
-    const before = canonicalJson(this.#records.get(tree, key));
-    if (before === json) return false;
+  #retryEarly(changed: readonly RecordId[], now: Instant): void {
+    this.#early.retry(changed, now, ({ from, tree, key, json, route }) => {
+      if (!this.#merge(from, tree, key, json, true)) return false;
+      const records = this.#passOn(from, route, false, now);
+      if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
+      return true;
+    });
+  }
+
+  /** Returns false for a delta that comes too early. */
+  #merge(from: string, tree: string, key: string, json: string, isDelta: boolean): boolean {
+    if (!isDelta && this.#jsonOf(tree, key) === json) return true;
     try {
-      if (canonicalJson(this.#records.merge(tree, key, JSON.parse(json))) === before) return false;
+      return this.#records.merge(tree, key, JSON.parse(json), isDelta);
     } catch (error) {
       const reason = `its record ${key} was refused: ${isError(error) ? error.message : String(error)}`;
       this.#effects.push({ kind: 'peer-reported', peer: from, reason });
-      return false;
+      return true;
     }
-    this.#compare({ kind: 'changed', tree, key }, now);
-    return true;
+  }
+
+  /** Queues what the last merges have changed, and returns it. */
+  #passOn(from: string, route: Route, isBurst: boolean, now: Instant): readonly Change[] {
+    const changes = this.#records.takeChanges();
+    if (changes.length === 0) return changes;
+    this.#note(changes, now);
+    this.#queue.passOn(
+      changes.filter(({ isDropped }) => !isDropped),
+      from,
+      route,
+      isBurst,
+    );
+    this.#awaitTurn();
+    return changes;
+  }
+
+  #note(changes: readonly Change[], now: Instant): void {
+    for (const change of changes) {
+      this.#comparison.changed(change, now);
+      if (change.delta !== undefined) this.#deltaPeers.sawDelta(change, now);
+    }
+  }
+
+  #jsonOf(tree: string, key: string): string | undefined {
+    const record = this.#records.get(tree, key);
+    return record === undefined ? undefined : textOf(record);
   }
 
   /** The comparison begins at once with a peer that is new to it. */
@@ -234,12 +348,24 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     this.#compare({ kind: 'peers', peers: this.#compared }, now);
   }
 
-  #compare(event: GossipEvent | Wake, now: Instant): readonly GossipEffect[] {
-    const effects = this.#comparison.handle(event, now);
+  #compare(event: Parameters<MapComparison['handle']>[0], now: Instant): void {
+    this.#perform(this.#comparison.handle(event, now));
+  }
+
+  #perform(effects: readonly GossipEffect[]): void {
     for (const effect of effects)
       if (effect.kind === 'send' || effect.kind === 'peer-reported') this.#effects.push(effect);
-    return effects;
   }
+}
+
+function partsOf(bytes: Uint8Array): readonly Part[] {
+  const decoded = decodeMessage(bytes);
+  return decoded.kind === 'parts' ? decoded.parts : [];
+}
+
+/** Its roots begin with the plain tree, and leave out the creations. */
+function isFromEarlierRelease(parts: readonly Part[]): boolean {
+  return parts[0]?.tree === plainTree && parts.every((part) => 'root' in part && part.tree !== creationsTree);
 }
 
 /**

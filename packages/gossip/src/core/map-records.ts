@@ -1,65 +1,99 @@
-import { describeValue, EngramError, frozenJson, utf8Length } from '@engram/kernel';
+import { Cells, type Content, type Input, type ValueCodec } from './cells.js';
+import { Creations, type Creation } from './creations.js';
+import {
+  collectedTree,
+  creationsTree,
+  extendedTree,
+  isCount,
+  notARecord,
+  plainTree,
+  userKeyOf,
+  type Change,
+  type MapTree,
+} from './map-trees.js';
 
-/** How the values of a map are merged, and written as JSON. */
-export interface ValueCodec<Value> {
-  merge(present: Value, other: Value): Value;
-  /** Frozen JSON of a value. With `isTagged` false, undefined if the value contains bytes. */
-  encode(value: Value, name: string, isTagged: boolean): unknown;
-  decode(json: unknown, isTagged: boolean): Value;
-}
-
-/** JSON values of keys that were never deleted, and `null` for the first delete. Every release compares this tree. */
-export const plainTree = 'records';
-/** `[life, value]` for values with bytes, and for keys that were set after a delete. Release 0.1.0 ignores this tree. */
-export const extendedTree = 'extended';
-/** The sets of records that a map consists of. */
-export const mapTrees = [plainTree, extendedTree] as const;
-export type MapTree = (typeof mapTrees)[number];
-
-export const isMapTree = (tree: unknown): tree is MapTree => tree === plainTree || tree === extendedTree;
-
-/** Other processes would refuse a larger message. */
-const valueBytesMax = 8 * 1024 * 1024;
-const deleted = null;
-
-/** `life` counts how often the key was set after a delete. */
-type Extended = readonly [life: number, json: unknown];
-
+/** A key that leaves a marker. */
 interface Slot<Value> {
-  readonly plain: unknown;
-  readonly extended: Extended | undefined;
-  /** What readers get. Merges decode their own copy, because bytes cannot be frozen. */
+  readonly plain: Content<Value>;
+  /** How often the key was set after a delete. */
+  readonly life: number;
+  readonly extended: Content<Value>;
   readonly value: Value | undefined;
 }
 
+interface RecordsOptions {
+  /** Letters and digits that name this start of this process, and no other. */
+  readonly origin?: string;
+  readonly collectDeletes?: boolean;
+}
+
+const unused: Slot<never> = { plain: undefined, life: 0, extended: undefined, value: undefined };
+const deleted = { json: null };
+
 /**
  * The content of a shared map. A key has lives: a delete ends one, and a `set` that has seen the delete begins the next.
- * The later life wins. Within one life a delete wins, and values are merged.
+ * The later life wins. Within one life a delete wins, and values are merged. Keys that leave no marker are `Creations`.
  */
 export class MapRecords<Value> {
   readonly #codec: ValueCodec<Value>;
+  readonly #plain: Cells<Value>;
+  readonly #tagged: Cells<Value>;
+  readonly #collectDeletes: boolean;
   readonly #slots = new Map<string, Slot<Value>>();
+  readonly #creations: Creations<Value>;
+  /** What readers get of the keys that have creations. */
+  readonly #views = new Map<string, Value>();
   #size = 0;
+  #changes: Change[] = [];
 
-  constructor(codec: ValueCodec<Value>) {
+  constructor(codec: ValueCodec<Value>, { origin = '0', collectDeletes = false }: RecordsOptions = {}) {
     this.#codec = codec;
+    this.#plain = new Cells(codec, false);
+    this.#tagged = new Cells(codec, true);
+    this.#collectDeletes = collectDeletes;
+    this.#creations = new Creations(this.#tagged, origin, (change) => {
+      this.#changes.push(change);
+      const key = userKeyOf(change);
+      if (key !== undefined) this.#show(key, this.value(key));
+    });
   }
 
   get size(): number {
     return this.#size;
   }
 
+  get hasDeltas(): boolean {
+    return this.#codec.deltas !== undefined;
+  }
+
+  /** Whether there are records that releases before 0.3.0 do not know. */
+  get hasCreations(): boolean {
+    return !this.#creations.isEmpty;
+  }
+
+  get nextExpiry(): number {
+    return this.#creations.nextExpiry;
+  }
+
   value(key: string): Value | undefined {
-    return this.#slots.get(key)?.value;
+    return this.#views.get(key) ?? this.#slots.get(key)?.value;
   }
 
   *entries(): IterableIterator<readonly [key: string, value: Value]> {
-    for (const [key, { value }] of this.#slots) if (value !== undefined) yield [key, value];
+    for (const [key, { value }] of this.#slots) if (value !== undefined && !this.#views.has(key)) yield [key, value];
+    yield* this.#views;
   }
 
-  /** The record as it is exchanged and stored. */
-  get(tree: string, key: string): unknown {
-    return this.#slots.get(key)?.[tree === plainTree ? 'plain' : 'extended'];
+  /** The record as it is exchanged and stored, or with a digest in the place of its value. */
+  get(tree: string, key: string, form: 'jsonOf' | 'digestOf' = 'jsonOf'): unknown {
+    if (tree === collectedTree) return this.#creations.rangesOf(key);
+    if (tree === creationsTree) {
+      const creation = this.#creations.get(key);
+      return creation && [creation.createdAt, creation.expiresAt, this.#tagged[form](creation.cell)];
+    }
+    const { plain, life, extended } = this.#slots.get(key) ?? unused;
+    if (tree === plainTree) return this.#plain[form](plain);
+    return extended === undefined ? undefined : [life, this.#tagged[form](extended)];
   }
 
   /** Every record, also those of deleted keys. */
@@ -68,75 +102,153 @@ export class MapRecords<Value> {
       if (plain !== undefined) yield [plainTree, key];
       if (extended !== undefined) yield [extendedTree, key];
     }
+    yield* this.#creations.all();
+  }
+
+  /** The changes since the last call. */
+  takeChanges(): readonly Change[] {
+    const changes = this.#changes;
+    this.#changes = [];
+    return changes;
+  }
+
+  /** Sets the time in milliseconds since 1970, and returns the keys that have expired. */
+  advance(nowMs: number): readonly string[] {
+    const expired: string[] = [];
+    this.#creations.advance(nowMs, (key) => this.value(key) === undefined && expired.push(key));
+    return expired;
+  }
+
+  /** The id of the creation that the next `set` writes to, if it writes to one. */
+  creationFor(key: string, isExpiring: boolean): string | undefined {
+    if (!isExpiring && this.#isInSlot(key)) return undefined;
+    return this.#targetOf(key, isExpiring)?.id ?? this.#creations.nextId(key, isExpiring);
   }
 
   /** Returns the tree that was written. Changes nothing if it throws. */
-  set(key: string, value: Value): MapTree {
-    const slot = this.#slots.get(key);
-    const life = (slot?.extended?.[0] ?? 0) + (slot !== undefined && slot.value === undefined ? 1 : 0);
-    const plain = life === 0 ? this.#codec.encode(value, 'value', false) : undefined;
-    if (plain !== undefined) this.#merge(plainTree, key, plain);
-    else this.#merge(extendedTree, key, [life, this.#codec.encode(value, 'value', true)]);
-    return plain === undefined ? extendedTree : plainTree;
+  set(key: string, value: Value, ttlMs?: number): MapTree {
+    if (ttlMs !== undefined) this.#setExpiring(key, value, ttlMs);
+    else if (this.#isInSlot(key)) return this.#setSlot(key, value);
+    else this.#creations.write(key, this.#targetOf(key, false), value, undefined);
+    return creationsTree;
   }
 
-  /** Returns the trees that were written. */
-  delete(key: string): readonly MapTree[] {
-    const extended = this.#slots.get(key)?.extended;
-    this.#merge(plainTree, key, deleted);
-    if (extended === undefined) return [plainTree];
-    this.#merge(extendedTree, key, [extended[0], deleted]);
-    return mapTrees;
+  delete(key: string): void {
+    if (this.#isInSlot(key)) this.#deleteSlot(key);
+    for (const creation of this.#creations.of(key)) this.#creations.delete(creation);
   }
 
-  /** Merges a record of another process, and returns the result. Changes nothing if it throws. */
-  merge(tree: string, key: string, record: unknown): unknown {
-    if (tree === plainTree) return this.#merge(tree, key, frozenJson(record, `the value of ${key}`));
-    if (!Array.isArray(record) || record.length !== 2 || !Number.isSafeInteger(record[0]) || record[0] < 0)
-      throw new EngramError('invalid_argument', `${describeValue(record)} is not a record of a shared map.`);
-    return this.#merge(extendedTree, key, [record[0], frozenJson(record[1], `the value of ${key}`)]);
-  }
-
-  #merge(tree: MapTree, key: string, record: unknown): unknown {
-    const slot = this.#slots.get(key);
-    let { plain, extended } = slot ?? {};
-    if (tree === plainTree) plain = this.#merged(key, plain, record, false);
-    else {
-      const [life, json] = record as Extended;
-      if (extended !== undefined && life < extended[0]) return extended;
-      extended = [life, this.#merged(key, life === extended?.[0] ? extended[1] : undefined, json, true)];
+  /** Merges a record of another process. Returns false for a delta that comes too early. Changes nothing if it throws. */
+  merge(tree: string, key: string, record: unknown, isDelta = false): boolean {
+    if (tree === plainTree) return this.#mergeSlot(tree, key, 0, isDelta ? { delta: record } : { json: record });
+    if (tree === collectedTree) {
+      this.#creations.collect(key, record);
+      return true;
     }
-    const value = this.#valueOf(plain, extended);
-    this.#size += (value === undefined ? 0 : 1) - (slot?.value === undefined ? 0 : 1);
-    this.#slots.set(key, { plain, extended, value });
-    return tree === plainTree ? plain : extended;
+    if (
+      !Array.isArray(record) ||
+      record.length !== (tree === creationsTree ? 3 : 2) ||
+      !record.slice(0, -1).every(isCount)
+    )
+      throw notARecord(record);
+    const input = isDelta ? { delta: record.at(-1) } : { json: record.at(-1) };
+    return tree === creationsTree
+      ? this.#creations.merge(key, record[0], record[1], input)
+      : this.#mergeSlot(extendedTree, key, record[0], input);
   }
 
-  #merged(key: string, present: unknown, other: unknown, isTagged: boolean): unknown {
-    if (present === deleted || other === deleted) return deleted;
-    const codec = this.#codec;
-    const name = `the value of ${key}`;
-    const json =
-      present === undefined
-        ? other
-        : codec.encode(codec.merge(codec.decode(present, isTagged), codec.decode(other, isTagged)), name, isTagged);
-    if (json === undefined)
-      throw new EngramError('invalid_argument', `The merge of ${key} made bytes of two values that have none.`);
-    const bytes = utf8Length(JSON.stringify(json));
-    if (bytes > valueBytesMax)
-      throw new EngramError(
-        'payload_too_large',
-        `The value of ${key} has ${bytes} bytes; at most ${valueBytesMax} are possible.`,
-      );
-    return json;
+  #isInSlot(key: string): boolean {
+    return (!this.#collectDeletes && !this.#views.has(key)) || this.#slots.get(key)?.value !== undefined;
   }
 
-  #valueOf(plain: unknown, extended: Extended | undefined): Value | undefined {
-    const codec = this.#codec;
-    if (extended === undefined) return plain === deleted ? undefined : codec.decode(plain, false);
-    const [life, json] = extended;
-    if (json === deleted || (life === 0 && plain === deleted)) return undefined;
-    const value = codec.decode(json, true);
-    return life > 0 || plain === undefined ? value : codec.merge(codec.decode(plain, false), value);
+  /** The oldest, because it may be deleted already, and its value must then not live on in a newer one. */
+  #targetOf(key: string, isExpiring: boolean): Creation<Value> | undefined {
+    const all = this.#creations.of(key);
+    return isExpiring
+      ? all.find(({ expiresAt }) => expiresAt > 0)
+      : (all.find(({ expiresAt }) => expiresAt === 0) ?? all[0]);
+  }
+
+  /** Records without a deadline are deleted, or their copies would bring the key back when it has expired. */
+  #setExpiring(key: string, value: Value, ttlMs: number): void {
+    const lasting = this.#creations.of(key).filter(({ expiresAt }) => expiresAt === 0);
+    const hasSlot = this.#slots.get(key)?.value !== undefined;
+    const whole =
+      hasSlot || lasting.length > 0
+        ? this.#codec.merge(this.value(key)!, this.#tagged.merge(key, undefined, { value })!.cell!.value)
+        : value;
+    this.#creations.write(key, this.#targetOf(key, true), whole, ttlMs);
+    if (hasSlot) this.#deleteSlot(key);
+    for (const creation of lasting) this.#creations.delete(creation);
+  }
+
+  #setSlot(key: string, value: Value): MapTree {
+    const slot = this.#slots.get(key);
+    const life = slot === undefined ? 0 : slot.life + (slot.value === undefined ? 1 : 0);
+    const tree = life === 0 && (this.hasDeltas || !this.#codec.hasBytes(value)) ? plainTree : extendedTree;
+    this.#mergeSlot(tree, key, life, { value });
+    return tree;
+  }
+
+  #deleteSlot(key: string): void {
+    const { life, extended } = this.#slots.get(key) ?? unused;
+    this.#mergeSlot(plainTree, key, 0, deleted);
+    if (extended !== undefined) this.#mergeSlot(extendedTree, key, life, deleted);
+  }
+
+  #mergeSlot(tree: MapTree, key: string, theirLife: number, input: Input<Value>): boolean {
+    const slot = this.#slots.get(key) ?? unused;
+    let { plain, life, extended } = slot as Slot<Value>;
+    const isPlain = tree === plainTree;
+    if (!isPlain && theirLife < life) return true;
+    const present = isPlain ? plain : theirLife === life ? extended : undefined;
+    const merged = (isPlain ? this.#plain : this.#tagged).merge(key, present, input);
+    if (!merged) return false;
+    if (merged.cell === present) return true;
+    if (isPlain) plain = merged.cell;
+    else [life, extended] = [theirLife, merged.cell];
+    this.#slots.set(key, { plain, life, extended, value: this.#valueOf(plain, life, extended) });
+    const delta =
+      merged.delta === undefined ? undefined : JSON.stringify(isPlain ? merged.delta : [life, merged.delta]);
+    this.#changes.push({ tree, key, delta });
+    this.#show(key, this.#views.get(key) ?? slot.value);
+    return true;
+  }
+
+  #valueOf(plain: Content<Value>, life: number, extended: Content<Value>): Value | undefined {
+    if (extended === undefined) return plain?.value;
+    if (extended === null || (life === 0 && plain === null)) return undefined;
+    return life > 0 || !plain
+      ? extended.value
+      : this.#codec.merge(this.#plain.copyOf(plain), this.#tagged.copyOf(extended));
+  }
+
+  /** Readers get the merge of all records of a key. */
+  #show(key: string, before: Value | undefined): void {
+    const creations = this.#creations.of(key);
+    let value = this.#slots.get(key)?.value;
+    for (const creation of creations) {
+      if (creation.containedIn?.cell) continue;
+      const own = creation.cell!.value;
+      const { deltas } = this.#codec;
+      if (value === undefined) value = own;
+      else if (!deltas) value = this.#merged(key, value, own);
+      else {
+        value = deltas.merge(value, deltas.between(value, own));
+        if (value === creations[0]!.cell!.value) creation.containedIn = creations[0];
+      }
+    }
+    if (creations.length > 0) this.#views.set(key, value!);
+    else this.#views.delete(key);
+    this.#size += (value === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
+  }
+
+  /** Frozen. If the user's merge refuses two values that were valid apart, every process shows the older one. */
+  #merged(key: string, older: Value, newer: Value): Value {
+    try {
+      return this.#codec.decode(this.#codec.encode(this.#codec.merge(older, newer), key, true), true);
+    } catch {
+      return older;
+    }
   }
 }

@@ -1,5 +1,6 @@
 import { hash64 } from '@engram/kernel';
-import { encodePart, type Part } from './gossip-messages.js';
+import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
+import { isMapTree, nameOf, type MapTree, type RecordId } from './map-trees.js';
 
 /** How far a change has come. */
 export interface Route {
@@ -33,4 +34,37 @@ export function routeOf(part: Part | undefined): Route | undefined {
   const covered = new Set<string>();
   for (let at = 0; at < marks.length; at += markLength) covered.add(marks.slice(at, at + markLength));
   return { hops: Number(hops), covered };
+}
+
+/** Deltas travel as the records of a tree of their own, and only to peers that are known to take them. */
+export const deltaTreeOf = (tree: MapTree): string => `${tree}+`;
+
+/** Undefined for a tree that this release does not know. */
+export function readTree(name: string): { readonly tree: MapTree; readonly isDelta: boolean } | undefined {
+  const isDelta = name.endsWith('+');
+  const tree = isDelta ? name.slice(0, -1) : name;
+  return isMapTree(tree) ? { tree, isDelta } : undefined;
+}
+
+/**
+ * Says that its sender takes deltas. With `hello`, the receiver is new to it, and answers `welcome`. With a record, it asks
+ * for that one whole. Like a route, it looks like a root that earlier releases skip.
+ */
+export type Notice = 'hello' | 'welcome' | RecordId;
+const noticeTree = 'deltas';
+
+export function encodeNotices(notices: readonly Notice[]): Uint8Array {
+  return encodeMessage(
+    notices.map((notice) =>
+      encodePart({ kind: 'root', tree: noticeTree, root: typeof notice === 'string' ? notice : nameOf(notice) }),
+    ),
+  );
+}
+
+/** Undefined for any other part. */
+export function noticeOf(part: Part | undefined): Notice | undefined {
+  if (part?.kind !== 'root' || part.tree !== noticeTree) return undefined;
+  const [tree] = part.root.split(' ', 1);
+  if (isMapTree(tree)) return { tree, key: part.root.slice(tree.length + 1) };
+  return part.root === 'hello' ? 'hello' : 'welcome';
 }

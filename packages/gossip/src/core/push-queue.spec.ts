@@ -3,7 +3,12 @@ import { expect, test } from 'vitest';
 import { PushQueue } from './push-queue.js';
 
 test('the queue is bounded, and a peer whose entries were dropped gets a comparison', () => {
-  const queue = new PushQueue('a', 60_000, () => new Uint8Array(8));
+  const queue = new PushQueue(
+    'a',
+    60_000,
+    () => '1',
+    () => false,
+  );
   queue.setPeers(new Set(['b']));
   for (let key = 0; key < 100_000; key++) queue.write({ tree: 'records', key: `${key}` });
   expect(queue.length).toBeLessThanOrEqual(32_768);

@@ -1,12 +1,7 @@
-import { plusMs, type Instant } from '@engram/kernel';
-import { encodeMessage } from './gossip-messages.js';
-import { encodeRoute, markOf, type Route } from './push-messages.js';
-
-/** A record that has changed. */
-export interface RecordId {
-  readonly tree: string;
-  readonly key: string;
-}
+import { plusMs, utf8Length, type Instant } from '@engram/kernel';
+import { encodeMessage, encodePart } from './gossip-messages.js';
+import { collectedTree, mapTrees, type Change, type RecordId } from './map-trees.js';
+import { deltaTreeOf, encodeRoute, markOf, type Route } from './push-messages.js';
 
 /** Changes that go to the same peers. */
 interface Batch {
@@ -16,10 +11,20 @@ interface Batch {
 
 interface Entry extends RecordId {
   readonly batch: Batch;
-  /** Kept for the next peer if it is small. */
-  part?: Uint8Array;
-  /** A later write of this process sends the record to all peers. */
-  isReplaced?: boolean;
+  readonly delta: string | undefined;
+  /** The JSON of the whole record, kept for the next peer if it is small. */
+  json: string | undefined;
+  /** The following entry of the same record. */
+  next: Entry | undefined;
+  /** The push that began here, if it was full and left nothing out. */
+  packed: Packed | undefined;
+}
+
+/** A push, which suits every peer with the same cursor that is a target of its one batch. */
+interface Packed {
+  readonly bytes: Uint8Array;
+  readonly upTo: number;
+  readonly takesDeltas: boolean;
 }
 
 interface Peer {
@@ -35,9 +40,13 @@ interface Peer {
 }
 
 /** Bounds the turn in which the receiver merges a push. */
-export const recordsPerPushMax = 256;
+const recordsPerPushMax = 1_024;
 const entriesMax = 32_768;
-const keptPartBytesMax = 256;
+const keptLengthMax = 256;
+/** Further changes are queued without their deltas, and so sent whole. */
+const deltasLengthMax = 16 * 1024 * 1024;
+/** Bytes that frame a record, and a part, at most. */
+const [recordBytesBeside, partBytesBeside] = [11, 24];
 /** The pause after each failure in a row. After the last, what is queued for the peer is left to the comparison. */
 const retryMs = [20, 50, 100, 200, 400, 1_000];
 /** Ends the journey of a record whose merge never settles. */
@@ -55,18 +64,26 @@ const spareHopsMax = 2;
 export class PushQueue {
   readonly #self: string;
   readonly #bytesMax: number;
-  readonly #encode: (record: RecordId) => Uint8Array;
+  readonly #encode: (record: RecordId) => string | undefined;
+  readonly #takesDeltas: (peer: string) => boolean;
   readonly #peers = new Map<string, Peer>();
   #successor: string | undefined;
   #entries: Entry[] = [];
   /** The position of the first entry. */
   #start = 0;
-  /** The latest queued write of this process, by tree and key. */
-  readonly #written = new Map<string, Entry>();
+  /** The latest entry, by tree and key. */
+  readonly #latest = new Map(mapTrees.map((tree) => [tree, new Map<string, Entry>()]));
+  #deltasLength = 0;
   /** The batch of this turn's writes. */
   #own: Batch | undefined;
 
-  constructor(self: string, bytesMax: number, encode: (record: RecordId) => Uint8Array) {
+  constructor(
+    self: string,
+    bytesMax: number,
+    encode: (record: RecordId) => string | undefined,
+    takesDeltas: (peer: string) => boolean,
+  ) {
+    this.#takesDeltas = takesDeltas;
     this.#self = self;
     this.#bytesMax = bytesMax;
     this.#encode = encode;
@@ -82,6 +99,11 @@ export class PushQueue {
     return [...this.#peers.values()].every(
       ({ cursor, failures, retryAt }) => cursor >= this.#end || (failures > 1 && retryAt !== undefined),
     );
+  }
+
+  /** The peer after this process, by name. */
+  get successor(): string | undefined {
+    return this.#successor;
   }
 
   get #end(): number {
@@ -106,29 +128,32 @@ export class PushQueue {
   }
 
   /** Queues a write of this process. */
-  write({ tree, key }: RecordId): void {
+  write(change: Change): void {
     if (this.#peers.size === 0) return;
     this.#own ??= this.#batchOf(0, new Set(), [...this.#peers.keys()]);
-    const earlier = this.#written.get(`${tree} ${key}`);
-    if (earlier?.batch === this.#own) return;
-    if (earlier) earlier.isReplaced = true;
-    const entry = { tree, key, batch: this.#own };
-    this.#written.set(`${tree} ${key}`, entry);
-    this.#append(entry);
+    this.#append(change, this.#own);
   }
 
-  /** Queues news from a peer. It has no route if a comparison brought it. */
-  passOn(records: readonly RecordId[], from: string, route: Route | undefined): void {
+  /** Queues a whole record for a peer that asks for it. */
+  resend(record: RecordId, to: string): void {
+    const covered = new Set([...this.#peers.values()].map(({ mark }) => mark));
+    if (this.#peers.has(to)) this.#append(record, this.#batchOf(spareHopsMax, covered, [to]));
+  }
+
+  /** Queues news from a peer. It has no route if a comparison brought it. A burst is not repeated for the successor. */
+  passOn(records: readonly Change[], from: string, route: Route | undefined, isBurst = false): void {
     const hops = route === undefined ? spareHopsMax + 1 : route.hops + 1;
     if (records.length === 0 || hops > hopsMax) return;
     const covered = new Set(route?.covered).add(markOf(from));
     const targets = [...this.#peers]
-      .filter(([name, { mark }]) => !covered.has(mark) || (name === this.#successor && hops <= spareHopsMax))
+      .filter(
+        ([name, { mark }]) => !covered.has(mark) || (name === this.#successor && hops <= spareHopsMax && !isBurst),
+      )
       .map(([name]) => name)
       .filter((name) => name !== from);
     if (targets.length === 0) return;
     const batch = this.#batchOf(hops, covered, targets);
-    for (const { tree, key } of records) this.#append({ tree, key, batch });
+    for (const change of records) this.#append(change, batch);
   }
 
   /** The pushes that can be sent now. Each must be answered with `confirm` or `fail`. */
@@ -201,14 +226,25 @@ export class PushQueue {
     return { route: encodeRoute({ hops, covered }), targets: new Set(targets) };
   }
 
-  #append(entry: Entry): void {
+  #append({ tree, key, delta }: Change, batch: Batch): void {
     if (this.#entries.length === entriesMax) this.#dropBefore(this.#start + entriesMax / 2);
+    const latest = this.#latest.get(tree)!;
+    const earlier = latest.get(key);
+    if (earlier?.batch === batch && earlier.delta === undefined) return;
+    const kept = this.#deltasLength < deltasLengthMax ? delta : undefined;
+    const entry = { tree, key, batch, delta: kept, json: undefined, next: undefined, packed: undefined };
+    if (earlier) earlier.next = entry;
+    latest.set(key, entry);
+    this.#deltasLength += kept?.length ?? 0;
     this.#entries.push(entry);
   }
 
   #dropBefore(position: number): void {
-    for (const entry of this.#entries.splice(0, position - this.#start))
-      if (this.#written.get(`${entry.tree} ${entry.key}`) === entry) this.#written.delete(`${entry.tree} ${entry.key}`);
+    for (const entry of this.#entries.splice(0, position - this.#start)) {
+      const latest = this.#latest.get(entry.tree)!;
+      if (latest.get(entry.key) === entry) latest.delete(entry.key);
+      this.#deltasLength -= entry.delta?.length ?? 0;
+    }
     this.#start = position;
     for (const peer of this.#peers.values()) {
       if (peer.cursor >= position) continue;
@@ -218,19 +254,36 @@ export class PushQueue {
   }
 
   #next(name: string, peer: Peer): Uint8Array | undefined {
-    const parts: Uint8Array[] = [];
+    const takesDeltas = this.#takesDeltas(name);
+    const first = this.#entries[peer.cursor - this.#start];
+    if (first?.packed?.takesDeltas === takesDeltas && first.batch.targets.has(name)) {
+      peer.sentUpTo = first.packed.upTo;
+      return first.packed.bytes;
+    }
+    const groups: { batch: Batch; tree: string; records: [string, string][] }[] = [];
+    const blocks = new Set<string>();
     let [at, bytes, records] = [peer.cursor, 0, 0];
-    let batch: Batch | undefined;
     for (; at < this.#end && records < recordsPerPushMax; at++) {
       const entry = this.#entries[at - this.#start]!;
-      if (entry.isReplaced || !entry.batch.targets.has(name)) continue;
-      const part = entry.part ?? this.#encode(entry);
-      if (part.length <= keptPartBytesMax) entry.part = part;
-      const added = entry.batch === batch ? [part] : [entry.batch.route, part];
-      for (const { length } of added) bytes += length;
+      const { batch, key, next } = entry;
+      if (!batch.targets.has(name)) continue;
+      if (entry.tree === collectedTree) {
+        // Deletes go at their first place, or a key that was set again would show its old value beside the new one.
+        if (blocks.has(key)) continue;
+        blocks.add(key);
+      } else if (next?.batch.targets.has(name) && !(takesDeltas && next.delta !== undefined)) continue;
+      const delta = takesDeltas ? entry.delta : undefined;
+      const json = delta ?? entry.json ?? this.#encode(entry);
+      if (json === undefined) continue;
+      if (delta === undefined && json.length <= keptLengthMax && entry.tree !== collectedTree) entry.json = json;
+      const tree = delta === undefined ? entry.tree : deltaTreeOf(entry.tree);
+      const last = groups.at(-1);
+      const isInLast = last?.batch === batch && last.tree === tree;
+      bytes +=
+        utf8Length(key) + utf8Length(json) + recordBytesBeside + (isInLast ? 0 : batch.route.length + partBytesBeside);
       if (bytes > this.#bytesMax && records > 0) break;
-      parts.push(...added);
-      batch = entry.batch;
+      if (isInLast) last.records.push([key, json]);
+      else groups.push({ batch, tree, records: [[key, json]] });
       records += 1;
     }
     if (records === 0) {
@@ -238,6 +291,14 @@ export class PushQueue {
       return undefined;
     }
     peer.sentUpTo = at;
-    return encodeMessage(parts);
+    const message = encodeMessage(
+      groups.flatMap((group, index) => {
+        const part = encodePart({ kind: 'records', tree: group.tree, records: group.records, wanted: [] });
+        return group.batch === groups[index - 1]?.batch ? [part] : [group.batch.route, part];
+      }),
+    );
+    if (groups.length === 1 && records === recordsPerPushMax && records === at - peer.cursor)
+      first!.packed = { bytes: message, upTo: at, takesDeltas };
+    return message;
   }
 }

@@ -106,3 +106,14 @@ test('a map that catches up merges a few hundred records in a turn', async () =>
   }
   expect(most).toBeLessThan(600);
 });
+
+test('a key expires with an event, and a wrong ttlMs or collectDeletes is refused', async () => {
+  const [map] = await lineOf<number>(1, Math.max as never);
+  for (const ttlMs of [0, Number.NaN, Infinity, '5'])
+    expect(() => map!.set('key', 1, { ttlMs } as never)).toThrow('ttlMs must be');
+  expect(() => map!.set('key', 1, { ttl: 5 } as never)).toThrow('ttl');
+  expect(() => map!.set('key', 1, 5 as never)).toThrow('options');
+  await expect(openSharedMap(Math.max, { collectDeletes: 5 as never })).rejects.toThrow('true or false');
+  expect(map!.set('key', 1, { ttlMs: 1 })).toBe(1);
+  expect([await new Promise((resolve) => map!.on('expired', resolve)), map!.size]).toEqual([{ keys: ['key'] }, 0]);
+});

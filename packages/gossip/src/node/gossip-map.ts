@@ -1,19 +1,32 @@
-import { describeValue, Driver, EngramError, msBetween, OptionsError, type Instant } from '@engram/kernel';
+import {
+  checkOptions,
+  describeValue,
+  Driver,
+  EngramError,
+  msBetween,
+  OptionsError,
+  plusMs,
+  type Instant,
+} from '@engram/kernel';
 import { inContextOfCaller, type HostParts } from '@engram/kernel/internal/node';
 import { within } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
 import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
-import type { MapRecords, MapTree } from '../core/map-records.js';
+import type { MapRecords } from '../core/map-records.js';
+import { userKeyOf, type Change } from '../core/map-trees.js';
+import { markOf } from '../core/push-messages.js';
 import { CatchUp } from './catch-up.js';
 import type { Link } from './link.js';
 import type { MapFile } from './map-file.js';
-import type { LiveMap, LiveMapEvents } from './shared-map.js';
+import type { LiveMap, LiveMapEvents, WriteOptions } from './shared-map.js';
 
 /** Each listener, and the same bound to the context in which it was added. */
 type Listeners = { readonly [Name in keyof LiveMapEvents]: Map<unknown, (about: LiveMapEvents[Name]) => void> };
 
 interface Parts<Value> {
   readonly host: HostParts;
+  /** Names this start of the map. */
+  readonly origin: string;
   readonly records: MapRecords<Value>;
   readonly link: Link;
   readonly file: MapFile | undefined;
@@ -25,11 +38,15 @@ interface Parts<Value> {
 /** The same reason is reported once in this time. */
 const reportedMs = 60_000;
 const reportsMax = 1_000;
+const untoldMax = 1_024;
 const closeMs = 5_000;
+/** Deadlines are times of the wall clock, which may be set while a timer runs. */
+const expiryTimerMsMax = 10_000;
 
 /** Drives the core of a shared map: connects it to the caller, the link and the file. */
 export class GossipMap<Value> implements LiveMap<Value> {
   readonly #host: HostParts;
+  readonly #origin: string;
   readonly #records: MapRecords<Value>;
   readonly #link: Link;
   readonly #file: MapFile | undefined;
@@ -41,17 +58,27 @@ export class GossipMap<Value> implements LiveMap<Value> {
     equal: new Map(),
     'peer-reported': new Map(),
     'not-saved': new Map(),
+    expired: new Map(),
   };
   /** When each reason was reported the last time. */
   readonly #reported = new Map<string, Instant>();
+  /** Writes in a row reach the core as one event. */
+  readonly #untold: Change[] = [];
   #catchUp: CatchUp | undefined;
   /** The events of the opening, which wait until the caller has had the chance to listen. */
   #held: (() => void)[] | undefined = [];
   #onProgress: (() => void) | undefined;
+  #expiryTimer: { readonly atMs: number; readonly cancel: () => void } | undefined;
+  /** Set while the user's functions may run, during which nothing expires. */
+  #operation: WriteOptions | undefined;
+  /** The number of this process's writes, and how many of them are known to be saved. */
+  #writes = 0;
+  #savedWrites = 0;
   #closed: Promise<void> | undefined;
 
-  constructor({ host, records, link, file, timing, empty }: Parts<Value>) {
+  constructor({ host, origin, records, link, file, timing, empty }: Parts<Value>) {
     this.#host = host;
+    this.#origin = origin;
     this.#records = records;
     this.#link = link;
     this.#file = file;
@@ -62,9 +89,11 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   async start(): Promise<void> {
-    for (const [tree, key] of this.#records.all()) this.#dispatch({ kind: 'loaded', tree, key });
+    this.#dispatch({ kind: 'loaded', changes: Array.from(this.#records.all(), ([tree, key]) => ({ tree, key })) });
+    this.#scheduleExpiry();
     this.#link.start({
-      received: (from, bytes) => this.#dispatch({ kind: 'received', from, bytes }),
+      received: (from, bytes) => this.#operate({}, () => this.#dispatch({ kind: 'received', from, bytes })),
+      maySend: () => this.#maySend(),
       peersChanged: (peers, compared) => {
         this.#catchUp ??= new CatchUp(compared, this.#host.clock);
         this.#dispatch({ kind: 'peers', peers, compared });
@@ -84,11 +113,11 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   get size(): number {
-    return this.#records.size;
+    return this.#current.size;
   }
 
   get(key: string): Value | undefined {
-    return this.#records.value(key);
+    return this.#current.value(key);
   }
 
   has(key: string): boolean {
@@ -96,28 +125,43 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   [Symbol.iterator](): IterableIterator<readonly [key: string, value: Value]> {
-    return this.#records.entries();
+    return this.#current.entries();
   }
 
   *keys(): IterableIterator<string> {
     for (const [key] of this) yield key;
   }
 
-  set(key: string, value: Value): Value {
-    this.#checkWritable(key);
-    this.#written(this.#records.set(key, value), key);
-    return this.get(key) as Value;
+  set(key: string, value: Value, options?: WriteOptions): Value {
+    return this.update(key, () => value, options);
   }
 
-  update(key: string, change: (present: Value | undefined) => Value): Value {
+  update(key: string, change: (present: Value | undefined) => Value, options?: WriteOptions): Value {
     if (typeof change !== 'function')
       throw new OptionsError('change', `must be a function, not ${describeValue(change)}`);
-    return this.set(key, change(this.get(key) ?? this.#empty));
+    this.#checkWritable(key);
+    const ttlMs = options === undefined ? undefined : ttlOf(options);
+    return this.#operate({ ttlMs }, () => {
+      this.#records.set(key, change(this.#records.value(key) ?? this.#empty), ttlMs);
+      this.#written();
+      return this.#records.value(key) as Value;
+    });
   }
 
   delete(key: string): void {
     this.#checkWritable(key);
-    for (const tree of this.#records.delete(key)) this.#written(tree, key);
+    this.#operate({}, () => {
+      this.#records.delete(key);
+      this.#written();
+    });
+  }
+
+  actorFor(key: string): string {
+    this.#checkWritable(key);
+    const actor = this.#file?.keepActor(this.#origin) ?? this.#origin;
+    // Each creation of a key numbers its operations from 1, and two creations may be merged.
+    const creation = this.#current.creationFor(key, this.#operation?.ttlMs !== undefined);
+    return creation === undefined ? actor : `${actor}.${markOf(creation)}`;
   }
 
   async saved(): Promise<void> {
@@ -151,6 +195,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
     this.#dispatch({ kind: 'closing' });
     await this.#until(() => this.#core.isSettled, closeMs);
     this.#driver.stop();
+    this.#expiryTimer?.cancel();
     await this.#link.close();
     await this.#file?.close();
   }
@@ -171,12 +216,86 @@ export class GossipMap<Value> implements LiveMap<Value> {
       throw new EngramError('shutting_down', 'The map is closed, so no peer would receive the change.');
   }
 
-  #written(tree: MapTree, key: string): void {
-    this.#file?.changed(tree, key);
-    this.#dispatch({ kind: 'written', tree, key });
+  /** The records without those that have expired. */
+  get #current(): MapRecords<Value> {
+    if (this.#records.nextExpiry !== Infinity) this.#expire();
+    return this.#records;
+  }
+
+  /** Runs what may change the records, at one instant. */
+  #operate<Result>(operation: WriteOptions, run: () => Result): Result {
+    this.#expire();
+    const outer = this.#operation;
+    this.#operation = operation;
+    try {
+      return run();
+    } finally {
+      this.#operation = outer;
+      this.#scheduleExpiry();
+    }
+  }
+
+  #expire(): void {
+    if (this.#operation) return;
+    this.#operation = {};
+    const keys = this.#records.advance(this.#host.wallClockMs());
+    this.#operation = undefined;
+    const changes = this.#records.takeChanges();
+    if (changes.length > 0) this.#dispatch({ kind: 'written', changes });
+    if (keys.length > 0 && !this.#closed) this.#emit('expired', { keys });
+  }
+
+  #scheduleExpiry(): void {
+    const atMs = this.#records.nextExpiry;
+    if (atMs >= (this.#expiryTimer?.atMs ?? Infinity) || this.#driver.stopped) return;
+    this.#expiryTimer?.cancel();
+    const { backgroundClock: clock, wallClockMs } = this.#host;
+    const cancel = clock.schedule(
+      plusMs(clock.now(), Math.min(Math.max(atMs - wallClockMs(), 1), expiryTimerMsMax)),
+      () => {
+        this.#expiryTimer = undefined;
+        this.#expire();
+        this.#scheduleExpiry();
+      },
+    );
+    this.#expiryTimer = { atMs, cancel };
+  }
+
+  #written(): void {
+    const changes = this.#records.takeChanges();
+    if (changes.length === 0) return;
+    this.#writes += 1;
+    this.#file?.changed(changes);
+    if (this.#untold.length === 0) void Promise.resolve().then(() => this.#tellWrites());
+    if (this.#untold.push(...changes) >= untoldMax) this.#tellWrites();
+  }
+
+  #tellWrites(): void {
+    if (this.#untold.length > 0) this.#driver.dispatch({ kind: 'written', changes: this.#untold.splice(0) });
+  }
+
+  /** If a peer had a write that a crash then took from the file, the stored actor would use its number again. */
+  #maySend(): boolean | Promise<boolean> {
+    const writes = this.#writes;
+    if (!this.#file?.hasActor || this.#savedWrites === writes) return true;
+    return this.#file.saved().then(
+      () => {
+        this.#savedWrites = Math.max(this.#savedWrites, writes);
+        return true;
+      },
+      () => false,
+    );
+  }
+
+  #merged(from: string, changes: readonly Change[]): void {
+    this.#file?.changed(changes);
+    this.#catchUp?.received(changes);
+    const keys = [...new Set(changes.map(userKeyOf))].filter((key) => key !== undefined);
+    if (keys.length > 0) this.#emit('received', { keys, from });
   }
 
   #dispatch(event: MapEvent): void {
+    this.#tellWrites();
     this.#driver.dispatch(event);
     this.#onProgress?.();
   }
@@ -194,9 +313,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
       case 'await-turn':
         return this.#host.clock.soon(() => this.#dispatch({ kind: 'turn-ended' }));
       case 'merged':
-        for (const { tree, key } of effect.records) this.#file?.changed(tree as MapTree, key);
-        this.#catchUp?.received(effect.records);
-        return this.#emit('received', { keys: [...new Set(effect.records.map(({ key }) => key))], from: effect.from });
+        return this.#merged(effect.from, effect.records);
       case 'equal':
         this.#catchUp?.doneWith(effect.peer);
         return this.#emit('equal', { peer: effect.peer });
@@ -220,4 +337,11 @@ export class GossipMap<Value> implements LiveMap<Value> {
     // After the core has handled its event, so that a listener may change the map.
     for (const listener of this.#listeners[name].values()) queueMicrotask(() => listener(about));
   }
+}
+
+function ttlOf(options: WriteOptions): number | undefined {
+  checkOptions<WriteOptions>('a write', options, { ttlMs: true });
+  const { ttlMs } = options;
+  if (ttlMs === undefined || (Number.isFinite(ttlMs) && ttlMs > 0)) return ttlMs;
+  throw new OptionsError('ttlMs', `must be a number of milliseconds above 0, not ${describeValue(ttlMs)}`);
 }

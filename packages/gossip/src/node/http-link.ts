@@ -96,6 +96,7 @@ export class HttpLink implements Link {
   }
 
   async #post(to: string, message: Uint8Array): Promise<boolean> {
+    if (!(await this.#listener?.maySend()) || !this.#listener) return false;
     const { host, port } = addressOf('peers', to);
     const headers = {
       'content-type': 'application/octet-stream',
@@ -130,6 +131,7 @@ export class HttpLink implements Link {
       const replies: Uint8Array[] = [];
       if (!(await this.#receive(from, body, replies)))
         return refuse(403, 'The message was not authenticated with the key of this map.');
+      if (replies.length > 0 && !(await this.#listener?.maySend())) replies.length = 0;
       response.writeHead(200).end(frame(replies.map((reply) => this.#seal.seal(reply))));
     } catch (error) {
       refuse(413, isError(error) ? error.message : 'The message cannot be read.');

@@ -7,6 +7,8 @@ export interface LinkListener {
   received(from: string, message: Uint8Array): void;
   /** @param compared Those of the peers with which the map begins comparisons. */
   peersChanged(peers: readonly string[], compared: readonly string[]): void;
+  /** Resolves with whether the messages made so far may leave this process. Never rejects. */
+  maySend(): boolean | Promise<boolean>;
   /** A peer cannot be kept equal. */
   refused(peer: string, reason: string): void;
 }

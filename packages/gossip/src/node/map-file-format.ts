@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
-import { isMapTree, type MapTree } from '../core/map-records.js';
+import { readTree } from '../core/push-messages.js';
 
 /**
  * The file of a map is text: a header, then one line per change with the CRC-32 of its JSON. A line has the whole record, so
@@ -10,13 +10,20 @@ import { isMapTree, type MapTree } from '../core/map-records.js';
  * engram-gossip 1 "flags"
  * 5b3c0a1e ["records","dark-mode",{"on":true}]
  * ```
+ *
+ * Format 2 adds the trees of creations, a line with the actor, and deltas, which follow their record under the tree `<tree>+`.
+ * A file has it only while it needs it, because earlier releases refuse it.
  */
-export type StoredRecord = readonly [tree: MapTree, key: string, record: unknown];
+export type StoredRecord = readonly [tree: string, key: string, record: unknown];
 
-const format = 1;
+export type Format = 1 | 2;
+/** In the place of a tree. The key of this line is the actor. */
+export const actorLine = 'actor';
+
+const format: Format = 2;
 const checksumLength = 8;
 
-export const headerOf = (name: string): string => `engram-gossip ${format} ${JSON.stringify(name)}\n`;
+export const headerOf = (name: string, used: Format): string => `engram-gossip ${used} ${JSON.stringify(name)}\n`;
 
 export function lineOf(record: StoredRecord): string {
   const json = JSON.stringify(record);
@@ -24,14 +31,17 @@ export function lineOf(record: StoredRecord): string {
 }
 
 /**
- * The latest record of each key. A crash can cut off the last line, which was then not reported as saved, and is left out.
+ * The latest record of each key, and its later deltas.
+ * A crash can cut off the last line, which was then not reported as saved, and is left out.
  *
  * @throws EngramError `store_damaged` for any other damage, and for a file that is not that of this map
  */
 export function recordsOf(content: Buffer, name: string, path: string): Iterable<StoredRecord> {
-  const header = Buffer.from(headerOf(name));
-  if (!content.subarray(0, header.length).equals(header)) throw foreign(content, name, path);
-  const records = new Map<string, StoredRecord>();
+  const header = ([1, 2] as const)
+    .map((used) => Buffer.from(headerOf(name, used)))
+    .find((one) => content.subarray(0, one.length).equals(one));
+  if (!header) throw foreign(content, name, path);
+  const records = new Map<string, StoredRecord[]>();
   for (let at = header.length, line = 2; at < content.length; line++) {
     const end = content.indexOf('\n', at);
     // Without its end, a line may still be whole, or have a damaged byte in the place of the line break.
@@ -39,15 +49,19 @@ export function recordsOf(content: Buffer, name: string, path: string): Iterable
       end < 0
         ? (recordOf(content.subarray(at)) ?? recordOf(content.subarray(at, -1)))
         : recordOf(content.subarray(at, end));
-    if (record) records.set(`${record[0]} ${record[1]}`, record);
+    if (record) {
+      const { tree = actorLine, isDelta } = readTree(record[0]) ?? {};
+      if (isDelta) records.get(`${tree} ${record[1]}`)?.push(record);
+      else records.set(`${tree} ${record[1]}`, [record]);
+    }
     if (end < 0) break;
     if (!record)
       throw new EngramError('store_damaged', `Line ${line} of ${path} is damaged.`, {
-        hint: 'Keep a copy, and delete that line or the file. The map gets from its peers what they have.',
+        hint: 'Keep a copy, and delete the file, or that line and any with ["actor". The map gets from its peers what they have.',
       });
     at = end + 1;
   }
-  return records.values();
+  return [...records.values()].flat();
 }
 
 const checksumOf = (json: string | Buffer): string => crc32(json).toString(16).padStart(checksumLength, '0');
@@ -57,7 +71,9 @@ function recordOf(line: Buffer): StoredRecord | undefined {
   if (line.toString('latin1', 0, checksumLength + 1) !== `${checksumOf(json)} `) return undefined;
   try {
     const record = JSON.parse(json.toString()) as StoredRecord;
-    return record.length === 3 && isMapTree(record[0]) && typeof record[1] === 'string' ? record : undefined;
+    return record.length === 3 && (record[0] === actorLine || readTree(record[0])) && typeof record[1] === 'string'
+      ? record
+      : undefined;
   } catch {
     return undefined;
   }

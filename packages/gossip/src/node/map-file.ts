@@ -1,15 +1,20 @@
 import { dirname, join } from 'node:path';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
 import { isDiskFull, type AppendedFile, type HostParts, type MapDisk } from '@engram/kernel/internal/node';
-import type { MapRecords, MapTree } from '../core/map-records.js';
+import type { MapRecords } from '../core/map-records.js';
+import { creationsTree, nameOf, type Change, type RecordId } from '../core/map-trees.js';
+import { deltaTreeOf, readTree } from '../core/push-messages.js';
 import { systemDisk } from './map-disk.js';
-import { headerOf, lineOf, recordsOf } from './map-file-format.js';
+import { actorLine, headerOf, lineOf, recordsOf, type Format, type StoredRecord } from './map-file-format.js';
 
-type RecordKey = readonly [tree: MapTree, key: string];
+/** Without deltas, the whole record is written. */
+type Unsaved = RecordId & { readonly deltas: string[] | undefined };
 type MapHost = HostParts & { readonly mapDisk?: MapDisk };
 
 /** The file is rewritten when it has grown to twice its size, and by this much. */
 const growthBytesMin = 1024 * 1024;
+/** While more than this waits for a slow disk, further changes are saved as whole records. */
+const deltasLengthMax = 16 * 1024 * 1024;
 /** Characters that one turn encodes. */
 const chunkLength = 64 * 1024;
 
@@ -27,7 +32,12 @@ export class MapFile {
   #file: AppendedFile | undefined;
   #bytes = 0;
   #rewriteAtBytes = 0;
-  #unsaved = new Map<string, RecordKey>();
+  #unsaved = new Map<string, Unsaved>();
+  #deltasLength = 0;
+  #format: Format = 1;
+  #hasDeltas = false;
+  #actor: string | undefined;
+  #savedActor: string | undefined;
   /** The latest write, which may be over. */
   #last: Promise<void> = Promise.resolve();
   #isWriteQueued = false;
@@ -69,8 +79,31 @@ export class MapFile {
     }
   }
 
-  changed(tree: MapTree, key: string): void {
-    this.#unsaved.set(`${tree} ${key}`, [tree, key]);
+  get hasActor(): boolean {
+    return this.#actor !== undefined;
+  }
+
+  /** The actor of this file. The first one that is offered is saved with the next change, and stays. */
+  keepActor(offered: string): string {
+    return (this.#actor ??= offered);
+  }
+
+  changed(changes: readonly Change[]): void {
+    for (const { tree, key, delta, isDropped } of changes) {
+      const name = nameOf({ tree, key });
+      const earlier = this.#unsaved.get(name);
+      // A write may be cut off, so a delete goes after the creation that has taken over its value.
+      if (isDropped || tree !== creationsTree) this.#unsaved.delete(name);
+      if (isDropped) continue;
+      const deltas =
+        delta === undefined || this.#deltasLength > deltasLengthMax ? undefined : earlier ? earlier.deltas : [];
+      if (deltas) {
+        deltas.push(delta!);
+        this.#deltasLength += delta!.length;
+        this.#hasDeltas = true;
+      }
+      this.#unsaved.set(name, { tree, key, deltas });
+    }
     this.#queueWrite();
   }
 
@@ -85,10 +118,17 @@ export class MapFile {
     this.#isClosed = true;
     try {
       await saved;
+      // Without its deltas, the file may suit an earlier release again. If this fails, all is saved as it is.
+      this.#hasDeltas = false;
+      if (this.#neededFormat < this.#format) await this.#rewrite().catch(() => undefined);
     } finally {
       await this.#file?.close();
       await this.#unlock();
     }
+  }
+
+  get #neededFormat(): Format {
+    return this.#hasDeltas || this.hasActor || this.#records.hasCreations ? 2 : 1;
   }
 
   async #load(): Promise<void> {
@@ -98,7 +138,9 @@ export class MapFile {
     if (!content) return;
     for (const [tree, key, record] of recordsOf(content, this.#name, this.#path)) {
       try {
-        this.#records.merge(tree, key, record);
+        const read = readTree(tree);
+        if (read) this.#records.merge(read.tree, key, record, read.isDelta);
+        else this.#actor = key;
       } catch (error) {
         throw failure(
           'invalid_options',
@@ -107,6 +149,9 @@ export class MapFile {
         );
       }
     }
+    // Only now, because a delta may have renewed its record.
+    this.#records.advance(this.#host.wallClockMs());
+    this.#records.takeChanges();
   }
 
   #queueWrite(): void {
@@ -121,10 +166,16 @@ export class MapFile {
     await this.#host.nextTurn();
     const [file, changed] = [this.#file, this.#unsaved];
     this.#unsaved = new Map();
+    this.#deltasLength = 0;
     this.#isWriteQueued = false;
     try {
-      if (file === undefined || this.#bytes > this.#rewriteAtBytes) return await this.#rewrite();
-      this.#bytes += await this.#append(file, '', changed.values());
+      const isOutdated = this.#neededFormat > this.#format || this.#actor !== this.#savedActor;
+      if (file === undefined || isOutdated || this.#bytes > this.#rewriteAtBytes) return await this.#rewrite();
+      this.#bytes += await this.#append(
+        file,
+        '',
+        [...changed.values()].flatMap((unsaved) => this.#linesOf(unsaved)),
+      );
     } catch (error) {
       await this.#file?.close().catch(() => undefined);
       this.#file = undefined;
@@ -132,33 +183,51 @@ export class MapFile {
     }
   }
 
+  #linesOf({ tree, key, deltas }: Unsaved): readonly StoredRecord[] {
+    if (deltas) return deltas.map((delta) => [deltaTreeOf(tree), key, JSON.parse(delta)]);
+    const record = this.#records.get(tree, key);
+    return record === undefined ? [] : [[tree, key, record]];
+  }
+
+  *#allLines(actor: string | undefined): Iterable<StoredRecord> {
+    if (actor !== undefined) yield [actorLine, actor, null];
+    for (const [tree, key] of this.#records.all()) yield [tree, key, this.#records.get(tree, key)];
+  }
+
   async #rewrite(): Promise<void> {
+    const [format, actor] = [this.#neededFormat, this.#actor];
     const temporary = `${this.#path}.new`;
     const file = await this.#disk.open(temporary, 'w');
     try {
-      this.#bytes = await this.#append(file, headerOf(this.#name), this.#records.all()).finally(() => file.close());
+      this.#bytes = await this.#append(file, headerOf(this.#name, format), this.#allLines(actor)).finally(() =>
+        file.close(),
+      );
     } catch (error) {
       await this.#disk.remove(temporary);
       throw error;
     }
+    // Records that came meanwhile may not fit the header.
+    if (this.#neededFormat > format) return this.#rewrite();
     // Windows does not replace a file that is open.
     await this.#file?.close();
     await this.#disk.replace(temporary, this.#path);
     await this.#disk.syncDirectory(dirname(this.#path));
     this.#file = await this.#disk.open(this.#path, 'a');
+    this.#format = format;
+    this.#savedActor = actor;
     this.#rewriteAtBytes = 2 * this.#bytes + growthBytesMin;
   }
 
   /** Returns the number of bytes, when they are on the disk. */
-  async #append(file: AppendedFile, start: string, keys: Iterable<RecordKey>): Promise<number> {
+  async #append(file: AppendedFile, start: string, records: Iterable<StoredRecord>): Promise<number> {
     let [chunk, bytes] = [start, 0];
     const writeChunk = async (): Promise<void> => {
       bytes += Buffer.byteLength(chunk);
       await file.appendFile(chunk);
       chunk = '';
     };
-    for (const [tree, key] of keys) {
-      chunk += lineOf([tree, key, this.#records.get(tree, key)]);
+    for (const record of records) {
+      chunk += lineOf(record);
       if (chunk.length >= chunkLength) await writeChunk();
     }
     await writeChunk();

@@ -35,7 +35,7 @@ export async function openSharedMap<Value>(
   type: Merge<Value> | DataType<Value>,
   options: SharedMapOptions = {},
 ): Promise<LiveMap<Value>> {
-  const records = new MapRecords(codecOf(type));
+  const codec = codecOf(type);
   checkOptions<SharedMapOptions>('openSharedMap', options, {
     name: true,
     listen: true,
@@ -44,13 +44,25 @@ export async function openSharedMap<Value>(
     allowUnauthenticated: true,
     swim: true,
     directory: true,
+    collectDeletes: true,
     host: true,
     intervalMs: true,
     quietMaxMs: true,
     answerMs: true,
     messageBytesMax: true,
   });
-  const { name = 'map', listen, peers, key, allowUnauthenticated, swim, directory, host: given, ...timing } = options;
+  const {
+    name = 'map',
+    listen,
+    peers,
+    key,
+    allowUnauthenticated,
+    swim,
+    directory,
+    collectDeletes = false,
+    host: given,
+    ...timing
+  } = options;
   const host = partsOf<{ mapDisk: MapDisk }>(given ?? swim?.host);
   if (typeof name !== 'string') throw new OptionsError('name', `must be a text, not ${describeValue(name)}`);
   for (const [option, value] of Object.entries({ listen, peers, key, allowUnauthenticated }))
@@ -58,13 +70,18 @@ export async function openSharedMap<Value>(
       throw new OptionsError(option, 'cannot be combined with swim, whose port, members and keyring the map uses');
   if (host.mapDisk !== undefined && swim === undefined)
     throw new OptionsError('swim', 'is needed on a simulated host, which has no HTTP');
+  if (typeof collectDeletes !== 'boolean')
+    throw new OptionsError('collectDeletes', `must be true or false, not ${describeValue(collectDeletes)}`);
 
+  const origin = Buffer.from(host.newRandom().bytes(8)).readBigUInt64BE().toString(36);
+  const records = new MapRecords(codec, { origin, collectDeletes });
   const file = directory === undefined ? undefined : await MapFile.open(directory, name, records, host);
   let link: Link | undefined;
   try {
     link = swim === undefined ? await HttpLink.open(name, options) : new SwimLink(name, swim, host);
     const map = new GossipMap({
       host,
+      origin,
       records,
       link,
       file,

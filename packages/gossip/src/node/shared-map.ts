@@ -22,8 +22,16 @@ export interface SharedMapOptions extends GossipOptions {
   readonly swim?: SwimCarrier;
   /** Keeps the map in the file `<name>.map` of this directory, which is created if need be. @default none: only in RAM */
   readonly directory?: string;
+  /** The keys that this process creates leave no marker when they are deleted. Peers before release 0.3.0 do not see them. @default false */
+  readonly collectDeletes?: boolean;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default that of `swim`, or the real one */
   readonly host?: ServiceHost | undefined;
+}
+
+/** The last argument of `set` and `update`. */
+export interface WriteOptions {
+  /** The key expires this many milliseconds from now, unless it has a later deadline. Without it, a deadline stays as it is. */
+  readonly ttlMs?: number | undefined;
 }
 
 /** What a shared map reports. */
@@ -65,6 +73,8 @@ export interface SharedMap<Value> extends AsyncDisposable, Iterable<readonly [ke
 export interface LiveMapEvents extends SharedMapEvents {
   /** A write to `directory` has failed. The changes stay in RAM, and the next change or `saved()` tries again. */
   readonly 'not-saved': { readonly error: EngramError };
+  /** These keys have reached their deadline on the clock of this process. */
+  readonly expired: { readonly keys: readonly string[] };
 }
 
 /**
@@ -74,9 +84,14 @@ export interface LiveMapEvents extends SharedMapEvents {
  */
 export interface LiveMap<Value, Absent = undefined> extends SharedMap<Value> {
   /** Merges a value into the present one, and returns the result. After a delete that this map has seen, the key starts afresh. */
-  set(key: string, value: Value): Value;
+  set(key: string, value: Value, options?: WriteOptions): Value;
   /** Sets what `change` makes of the present value. A map with a data type passes its `empty()` for a key without one. */
-  update(key: string, change: (present: Value | Absent) => Value): Value;
+  update(key: string, change: (present: Value | Absent) => Value, options?: WriteOptions): Value;
+  /**
+   * The actor with which this process changes the value of a key. Call it within `update`. With `directory` it outlasts
+   * restarts and crashes, and the map then saves each of its writes before it sends it.
+   */
+  actorFor(key: string): string;
   /** The keys that have a value. */
   keys(): IterableIterator<string>;
   /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. */

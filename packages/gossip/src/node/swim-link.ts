@@ -108,6 +108,7 @@ export class SwimLink implements Link {
   }
 
   async #sendChunks(to: string, message: Uint8Array): Promise<boolean> {
+    if (!(await this.#listener?.maySend())) return false;
     try {
       for (let at = 0; at < message.length; at += chunkBytesMax) {
         if (!this.#listener) return false;

@@ -1,6 +1,6 @@
 import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
-import type { ValueCodec } from '../core/map-records.js';
+import type { ValueCodec } from '../core/cells.js';
 
 /** An immutable value that merges with others of its class. */
 export interface Mergeable<Value> {
@@ -20,6 +20,15 @@ export interface DataType<Value> {
 
 export type Merge<Value> = (present: Value, other: Value) => Value;
 
+const digest = Symbol.for('engram.digest');
+
+/** A value of `@engram/conflict` that has deltas. */
+interface WithDeltas<Value> {
+  deltaSince(earlier: Value): unknown;
+  mergeDelta(delta: unknown): Value | undefined;
+  [digest](): bigint;
+}
+
 /** Begins a text that stands for bytes. A text of the user that begins with it gets a second one. */
 const tag = '~';
 /** That of `frozenJson`, which refuses what is deeper. */
@@ -37,17 +46,33 @@ export function codecOf<Value>(type: Merge<Value> | DataType<Value>): ValueCodec
         'merge',
         `must be a function, or a class with the static methods from and empty, not ${describeValue(type)}`,
       );
-    return { merge: (present, other) => type(present, other), encode, decode: decode as ValueCodec<Value>['decode'] };
+    return {
+      merge: (present, other) => type(present, other),
+      hasBytes: (value) => hasBytes(value, 0),
+      encode,
+      decode: decode as ValueCodec<Value>['decode'],
+    };
   }
-  const { constructor } = type.empty() as object;
+  const empty = type.empty() as object;
+  const { constructor } = empty;
+  const checked = (value: Value, name = 'value'): Mergeable<Value> & WithDeltas<Value> => {
+    if (value instanceof constructor) return value as unknown as Mergeable<Value> & WithDeltas<Value>;
+    throw new OptionsError(name, `must be of the class ${constructor.name}, not ${describeValue(value)}`);
+  };
+  // A delta would bypass the checks in a `from` of the user's.
+  const hasDeltas = (constructor as unknown) === type && digest in empty;
   return {
     merge: (present, other) => (present as Mergeable<Value>).merge(other),
-    encode(value, name, isTagged) {
-      if (!(value instanceof constructor))
-        throw new OptionsError(name, `must be of the class ${constructor.name}, not ${describeValue(value)}`);
-      return encode((value as unknown as Mergeable<Value>).toJSON(), name, isTagged);
-    },
+    hasBytes: (value) => hasBytes(checked(value).toJSON(), 0),
+    encode: (value, name, isTagged) => encode(checked(value, name).toJSON(), name, isTagged),
     decode: (json, isTagged) => type.from(decode(json, isTagged) as never),
+    ...(hasDeltas && {
+      deltas: {
+        between: (present, other) => checked(other).deltaSince(present),
+        merge: (present, delta) => checked(present).mergeDelta(delta),
+        digest: (value) => checked(value)[digest](),
+      },
+    }),
   };
 }
 

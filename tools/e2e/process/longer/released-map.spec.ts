@@ -1,7 +1,10 @@
-/** A shared map of the built release 38f1757c among those of today. */
+/** Shared maps of the built releases among those of today. */
 import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import * as types from '@engram/conflict';
 import * as today from '@engram/gossip';
 import { expect, onTestFinished, test } from 'vitest';
 import { buildRelease } from '../../releases/build-release.js';
@@ -42,4 +45,64 @@ test('a released map keeps synchronizing, takes a key that was set again for del
   await equalTo(old, a);
   await equalTo(await start(today, { peers: [old.address] }), old);
   expect([Object.fromEntries(old), reports]).toEqual([{ old: 1 }, []]);
+});
+
+/** Opens maps of sets with today's code, or with that of 915489ee. */
+async function openSets(code: 'today' | 'released', options: today.SharedMapOptions = {}) {
+  const load = (name: string) =>
+    import(pathToFileURL(join(buildRelease('915489ee'), `packages/${name}/dist/index.js`)).href);
+  const { openSharedMap }: typeof today = code === 'today' ? today : await load('gossip');
+  const { ObservedSet }: typeof types = code === 'today' ? types : await load('conflict');
+  const map = await openSharedMap<types.ObservedSet<number>>(ObservedSet, options);
+  const reports: string[] = [];
+  map.on('peer-reported', ({ reason }) => reports.push(reason));
+  onTestFinished(() => map.close());
+  const add = (actor: string, from: number, count = 1): void =>
+    void map.update('key', (set) =>
+      Array.from({ length: count }).reduce<typeof set>((all, _, at) => all.add(actor, from + at), set),
+    );
+  return { map, reports, add, count: () => map.get('key')?.value.length };
+}
+
+test('a large value converges through a map of 915489ee, and beside one', async () => {
+  const rarely = { intervalMs: 3_600_000, quietMaxMs: 3_600_000 };
+  const a = await openSets('today', rarely);
+  a.add('a', 0, 100);
+  const b = await openSets('today', { peers: [a.map.address], ...rarely });
+  const old = await openSets('released', { peers: [b.map.address], ...rarely });
+  await expect.poll(old.count).toBe(100);
+  const c = await openSets('today', { peers: [old.map.address], ...rarely });
+  expect(c.count()).toBe(100);
+  const all = [a, b, old, c];
+  for (const [at, { add }] of all.entries()) add(`actor ${at}`, 100 + at);
+  a.map.update('key', (set) => set.remove('a', 0));
+  await expect.poll(() => all.map(({ count }) => count())).toEqual([103, 103, 103, 103]);
+  const compare = async ({ map }: typeof a, other: typeof a): Promise<void> => {
+    map.setPeers([]);
+    map.setPeers([other.map.address]);
+    await new Promise((resolve) => map.on('equal', resolve));
+  };
+  await compare(old, a);
+  await compare(b, old);
+  expect(all.flatMap(({ reports }) => reports)).toEqual([]);
+
+  b.map.update('brief', (set) => set.add('b', 1), { ttlMs: 600_000 });
+  await compare(old, b);
+  await expect.poll(() => b.reports).toEqual([expect.stringContaining('a release before 0.3.0')]);
+  expect([[...old.map.keys()], old.reports]).toEqual([['key'], []]);
+});
+
+test('a file goes from 915489ee to today and back, until it has something that the release does not know', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-map-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const [round, code] of (['released', 'today', 'released', 'today'] as const).entries()) {
+    const { map, add, count } = await openSets(code, { directory });
+    add('a', 0, 100);
+    await map.saved();
+    add('a', 100 + round);
+    expect(count()).toBe(101 + round);
+    if (round === 3) add(map.actorFor('key'), 0);
+    await map.close();
+  }
+  await expect(openSets('released', { directory })).rejects.toThrow('has format 2');
 });

@@ -1,0 +1,73 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { codecOf } from '../node/value-codec.js';
+import { MapRecords } from './map-records.js';
+import { includes, union, type Ranges } from './serial-ranges.js';
+
+const replica = (origin: string, collectDeletes = true) =>
+  new MapRecords(codecOf<number>(Math.max), { origin, collectDeletes });
+const recordsOf = (map: MapRecords<number>) => [...map.all()].map((id) => [...id, map.get(...id)] as const);
+function exchange(a: MapRecords<number>, b: MapRecords<number>): void {
+  for (const record of recordsOf(a)) b.merge(...record);
+  for (const record of recordsOf(b)) a.merge(...record);
+}
+
+test('deleted keys leave one range, by which a copy from before is deleted too', () => {
+  const [here, away] = [replica('a'), replica('b')];
+  for (let at = 0; at < 100; at++) here.set(`${at}`, 9);
+  exchange(here, away);
+  for (let at = 0; at < 200; at++) here.delete(`${at}`);
+  expect(recordsOf(here)).toEqual([['collected', 'a.0', [0, 100]]]);
+  here.set('0', 1);
+  away.set('1', 10);
+  away.set('new', 2);
+  exchange(away, here);
+  for (const map of [here, away]) expect([Object.fromEntries(map.entries()), map.size]).toEqual([{ 0: 1, new: 2 }, 2]);
+});
+
+test.each([true, false])(
+  'concurrent creations are read as one, and deleted together: the other collects %s',
+  (collects) => {
+    const [a, b] = [replica('a'), replica('b', collects)];
+    a.set('key', 1);
+    b.set('key', 2);
+    exchange(a, b);
+    expect([[...a.entries()], a.size]).toEqual([[['key', 2]], 1]);
+    b.delete('key');
+    exchange(a, b);
+    expect([a.size, b.size]).toEqual([0, 0]);
+  },
+);
+
+test('keys expire at their latest deadline, and leave nothing, also if they were deleted', () => {
+  const map = replica('a', false);
+  for (const ttlMs of [5, 3, 8, 1, 9, 2, 7, 4, 6]) map.set(`${ttlMs}`, 1, ttlMs);
+  const old = recordsOf(map);
+  map.set('2', 2, 10);
+  map.set('8', 2, 1);
+  map.set('4', 2);
+  map.delete('6');
+  expect(Array.from({ length: 10 }, (_, at) => map.advance(at + 1)).join()).toBe('1,,3,4,5,,7,8,9,2');
+  for (const record of old) map.merge(...record);
+  expect([recordsOf(map), map.size]).toEqual([[], 0]);
+});
+
+test('ranges have one form, in whatever order their numbers come', () => {
+  const join = (a: Ranges, b: Ranges): Ranges => union(a, b, () => undefined);
+  const rangesOf = (numbers: number[]): Ranges => numbers.reduce<Ranges>((all, one) => join(all, [one, 1]), []);
+  fc.assert(
+    fc.property(fc.array(fc.nat(12)), fc.array(fc.nat(12)), fc.nat(13), (a, b, number) => {
+      const both = join(rangesOf(a), rangesOf(b));
+      expect([both, includes(both, number)]).toEqual([rangesOf([...b, ...a]), [...a, ...b].includes(number)]);
+    }),
+  );
+});
+
+test.each<[string, string, unknown]>([
+  ['collected', 'a.0', [0, 1e12]],
+  ['collected', 'a.0', [1]],
+  ['creations', 'key', [0, 0, 1]],
+  ['creations', 'a.0.0 key', [0, 'soon', 1]],
+])('a malformed record is refused: %#', (...record) => {
+  expect(() => replica('a').merge(...record)).toThrow('is not a record of a shared map');
+});

@@ -1,0 +1,170 @@
+import type { Cell, Cells, Input } from './cells.js';
+import { DeadlineHeap } from './deadline-heap.js';
+import { collectedTree, creationsTree, notARecord, type Change } from './map-trees.js';
+import { includes, isRanges, union, type Ranges } from './serial-ranges.js';
+
+/** A key from the `set` that created it until its delete or expiry. Times are milliseconds since 1970. */
+export interface Creation<Value> {
+  /** `<block>.<serial> <key>`. The block names the start of the process that created the key. */
+  readonly id: string;
+  readonly createdAt: number;
+  /** 0 for never. */
+  expiresAt: number;
+  cell: Cell<Value> | null;
+  /** An older creation of the key whose value is known to contain this one's. */
+  containedIn?: Creation<Value> | undefined;
+}
+
+/** Bounds the record that a delete changes. */
+const blockSize = 4_096;
+const none: readonly never[] = [];
+
+/**
+ * The keys that leave no marker. Each creation has a serial number that is never used again, so a delete need only remember
+ * that number, and neighbouring numbers join into ranges. A process that returns with a deleted creation is recognised by
+ * them, however long it was away. A creation with a deadline needs not even that: every copy of it ends by itself.
+ */
+export class Creations<Value> {
+  readonly #cells: Cells<Value>;
+  readonly #origin: string;
+  readonly #changed: (change: Change) => void;
+  /** By the id without its key. */
+  readonly #bySerial = new Map<string, Creation<Value>>();
+  readonly #byKey = new Map<string, readonly Creation<Value>[]>();
+  readonly #collected = new Map<string, Ranges>();
+  readonly #deadlines = new DeadlineHeap<Creation<Value>>();
+  /** Expiring creations are counted apart, because they would leave gaps in the ranges. */
+  readonly #counts = { lasting: 0, expiring: 0 };
+  #nowMs = 0;
+
+  constructor(cells: Cells<Value>, origin: string, changed: (change: Change) => void) {
+    this.#cells = cells;
+    this.#origin = origin;
+    this.#changed = changed;
+  }
+
+  get isEmpty(): boolean {
+    return this.#bySerial.size + this.#collected.size === 0;
+  }
+
+  /** Never too late, but too early after a renewal. */
+  get nextExpiry(): number {
+    return this.#deadlines.next;
+  }
+
+  /** Those that have a value, the oldest first. There are several if processes created the key concurrently. */
+  of(key: string): readonly Creation<Value>[] {
+    return this.#byKey.get(key) ?? none;
+  }
+
+  get(id: string): Creation<Value> | undefined {
+    return this.#bySerial.get(serialOf(id));
+  }
+
+  rangesOf(block: string): Ranges | undefined {
+    return this.#collected.get(block);
+  }
+
+  *all(): IterableIterator<readonly [tree: typeof collectedTree | typeof creationsTree, key: string]> {
+    for (const block of this.#collected.keys()) yield [collectedTree, block];
+    for (const { id } of this.#bySerial.values()) yield [creationsTree, id];
+  }
+
+  nextId(key: string, isExpiring: boolean): string {
+    const { lasting, expiring } = this.#counts;
+    return isExpiring
+      ? `${this.#origin}.t.${expiring} ${key}`
+      : `${this.#origin}.${Math.floor(lasting / blockSize)}.${lasting % blockSize} ${key}`;
+  }
+
+  /** Writes to a creation, or makes a new one. */
+  write(key: string, target: Creation<Value> | undefined, value: Value, ttlMs: number | undefined): void {
+    const isExpiring = target ? target.expiresAt > 0 : ttlMs !== undefined;
+    const deadlines = [this.#nowMs + Math.ceil(ttlMs ?? 0), ...this.of(key).map(({ expiresAt }) => expiresAt)];
+    const expiresAt = isExpiring ? Math.min(Math.max(...deadlines), Number.MAX_SAFE_INTEGER) : 0;
+    this.merge(target?.id ?? this.nextId(key, isExpiring), target?.createdAt ?? this.#nowMs, expiresAt, { value });
+    if (!target) this.#counts[isExpiring ? 'expiring' : 'lasting'] += 1;
+  }
+
+  delete({ id, createdAt, expiresAt }: Creation<Value>): void {
+    if (expiresAt > 0) return void this.merge(id, createdAt, expiresAt, { json: null });
+    const { block, serial } = partsOf(id);
+    this.collect(block, [serial, 1]);
+  }
+
+  /** Returns false for a delta that comes too early. */
+  merge(id: string, createdAt: number, expiresAt: number, input: Input<Value>): boolean {
+    const { block, serial, key } = partsOf(id);
+    const present = this.get(id);
+    const isOver = expiresAt > 0 ? expiresAt <= this.#nowMs : includes(this.rangesOf(block) ?? none, serial);
+    if (!present && isOver) return true;
+    const merged = this.#cells.merge(key, present?.cell, input);
+    if (!merged) return false;
+    if (present?.cell === merged.cell && present.expiresAt >= expiresAt) return true;
+
+    const creation = present ?? { id, createdAt, expiresAt, cell: merged.cell };
+    creation.cell = merged.cell;
+    creation.expiresAt = Math.max(creation.expiresAt, expiresAt);
+    creation.containedIn = undefined;
+    if (!present) this.#bySerial.set(serialOf(id), creation);
+    if (!present && expiresAt > 0) this.#deadlines.add(expiresAt, creation);
+    this.#list(key, creation);
+    const delta =
+      merged.delta === undefined ? undefined : JSON.stringify([createdAt, creation.expiresAt, merged.delta]);
+    this.#changed({ tree: creationsTree, key: id, delta });
+    return true;
+  }
+
+  collect(block: string, ranges: unknown): void {
+    if (!isRanges(ranges, blockSize)) throw notARecord(ranges);
+    const serials: number[] = [];
+    const all = union(this.rangesOf(block) ?? none, ranges, (serial) => serials.push(serial));
+    if (serials.length === 0) return;
+    this.#collected.set(block, all);
+    this.#changed({ tree: collectedTree, key: block });
+    for (const serial of serials) {
+      const creation = this.#bySerial.get(`${block}.${serial}`);
+      if (creation) this.#drop(creation);
+    }
+  }
+
+  /** Sets the time, and drops what has expired. `ended` gets the key of each creation that still had a value. */
+  advance(nowMs: number, ended: (key: string) => void): void {
+    this.#nowMs = Math.floor(nowMs);
+    while (this.#deadlines.next <= nowMs) {
+      const creation = this.#deadlines.take();
+      if (creation.expiresAt > nowMs) this.#deadlines.add(creation.expiresAt, creation);
+      else {
+        const { cell, id } = creation;
+        this.#drop(creation);
+        if (cell) ended(partsOf(id).key);
+      }
+    }
+  }
+
+  #drop(creation: Creation<Value>): void {
+    creation.cell = null;
+    this.#bySerial.delete(serialOf(creation.id));
+    this.#list(partsOf(creation.id).key, creation);
+    this.#changed({ tree: creationsTree, key: creation.id, isDropped: true });
+  }
+
+  #list(key: string, creation: Creation<Value>): void {
+    const list = this.of(key).filter((other) => other !== creation);
+    if (creation.cell) list.push(creation);
+    if (list.length === 0) this.#byKey.delete(key);
+    else
+      this.#byKey.set(
+        key,
+        list.sort((a, b) => a.createdAt - b.createdAt || (a.id < b.id ? -1 : 1)),
+      );
+  }
+}
+
+const serialOf = (id: string): string => id.slice(0, id.indexOf(' '));
+
+function partsOf(id: string): { readonly block: string; readonly serial: number; readonly key: string } {
+  const match = /^(\w+\.\w+)\.(\d+) /.exec(id);
+  if (!match) throw notARecord(id);
+  return { block: match[1]!, serial: Number(match[2]), key: id.slice(match[0].length) };
+}

@@ -1,0 +1,149 @@
+import { plusMs, type Instant, type Random, type Wake } from '@engram/kernel';
+import type { DeltaPeers } from './delta-peers.js';
+import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
+import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions } from './gossip.js';
+import type { MapRecords } from './map-records.js';
+import { collectedTree, mapTrees, textOf, type Change, type MapTree } from './map-trees.js';
+
+/** Bounds the turn that handles a message of a comparison: a few hundred small records. */
+const comparisonBytesMax = 8_000;
+/** Changes are hashed this much later, unless a comparison needs them: their pushes go first, and a busy key is hashed once. */
+const hashAfterMs = 1_000;
+const hashesPerTurn = 256;
+/** Further changes are hashed at once, which bounds how long a comparison waits. */
+const staleMax = 16_384;
+
+const valueTrees: readonly string[] = mapTrees.filter((tree) => tree !== collectedTree);
+const digestTrees = valueTrees.map((tree) => `${tree}#`);
+const baseOf = (tree: string): MapTree => (tree.endsWith('#') ? tree.slice(0, -1) : tree) as MapTree;
+
+/**
+ * The comparisons of a shared map. The fingerprint of a record is a hash of its JSON, which costs its whole size after each
+ * change. So a map with deltas has a twin of each tree, whose fingerprints come from the digests of the values. It offers
+ * the roots of both, and keeps the costly trees current only for peers that do not know the twins.
+ */
+export class MapComparison {
+  readonly #core: GossipCore<unknown>;
+  readonly #peers: DeltaPeers;
+  readonly #hasDeltas: boolean;
+  /** The trees that peers of this release compare. */
+  readonly #preferred: readonly string[];
+  /** By tree, the keys whose fingerprints are out of date. */
+  readonly #stale: ReadonlyMap<string, Set<string>>;
+  #hashAt: Instant | undefined;
+  #now!: Instant;
+
+  constructor(records: MapRecords<unknown>, peers: DeltaPeers, random: Random, options: GossipOptions) {
+    this.#peers = peers;
+    this.#hasDeltas = records.hasDeltas;
+    this.#preferred = records.hasDeltas ? [collectedTree, ...digestTrees] : mapTrees;
+    this.#stale = new Map([...this.#preferred, ...valueTrees].map((tree) => [tree, new Set()]));
+    this.#core = new GossipCore(
+      [...this.#stale.keys()],
+      {
+        get: (tree, key) => records.get(baseOf(tree), key),
+        merge: (tree, key, record) => records.merge(baseOf(tree), key, record),
+      },
+      random,
+      { ...options, messageBytesMax: Math.min(options.messageBytesMax ?? Infinity, comparisonBytesMax) },
+    );
+    this.#core.hooks = {
+      contentOf(tree, key) {
+        const record = records.get(baseOf(tree), key, tree.endsWith('#') ? 'digestOf' : 'jsonOf');
+        return record === undefined ? undefined : textOf(record);
+      },
+      beginning: (peer) => this.#hash(peers.takesDeltas(peer) === false ? mapTrees : this.#preferred, hashesPerTurn),
+      withholds: (peer, tree, key) => peers.withholds(peer, { tree: baseOf(tree), key }, this.#now),
+    };
+  }
+
+  changed({ tree, key, isDropped = false }: Change, now: Instant): void {
+    const preferred = this.#hasDeltas && tree !== collectedTree ? `${tree}#` : tree;
+    this.#mark(preferred, key, isDropped || this.#stale.get(preferred)!.size >= staleMax);
+    // No peer may ever need the costly tree, whose list of stale keys must not grow with history.
+    if (preferred !== tree) this.#mark(tree, key, isDropped);
+    if (this.#hashAt !== undefined) return;
+    this.#hashAt = plusMs(now, hashAfterMs);
+    this.#core.expectDifferences(now);
+  }
+
+  /** A comparison has changed the record, and hashed it for the tree that it compared. */
+  repaired(change: Change, now: Instant): void {
+    if (this.#hasDeltas || change.isDropped) this.changed(change, now);
+  }
+
+  /** Whether a message would take more than a turn to hash for. The hashing then begins, and the message should wait. */
+  needsTime(now: Instant): boolean {
+    if (this.#preferred.every((tree) => this.#stale.get(tree)!.size <= 2 * hashesPerTurn)) return false;
+    this.#hashAt = earlier(this.#hashAt, plusMs(now, 1));
+    return true;
+  }
+
+  /** The rest of a burst goes first. */
+  postponeHashing(now: Instant): void {
+    if (this.#hashAt !== undefined) this.#hashAt = plusMs(now, hashAfterMs);
+  }
+
+  /** Hashes all that a comparison needs. */
+  prepare(): void {
+    this.#hash(this.#preferred);
+  }
+
+  handle(event: Exclude<GossipEvent, { kind: 'changed' | 'received' }> | Wake, now: Instant): readonly GossipEffect[] {
+    if (event.kind === 'wake' && this.#hashAt !== undefined && this.#hashAt <= now) {
+      this.#hashAt = this.#hash(this.#preferred, hashesPerTurn) ? undefined : plusMs(now, 1);
+      this.#core.expectDifferences(now);
+    }
+    return this.#core.handle(event, now);
+  }
+
+  /** `isEqual` says that the message ends a comparison which found no difference. */
+  received(
+    from: string,
+    message: Uint8Array,
+    all: readonly Part[],
+    now: Instant,
+  ): { readonly effects: readonly GossipEffect[]; readonly isEqual: boolean } {
+    this.#now = now;
+    const hasTwins = this.#hasDeltas && all.some(({ tree }) => digestTrees.includes(tree));
+    if (hasTwins || (this.#hasDeltas && all.some(({ tree }) => valueTrees.includes(tree))))
+      this.#peers.learn(from, hasTwins);
+    const parts = hasTwins ? all.filter(({ tree }) => !valueTrees.includes(tree)) : all;
+    this.#hash(new Set(parts.map(({ tree }) => tree)));
+    const isSame =
+      parts.length > 0 && parts.every((part) => 'root' in part && part.root === this.#core.root(part.tree));
+    if (isSame) this.#peers.setInStep(from, true);
+    const bytes = parts.length === all.length ? message : encodeMessage(parts.map(encodePart));
+    return {
+      effects: this.#core.handle({ kind: 'received', from, bytes }, now),
+      isEqual: isSame && parts[0]!.kind === 'equal',
+    };
+  }
+
+  nextWake(): Instant | undefined {
+    return earlier(this.#core.nextWake(), this.#hashAt);
+  }
+
+  #mark(tree: string, key: string, isUrgent: boolean): void {
+    if (!isUrgent) return void this.#stale.get(tree)!.add(key);
+    this.#stale.get(tree)!.delete(key);
+    this.#core.reindex(tree, key);
+  }
+
+  /** Returns whether the trees are current. */
+  #hash(trees: Iterable<string>, most = Infinity): boolean {
+    let left = most;
+    for (const tree of trees) {
+      const keys = this.#stale.get(tree);
+      for (const key of keys ?? []) {
+        if (left-- === 0) return false;
+        keys!.delete(key);
+        this.#core.reindex(tree, key);
+      }
+    }
+    return true;
+  }
+}
+
+export const earlier = (a: Instant | undefined, b: Instant | undefined): Instant | undefined =>
+  a === undefined || (b !== undefined && b < a) ? b : a;

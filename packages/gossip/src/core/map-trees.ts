@@ -1,0 +1,45 @@
+import { canonicalJson, describeValue, EngramError } from '@engram/kernel';
+
+/** JSON values of keys that were never deleted, and `null` for the first delete. Every release compares this tree. */
+export const plainTree = 'records';
+/** `[life, value]` for values with bytes, and for keys that were set after a delete. Release 0.1.0 ignores this tree. */
+export const extendedTree = 'extended';
+/** `[createdAt, expiresAt, value]` for keys that leave no marker. Releases before 0.3.0 ignore this tree and the next. */
+export const creationsTree = 'creations';
+/** Ranges of the serial numbers of deleted creations. */
+export const collectedTree = 'collected';
+/** The sets of records that a map consists of. A comparison begins with the deletes, which may settle the rest. */
+export const mapTrees = [collectedTree, plainTree, extendedTree, creationsTree] as const;
+export type MapTree = (typeof mapTrees)[number];
+
+export const isMapTree = (tree: unknown): tree is MapTree => mapTrees.includes(tree as MapTree);
+
+export interface RecordId {
+  readonly tree: MapTree;
+  readonly key: string;
+}
+
+export const nameOf = ({ tree, key }: RecordId): string => `${tree} ${key}`;
+
+/** A record that has changed. */
+export interface Change extends RecordId {
+  /** The JSON of the record with a delta in the place of its value. Only large values have one. */
+  readonly delta?: string | undefined;
+  /** The record is gone. Each process concludes that by itself, so it is neither sent nor saved. */
+  readonly isDropped?: boolean;
+}
+
+/** The key under which the user sees a record, if any. */
+export function userKeyOf({ tree, key }: RecordId): string | undefined {
+  if (tree === collectedTree) return undefined;
+  return tree === creationsTree ? key.slice(key.indexOf(' ') + 1) : key;
+}
+
+/** Canonical JSON, without its cost for a value that has no keys to sort. */
+export const textOf = (json: unknown): string =>
+  typeof json === 'object' ? canonicalJson(json) : JSON.stringify(json);
+
+export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+
+export const notARecord = (record: unknown): EngramError =>
+  new EngramError('invalid_argument', `${describeValue(record)} is not a record of a shared map.`);

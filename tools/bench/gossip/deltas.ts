@@ -1,0 +1,164 @@
+/** What one change of a large value costs, and what deleted keys cost a new process, beside Yjs: `npm run bench:deltas`. */
+import { subscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { Counter, ObservedMap, ObservedSet, Register } from '@engram/conflict';
+import { openSharedMap, type DataType, type Mergeable } from '@engram/gossip';
+import { installPackages, missingPackage, requirePackage } from '../search/peer-packages.js';
+
+const { quick } = parseArgs({ options: { quick: { type: 'boolean' } } }).values;
+const [SIZES, CHANGES, KEYS] = quick ? [[500], 50, 5_000] : [[5_000, 50_000], 1_000, 100_000];
+
+interface Doc {
+  getMap(): Map<string, number>;
+  on(name: 'update', listener: (update: Uint8Array) => void): void;
+}
+if (missingPackage('yjs')) installPackages(['yjs']);
+const Y = requirePackage('yjs') as {
+  Doc: new () => Doc;
+  applyUpdate(doc: Doc, update: Uint8Array): void;
+  encodeStateAsUpdate(doc: Doc): Uint8Array;
+};
+
+const accepted: Socket[] = [];
+subscribe('net.server.socket', (message) => accepted.push((message as { socket: Socket }).socket));
+const bytesSoFar = (): number => accepted.reduce((sum, socket) => sum + socket.bytesRead + socket.bytesWritten, 0);
+
+/** The mean of both ends together, with HTTP's headers. */
+async function costOf(
+  times: number,
+  run: (round: number) => Promise<unknown>,
+): Promise<{ bytes: number; 'CPU, ms': number }> {
+  const [bytes, cpu] = [bytesSoFar(), process.cpuUsage()];
+  for (let round = 0; round < times; round++) await run(round);
+  const { user, system } = process.cpuUsage(cpu);
+  return {
+    bytes: Math.round((bytesSoFar() - bytes) / times),
+    'CPU, ms': Number(((user + system) / 1e3 / times).toFixed(2)),
+  };
+}
+
+async function changeOfOurs<Value extends Mergeable<Value>>(
+  type: DataType<Value>,
+  size: number,
+  add: (value: Value, at: number) => Value,
+) {
+  // Frequent comparisons, so that their cost is part of the figure.
+  const writer = await openSharedMap(type, { intervalMs: 250 });
+  writer.set(
+    'key',
+    Array.from({ length: size }).reduce<Value>((value, _, at) => add(value, at), type.empty()),
+  );
+  const reader = await openSharedMap(type, { peers: [writer.address], intervalMs: 250 });
+  await new Promise((resolve) => reader.on('equal', resolve));
+  // A slow first comparison is repeated, and its copies of the value may still be on their way.
+  while ((await costOf(1, () => pause(300)))['CPU, ms'] > 50);
+  let arrived = (): void => undefined;
+  reader.on('received', () => arrived());
+  const cost = await costOf(CHANGES, (round) => {
+    writer.update('key', (value) => add(value, size + round));
+    return new Promise<void>((resolve) => (arrived = resolve));
+  });
+  await Promise.all([writer.close(), reader.close()]);
+  if (JSON.stringify(reader.get('key')) !== JSON.stringify(writer.get('key'))) throw new Error('The maps differ.');
+  return cost;
+}
+
+async function changeOfYjs(size: number) {
+  const [writer, reader] = [new Y.Doc(), new Y.Doc()];
+  for (let at = 0; at < size; at++) writer.getMap().set(`user-${at}`, at);
+  Y.applyUpdate(reader, Y.encodeStateAsUpdate(writer));
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const sender = connect({ port: (server.address() as AddressInfo).port, host: '127.0.0.1', noDelay: true });
+  const [receiver] = (await once(server, 'connection')) as [Socket];
+  writer.on('update', (update) => sender.write(update));
+  const cost = await costOf(CHANGES, async (round) => {
+    writer.getMap().set(`user-${size + round}`, round);
+    Y.applyUpdate(reader, ((await once(receiver, 'data')) as [Buffer])[0]);
+  });
+  sender.end();
+  server.close();
+  return cost;
+}
+
+// Warms up the JIT compiler.
+await changeOfOurs<ObservedSet>(ObservedSet, 100, (set, at) => set.add('a', at));
+await changeOfYjs(100);
+
+const changes = [];
+for (const entries of SIZES)
+  changes.push(
+    {
+      type: 'ObservedSet',
+      entries,
+      ...(await changeOfOurs<ObservedSet>(ObservedSet, entries, (set, at) => set.add('a', `user-${at}`))),
+    },
+    {
+      type: 'ObservedMap',
+      entries,
+      ...(await changeOfOurs(ObservedMap, entries, (map, at) =>
+        map.update('a', `user-${at}`, Register, (one) => one.write('a', at)),
+      )),
+    },
+    {
+      type: 'Counter, by actors',
+      entries,
+      ...(await changeOfOurs(Counter, entries, (count, at) => count.increment(`pod-${at}`))),
+    },
+    { type: 'Y.Map over plain TCP', entries, ...(await changeOfYjs(entries)) },
+  );
+console.log(
+  `One change reaches a peer, ${CHANGES} times. Aim: 1 kB and 2 ms among 5000 entries, twice that among 50000.`,
+);
+console.table(changes);
+
+type Fate = 'never set' | 'deleted' | 'expired';
+
+function fill(
+  map: { set(key: string, value: number, options?: object): unknown; delete(key: string): unknown },
+  fate: Fate,
+): void {
+  for (let at = 0; at < KEYS; at++) {
+    const stays = at % 100 === 0;
+    if (stays || fate !== 'never set')
+      map.set(`session-${at}`, at, fate === 'expired' ? { ttlMs: stays ? 3_600_000 : 100 } : {});
+    if (!stays && fate === 'deleted') map.delete(`session-${at}`);
+  }
+}
+
+async function loadOfOurs(fate: Fate, collectDeletes: boolean): Promise<number> {
+  const full = await openSharedMap(Math.max, { collectDeletes });
+  fill(full, fate);
+  await pause(200);
+  const { bytes } = await costOf(1, async () => {
+    const fresh = await openSharedMap(Math.max, { peers: [full.address] });
+    await fresh.close();
+    if (fresh.size !== KEYS / 100) throw new Error(`The new map has ${fresh.size} keys.`);
+  });
+  await full.close();
+  return bytes;
+}
+
+function loadOfYjs(fate: Fate): number {
+  const doc = new Y.Doc();
+  fill(doc.getMap(), fate);
+  return Y.encodeStateAsUpdate(doc).length;
+}
+
+const [ours, theirs] = [await loadOfOurs('never set', false), loadOfYjs('never set')];
+const row = (way: string, bytes: number, alone: number) => ({
+  way,
+  bytes,
+  '÷ those keys alone': Number((bytes / alone).toFixed(1)),
+});
+console.log(`A new process loads the ${KEYS / 100} keys that remain of ${KEYS}. Aim: 3 times what those need.`);
+console.table([
+  row('those keys alone', ours, ours),
+  row('deleted, with collectDeletes', await loadOfOurs('deleted', true), ours),
+  row('expired', await loadOfOurs('expired', false), ours),
+  row('Yjs, those keys alone', theirs, theirs),
+  row('Yjs, deleted', loadOfYjs('deleted'), theirs),
+]);

@@ -1,0 +1,152 @@
+/** Whole shared maps in virtual time: on disks that lose what is not synced, and a network that delays, loses and splits. */
+import type { SharedMapOptions, SwimCarrier } from '@engram/gossip';
+import { after, ManualClock, msBetween, Random, type Clock } from '@engram/kernel';
+import { createHost, type MapDisk } from '@engram/kernel/internal/node';
+
+type Handler = Parameters<SwimCarrier['handle']>[0];
+
+interface Machine {
+  readonly files: Map<string, { text: string; synced: number }>;
+  handlers: Map<string, Handler>;
+  /** Rises with each crash, which ends all timers. */
+  life: number;
+  isCutOff: boolean;
+  clockAheadMs: number;
+}
+
+export class World {
+  readonly random: Random;
+  readonly machines: readonly Machine[];
+  lossRate = 0;
+  sentBytes = 0;
+  writtenBytes = 0;
+  readonly #clock = new ManualClock();
+  readonly #start = this.#clock.now();
+  #hasRun = false;
+
+  constructor(seed: number, count: number) {
+    this.random = Random.fromSeed(seed);
+    this.machines = Array.from({ length: count }, () => ({
+      files: new Map(),
+      handlers: new Map(),
+      life: 0,
+      isCutOff: false,
+      clockAheadMs: 0,
+    }));
+  }
+
+  get nowMs(): number {
+    return msBetween(this.#start, this.#clock.now());
+  }
+
+  async run(ms: number): Promise<void> {
+    this.#hasRun = true;
+    for (let left = ms; left > 0; left -= 5) {
+      if (this.#hasRun) await new Promise(setImmediate);
+      this.#hasRun = false;
+      this.#clock.advance(5);
+    }
+  }
+
+  async settle<Result>(promise: Promise<Result>): Promise<Result> {
+    let isDone = false;
+    void Promise.allSettled([promise]).then(() => (isDone = true));
+    while (!isDone) await this.run(20);
+    return promise;
+  }
+
+  /** Any part of what is not synced may be lost. */
+  crash(index: number): void {
+    const machine = this.machines[index]!;
+    machine.life += 1;
+    machine.handlers = new Map();
+    for (const file of machine.files.values()) {
+      file.synced += this.random.below(file.text.length - file.synced + 1);
+      file.text = file.text.slice(0, file.synced);
+    }
+  }
+
+  /** What `openSharedMap` needs to run on a machine, until its next crash. */
+  optionsOf(index: number): SharedMapOptions {
+    const machine = this.machines[index]!;
+    const { life, handlers } = machine;
+    const clock: Clock = {
+      now: () => this.#clock.now(),
+      schedule: (at, run) =>
+        this.#clock.schedule(at, () => {
+          this.#hasRun = true;
+          if (machine.life === life) run();
+        }),
+      soon: (run) => void clock.schedule(clock.now(), run),
+    };
+    const wait = (msMax: number): Promise<void> =>
+      new Promise((resolve) => after(clock, this.random.below(msMax + 1), resolve));
+    const parts = {
+      clock,
+      backgroundClock: clock,
+      wallClockMs: () => 1_800_000_000_000 + this.nowMs + machine.clockAheadMs,
+      newRandom: () => Random.fromSeed(this.random.uint32()),
+      nextTurn: () => wait(0),
+      mapDisk: this.#diskOf(machine, wait),
+    };
+    const travel = async (other: Machine): Promise<void> => {
+      await wait(15);
+      if (machine.isCutOff || other.isCutOff || this.random.chance(this.lossRate)) throw new Error('lost');
+    };
+    const swim: SwimCarrier = {
+      name: `${index}`,
+      address: `${index}`,
+      members: { reachable: this.machines.map((_, at) => ({ name: `${at}` })) },
+      on: () => () => undefined,
+      handle(handler, { topic }) {
+        handlers.set(topic, handler);
+        return () => handlers.delete(topic);
+      },
+      request: async (name, bytes, { topic }) => {
+        const other = this.machines[Number(name)]!;
+        this.sentBytes += bytes.length;
+        await travel(other);
+        const handler = other.handlers.get(topic);
+        if (!handler) throw new Error('not open');
+        handler(bytes, { from: swim.name });
+        await travel(other);
+        return new Uint8Array();
+      },
+    };
+    const host = createHost(parts, { random: () => this.random.float(), randomUUID: () => `${this.random.uint32()}` });
+    return { swim, host, directory: 'data' };
+  }
+
+  #diskOf({ files }: Machine, wait: (msMax: number) => Promise<void>): MapDisk {
+    return {
+      resolve: (path) => path,
+      createDirectory: () => wait(0),
+      syncDirectory: () => wait(0),
+      lock: async () => () => wait(0),
+      remove: async (path) => void files.delete(path),
+      async read(path) {
+        if (!files.has(path)) throw Object.assign(new Error(path), { code: 'ENOENT' });
+        return Buffer.from(files.get(path)!.text);
+      },
+      async replace(from, to) {
+        await wait(5);
+        files.set(to, files.get(from)!);
+        files.delete(from);
+      },
+      open: async (path, flags) => {
+        await wait(0);
+        if (flags === 'w') files.set(path, { text: '', synced: 0 });
+        const file = files.get(path)!;
+        return {
+          appendFile: async (data) => {
+            await wait(5);
+            file.text += data as string;
+            this.writtenBytes += data.length;
+          },
+          datasync: () => wait(100).then(() => void (file.synced = file.text.length)),
+          close: () => wait(0),
+        };
+      },
+    };
+  }
+}
