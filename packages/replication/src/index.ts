@@ -1,18 +1,24 @@
 /**
- * @engram/replication: a durable write-ahead log. `append` resolves only after its group of entries is synced. After
- * a crash the log recovers every acknowledged entry, and it reports damage instead of skipping it.
+ * @engram/replication: a durable log, alone or on several machines. `append` resolves only after the entry is synced, and
+ * readers see only committed entries. Damage is reported, never skipped.
  *
  * @example
  * ```ts
- * const log = await openWriteAheadLog({ directory: './data/log' });
- * const { last } = await log.append([{ partition: 7, epoch: 1, seq: 1, hlc, origin, payload }]);
- * for await (const { lsn, entry } of log.read(log.status().firstLsn)) console.log(lsn, entry.payload.length);
- * await log.checkpoint(last);
- * await log.close();
+ * const log = await openLog({ directory: './data/outbox' });
+ * await log.append('order 7 is paid');
+ * for await (const { position, bytes } of log.follow(log.cursor('mailer') + 1)) {
+ *   console.log(bytes.toString());
+ *   await log.saveCursor('mailer', position);
+ * }
  * ```
  *
  * @packageDocumentation
  */
+export { openLog } from './node/log/log-handle.js';
+export type { CommittedEntry, DurableLog, DurableLogStatus } from './node/log/durable-log.js';
+export type { DurableLogOptions } from './node/log/settings.js';
+
+// The write-ahead log below it, for authors of stores.
 export {
   openWriteAheadLog,
   type LogRecoveryReport,
@@ -24,6 +30,7 @@ export type { ReadEntry } from './node/log-reader.js';
 export { salvageLog, type SalvageOptions, type SalvageReport } from './node/salvage.js';
 export {
   lsn,
+  type AckLevel,
   type LogEntry,
   type LogGap,
   type LogOptions,

@@ -85,6 +85,8 @@ export class PartitionReplica {
   hasChunks = false;
   /** Whether entries have diverged. They stay in the store after they were handed over, even if the log is empty without them. */
   hadDiverged = false;
+  /** False if the log is all there is. A snapshot is then empty, and only skips the entries that the log has released. */
+  hasStore = true;
   /** The last `seq` that was read from the log during the start. */
   #replayed = 0;
   /** Steps that wait, run in order. */

@@ -57,6 +57,8 @@ export interface ReplicationStart {
   readonly entries: Iterable<LoggedEntry>;
   /** The log position of the next entry. */
   readonly nextLsn: Lsn;
+  /** A replica whose log the driver has replayed itself, so that its entries need not be in memory together. @internal */
+  readonly replayed?: PartitionReplica;
 }
 
 /** The start state of a node with an empty disk. */
@@ -167,6 +169,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     // A crash during a removal or a snapshot leaves partial data in the store. Remove it.
     for (const copy of this.#shared.replicas.values())
       if (copy.isEmpty) copy.waiting.push({ kind: 'remove', stream: undefined, record: 0 });
+    if (start.replayed) this.#shared.replicas.set(start.replayed.partition, start.replayed);
   }
 
   handle(event: ReplicationEvent | Wake, now: Instant): readonly ReplicationEffect[] {

@@ -511,6 +511,7 @@ function areSame(a: readonly BatchGroup[], b: readonly BatchGroup[]): boolean {
  * snapshot covers everything that is durable on this node.
  */
 function snapshotPosition(copy: PartitionReplica, sent: number): Position {
-  const seq = Math.min(copy.durable, Math.max(copy.committed, (copy.logIndex.firstSeq ?? copy.durable + 1) - 1));
+  const released = (copy.logIndex.firstSeq ?? copy.durable + 1) - 1;
+  const seq = Math.min(copy.durable, copy.hasStore ? Math.max(copy.committed, released) : released);
   return seq > sent ? { epoch: copy.lineage.epochAt(seq), seq } : copy.position;
 }

@@ -65,6 +65,13 @@ export class SparseLogIndex {
     this.#lsns = kept < 0 ? [] : this.#lsns.slice(kept);
   }
 
+  /** Makes the entry at `seq` the oldest one. A reader reaches it from `lsn`. */
+  startAt(seq: number, lsn: Lsn): void {
+    const passed = this.#seqs.findLastIndex((marked) => marked <= seq) + 1;
+    this.#seqs.splice(0, passed, seq);
+    this.#lsns.splice(0, passed, lsn);
+  }
+
   clear(): void {
     this.#seqs = [];
     this.#lsns = [];

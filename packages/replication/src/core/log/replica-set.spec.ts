@@ -1,0 +1,42 @@
+import type { NodeId } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { ReplicaSet, type ReplicaReport } from './replica-set.js';
+
+const [a, b, c] = ['a', 'b', 'c'] as [NodeId, NodeId, NodeId];
+const set = new ReplicaSet([c, a, b]);
+const empty = { founder: a, promised: 0, position: { epoch: 0, seq: 0 }, committed: 0, isPrimary: false };
+const report = (id: NodeId, more?: Partial<ReplicaReport>): ReplicaReport => ({ ...empty, id, isVoter: true, ...more });
+
+test('rival candidates get different epochs, above every promise', () => {
+  const reports = [report(a, { promised: 2 }), report(b, { promised: 7 })];
+  const epochs = (isInterim: boolean) => [a, b, c].map((id) => set.nextEpoch(id, reports, isInterim));
+
+  expect([...epochs(false), ...epochs(true)]).toEqual([13, 8, 9, 10, 11, 12]);
+});
+
+test('a replica that has lost its disk counts only if all replicas report', () => {
+  const lost = { isVoter: false };
+
+  expect(set.canElect([report(a), report(b)])).toBe(true);
+  expect(set.canElect([report(a), report(b, lost)])).toBe(false);
+  expect(set.canElect([report(a), report(b, lost), report(c, lost)])).toBe(true);
+});
+
+test('a later epoch is more advanced than a longer log', () => {
+  const [long, late] = [report(a, { position: { epoch: 1, seq: 9 } }), report(b, { position: { epoch: 2, seq: 3 } })];
+
+  expect(set.mostAdvanced(long, [long, late])).toBe(late);
+});
+
+test('an empty directory waits for all replicas, and takes over their highest promise', () => {
+  const reports = [report(a), report(b, { logId: 'x', promised: 1 }), report(c, { logId: 'x', promised: 9 })];
+
+  expect(set.admit(a, reports.slice(0, 2))).toBeUndefined();
+  expect(set.admit(a, reports)).toEqual({ logId: 'x', promised: 9, isVoter: false });
+});
+
+test('only the first primary creates a log', () => {
+  const reports = [report(a), report(b), report(c)];
+
+  expect([set.admit(a, reports), set.admit(b, reports)]).toEqual([{ promised: 0, isVoter: true }, undefined]);
+});

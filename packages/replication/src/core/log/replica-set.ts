@@ -1,0 +1,88 @@
+import type { NodeId } from '@engram/kernel';
+import { comparePositions, type Position } from '../shipping/epoch-history.js';
+import type { PartitionAssignment } from '../shipping/partition-assignment.js';
+
+/** What a replica of a log tells the others about itself. */
+export interface ReplicaReport {
+  readonly id: NodeId;
+  /** Absent until the replica has joined the log. */
+  readonly logId?: string | undefined;
+  /** The replica that its options name as the first primary. */
+  readonly founder: NodeId;
+  readonly promised: number;
+  readonly position: Position;
+  readonly committed: number;
+  readonly isPrimary: boolean;
+  /** False from the loss of its disk until it has caught up: it may lack entries that it has acknowledged. */
+  readonly isVoter: boolean;
+}
+
+/** The state with which an empty directory joins a log. */
+export type Admission = Pick<ReplicaReport, 'logId' | 'promised' | 'isVoter'>;
+
+/** All disks have this id. A new disk is recognised by being empty, and then asks for an `Admission`. */
+export const storageId = 'log';
+
+/**
+ * The fixed replicas of a log, and the rules by which one of them becomes the primary without a coordinator.
+ *
+ * Each epoch belongs to one replica, so two promotions never open the same one. A replica's epochs are in turn regular and
+ * interim. The primary of an interim epoch accepts no appends, and only ships its log to a candidate that is behind.
+ */
+export class ReplicaSet {
+  readonly ids: readonly NodeId[];
+
+  constructor(ids: readonly NodeId[]) {
+    this.ids = ids.toSorted();
+  }
+
+  ownerOf(epoch: number): NodeId | undefined {
+    return epoch > 0 ? this.ids[(epoch - 1) % this.ids.length] : undefined;
+  }
+
+  isInterim(epoch: number): boolean {
+    return Math.floor((epoch - 1) / this.ids.length) % 2 === 1;
+  }
+
+  /** The first epoch of this replica and kind above all that are promised. */
+  nextEpoch(id: NodeId, reports: readonly ReplicaReport[], isInterim: boolean): number {
+    let epoch = highestPromise(reports) + 1;
+    while (this.ownerOf(epoch) !== id || this.isInterim(epoch) !== isInterim) epoch++;
+    return epoch;
+  }
+
+  assignment(epoch: number): PartitionAssignment {
+    const replicas = this.ids.map((node) => ({ node, storageId }));
+    return { partition: 0, epoch, primary: this.ownerOf(epoch)!, replicas };
+  }
+
+  /** Whether the most advanced of these replicas has every committed entry that still exists. */
+  canElect(reports: readonly ReplicaReport[]): boolean {
+    return this.areAll(reports) || 2 * reports.filter(({ isVoter }) => isVoter).length > this.ids.length;
+  }
+
+  areAll(reports: readonly ReplicaReport[]): boolean {
+    return reports.length === this.ids.length;
+  }
+
+  /** The candidate, unless another replica is ahead of it. */
+  mostAdvanced(candidate: ReplicaReport, reports: readonly ReplicaReport[]): ReplicaReport {
+    return reports.reduce((best, one) => (comparePositions(one.position, best.position) > 0 ? one : best), candidate);
+  }
+
+  /**
+   * An empty directory may replace one that had promised an epoch. Only the candidate of that epoch is sure to know it, so all
+   * replicas must report. Without a `logId`, this replica is the one to create the log. Undefined while it has to wait.
+   */
+  admit(id: NodeId, reports: readonly ReplicaReport[]): Admission | undefined {
+    if (!this.areAll(reports)) return undefined;
+    const logIds = new Set(reports.flatMap(({ logId }) => logId ?? []));
+    if (logIds.size > 1 || (logIds.size === 0 && reports.some(({ founder }) => founder !== id))) return undefined;
+    const promised = highestPromise(reports);
+    return { logId: [...logIds][0], promised, isVoter: promised === 0 };
+  }
+}
+
+export function highestPromise(reports: readonly ReplicaReport[]): number {
+  return Math.max(0, ...reports.map(({ promised }) => promised));
+}

@@ -1,0 +1,242 @@
+import { checkOptions, describeValue, EngramError, OptionsError, wrongArgument } from '@engram/kernel';
+import { checkSignal } from '@engram/kernel/internal/node';
+import { isBytes } from '@engram/kernel/internal/realms';
+import { CloseStack } from '@engram/kernel/node';
+import { ackLevels, readPayload, type AckLevel } from '../../core/index.js';
+import { notPrimary } from './appends.js';
+import type { CommittedEntry, DurableLog, DurableLogStatus } from './durable-log.js';
+import { closedError, withOwnHint } from './errors.js';
+import { LogStorage, positionOf, seqOf } from './log-storage.js';
+import { Promotions } from './promotions.js';
+import { ReplicaLinks } from './replica-links.js';
+import { settingsOf, type DurableLogOptions, type LogSettings } from './settings.js';
+import { ShippingDriver } from './shipping-driver.js';
+
+const entryBytesMax = 1024 * 1024;
+const cursorsMax = 1_024;
+const cursorNameMax = 256;
+const foundingWaitMs = 5_000;
+
+/** Opens or creates a log. With `replicas`, it resolves once this replica listens, and finds the others in the background. */
+export async function openLog(options: DurableLogOptions): Promise<DurableLog> {
+  return LogHandle.open(settingsOf(options));
+}
+
+/** Checks the user's calls, and passes them to the parts of a replica. */
+export class LogHandle implements DurableLog {
+  readonly #settings: LogSettings;
+  readonly #storage: LogStorage;
+  readonly #stack: CloseStack;
+  readonly #links: ReplicaLinks;
+  readonly #driver: ShippingDriver;
+  readonly #promotions: Promotions;
+  #isClosed = false;
+
+  static open(settings: LogSettings): Promise<DurableLog> {
+    return CloseStack.opening(async (stack) => {
+      const storage = await LogStorage.open(settings, stack).catch((error) => Promise.reject(withOwnHint(error)));
+      const log = new LogHandle(settings, storage, stack);
+      await log.#links.listen();
+      if (settings.replicas.ids.length > 1) void log.#promotions.start();
+      else await log.#startAlone();
+      return log;
+    });
+  }
+
+  private constructor(settings: LogSettings, storage: LogStorage, stack: CloseStack) {
+    this.#settings = settings;
+    this.#storage = storage;
+    this.#stack = stack;
+    this.#links = stack.use(
+      new ReplicaLinks(settings, {
+        report: () => this.#driver.report(),
+        respond: (request, from) => this.#promotions.respond(request, from),
+        acceptStream: (connection) => this.#driver.attach(connection),
+      }),
+    );
+    const driver = (this.#driver = new ShippingDriver(settings, storage, this.#links));
+    this.#promotions = new Promotions(settings, storage, this.#links, driver);
+    stack.defer(async () => {
+      await driver.changes.until(() => driver.appends.size === 0);
+      driver.stop(closedError());
+    });
+  }
+
+  async append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel }): Promise<number> {
+    this.#checkOpen();
+    if (options !== undefined) checkOptions('append', options, { ack: true });
+    const ack = options?.ack ?? 'quorum';
+    if (!ackLevels.includes(ack))
+      throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}, not ${describeValue(ack)}`);
+    if (ack === 'replica' && this.#settings.replicas.ids.length === 1)
+      throw new OptionsError('ack', 'cannot be replica in a log without replicas');
+    const payload = payloadOf(bytes);
+    const { appends } = this.#driver;
+    if (!appends.hasGathered) this.#settings.clock.soon(() => void this.#handOver());
+    return appends.add(payload, ack);
+  }
+
+  follow(from?: number, options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<CommittedEntry> {
+    this.#checkOpen();
+    if (from !== undefined) checkPosition('follow', from);
+    checkOptions('follow', options, { signal: true });
+    checkSignal(options.signal);
+    return this.#follow(from, options.signal);
+  }
+
+  cursor(name: string): number {
+    return this.#storage.cursors.get(checkedName(name)) ?? this.#first - 1;
+  }
+
+  async saveCursor(name: string, position: number): Promise<void> {
+    this.#checkOpen();
+    checkPosition('saveCursor', position);
+    const { cursors } = this.#storage;
+    if (!cursors.has(checkedName(name)) && cursors.size >= cursorsMax)
+      throw new EngramError('capacity_exhausted', `a log has at most ${cursorsMax} cursors`, {
+        hint: 'Remove one with deleteCursor.',
+      });
+    const [least, most] = [this.#first - 1, positionOf(this.#storage.committed)];
+    if (position < least || position > most)
+      throw wrongArgument(`saveCursor takes a committed position, here from ${least} to ${most}, not ${position}`);
+    cursors.set(name, position);
+    await this.#storage.save();
+  }
+
+  async deleteCursor(name: string): Promise<void> {
+    this.#checkOpen();
+    this.#storage.cursors.delete(checkedName(name));
+    await this.#storage.save();
+  }
+
+  async trim(position: number): Promise<number> {
+    this.#checkOpen();
+    checkPosition('trim', position);
+    const reports = await this.#links.askEach({ kind: 'report' });
+    this.#checkOpen();
+    if (!this.#settings.replicas.areAll(reports)) throw this.#needsAll('trim');
+    const passed = seqOf(Math.min(position, ...this.#storage.cursors.values()));
+    await this.#storage.trim(Math.min(passed, ...reports.map(({ committed }) => committed)));
+    return this.#first;
+  }
+
+  async promote(): Promise<void> {
+    this.#checkOpen();
+    await this.#promotions.promote();
+  }
+
+  status(): DurableLogStatus {
+    const { id: self, replicas, clock } = this.#settings;
+    const { isVoter, committed, replica, wal } = this.#storage;
+    const { core, problem, changes } = this.#driver;
+    const primary = changes.ended ? undefined : this.#driver.primary;
+    const known = changes.ended ? undefined : core?.status(clock.now()).peers;
+    const peers = replicas.ids
+      .filter((id) => id !== self)
+      .map((id) => {
+        const peer = known?.find((one) => one.peer === id);
+        const connected = peer?.connected === true;
+        const lag = peer && primary === self ? { entries: peer.entries, seconds: peer.seconds } : undefined;
+        return { id, connected, lag, problem: connected ? undefined : this.#links.problems.get(id) };
+      });
+    return {
+      role: primary === self ? 'primary' : isVoter ? 'follower' : 'joining',
+      primary,
+      first: this.#first,
+      committed: positionOf(committed),
+      last: positionOf(replica.durable),
+      problem: problem ?? wal.status().reason,
+      peers,
+    };
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#driver.changes.notify();
+    return this.#stack.close();
+  }
+
+  get #first(): number {
+    return Math.max(1, positionOf(this.#storage.first.seq));
+  }
+
+  async #startAlone(): Promise<void> {
+    if (!this.#storage.logId) await this.#storage.join({ promised: 0, isVoter: true });
+    this.#driver.start();
+    this.#driver.assign(1);
+  }
+
+  async #handOver(): Promise<void> {
+    const driver = this.#driver;
+    const { appends, changes } = driver;
+    const isFounded = (): boolean => !this.#promotions.isFounding;
+    if (!isFounded()) await changes.until(isFounded, foundingWaitMs);
+    if (driver.primary === this.#settings.id)
+      return driver.dispatch({ kind: 'appends', appends: appends.takeGathered() });
+    const { state, reason } = this.#storage.wal.status();
+    if (state === 'full' && driver.primary === undefined) appends.refuseGathered(new EngramError('disk_full', reason!));
+    else appends.refuseGathered(isFounded() ? notPrimary(driver.primary) : this.#needsAll('a new log'));
+    changes.notify();
+  }
+
+  async *#follow(from: number | undefined, signal: AbortSignal | undefined): AsyncGenerator<CommittedEntry> {
+    const storage = this.#storage;
+    const { changes } = this.#driver;
+    // An empty replica learns only from its primary where the log begins.
+    const isFromOldest = from === undefined || (from <= 1 && storage.replica.durable === 0);
+    let next = isFromOldest ? undefined : seqOf(Math.max(1, from));
+    const wanted = (): number => next ?? seqOf(this.#first);
+    const goesOn = (): boolean => {
+      signal?.throwIfAborted();
+      if (!this.#isClosed && changes.ended) throw changes.ended;
+      return !this.#isClosed;
+    };
+    while (goesOn()) {
+      if (storage.committed < wanted()) {
+        await changes.until(() => this.#isClosed || storage.committed >= wanted(), signal);
+        continue;
+      }
+      for (const { seq, payload } of await storage.readCommitted(wanted())) {
+        if (!goesOn()) return;
+        next = seq + 1;
+        const read = readPayload(payload);
+        if (read.kind !== 'epoch-open')
+          yield { position: positionOf(seq), bytes: Buffer.from(read.operation.subarray(1)) };
+      }
+    }
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw closedError();
+    if (this.#driver.changes.ended) throw this.#driver.changes.ended;
+  }
+
+  #needsAll(what: string): EngramError {
+    const why = this.#links.describeProblems().join('; ') || 'not all of them have reached each other';
+    return new EngramError('unavailable', `${what} needs all replicas: ${why}`, {
+      hint: 'Start every replica. One whose disk is lost starts with an empty directory.',
+    });
+  }
+}
+
+/** A copy after a zero byte, so that no entry looks like one of the protocol. */
+function payloadOf(given: unknown): Uint8Array {
+  const bytes = typeof given === 'string' ? Buffer.from(given) : given;
+  if (!isBytes(bytes)) throw wrongArgument(`append takes bytes or a string, not ${describeValue(given)}`);
+  if (bytes.length > entryBytesMax)
+    throw new EngramError('payload_too_large', `an entry has at most ${entryBytesMax} bytes, not ${bytes.length}`);
+  // Not from the pool of Buffer, because each cached entry could keep a whole slab alive.
+  const payload = new Uint8Array(1 + bytes.length);
+  payload.set(bytes, 1);
+  return payload;
+}
+
+function checkPosition(method: string, position: number): void {
+  if (!Number.isSafeInteger(position) || position < 0)
+    throw wrongArgument(`${method} takes a position, a whole number from 0 on, not ${describeValue(position)}`);
+}
+
+function checkedName(name: unknown): string {
+  if (typeof name === 'string' && name !== '' && name.length <= cursorNameMax) return name;
+  throw wrongArgument(`a cursor has a name of 1 to ${cursorNameMax} characters, not ${describeValue(name)}`);
+}

@@ -1,0 +1,189 @@
+import { dirname, join } from 'node:path';
+import { EngramError, OptionsError } from '@engram/kernel';
+import type { CloseStack } from '@engram/kernel/node';
+import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type Lsn } from '../../core/index.js';
+import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
+import type { Admission } from '../../core/log/replica-set.js';
+import { weightOf } from '../../core/shipping/log-writer.js';
+import { PartitionReplica } from '../../core/shipping/partition-replica.js';
+import { attempt, lockLog } from '../log-directory.js';
+import { openWriteAheadLog, type WriteAheadLog } from '../write-ahead-log.js';
+import { damagedLog, withOwnHint } from './errors.js';
+import type { LogSettings } from './settings.js';
+import { StateFile, type StoredState } from './state-file.js';
+
+const readBytesMax = 1024 * 1024;
+
+/** The directory of one replica: its entries in `segments`, and its state. */
+export class LogStorage {
+  /** The shipping core advances it. */
+  readonly replica: PartitionReplica;
+  readonly cursors: Map<string, number>;
+  readonly wal: WriteAheadLog;
+  logId: string | undefined;
+  isVoter: boolean;
+  /** The oldest entry that is not trimmed, and a position from which a reader reaches it. */
+  first: EntryPlace;
+  readonly #settings: LogSettings;
+  readonly #file: StateFile;
+  readonly #places = new EntryPlaces();
+  /** The latest entries, without gaps, so that a reader that keeps up reads no file. */
+  #tail: LogEntry[] = [];
+  #tailBytes = 0;
+
+  static async open(settings: LogSettings, stack: CloseStack): Promise<LogStorage> {
+    const { directory, files, clock, random, tuning } = settings;
+    await attempt(`creating ${directory}`, files.makeDirectory(directory));
+    const unlock = await lockLog(files, directory);
+    if (unlock) stack.defer(unlock);
+    if ((await attempt(`listing ${directory}`, files.list(directory))).some((name) => parseSegmentFileName(name)))
+      throw new OptionsError('directory', `names ${directory}, whose log only openWriteAheadLog can open`);
+    const file = new StateFile(files, directory);
+    const state = await file.read();
+    if (state) checkOwner(state, settings);
+    // A process that crashed may have left the state renamed, but not durable.
+    for (const path of [directory, dirname(directory)]) await attempt(`syncing ${path}`, files.syncDirectory(path));
+    const wal = stack.use(
+      await openWriteAheadLog({
+        ...tuning.wal,
+        directory: join(directory, 'segments'),
+        knownDurableLsn: state?.record.lsn ?? 0,
+        retainBytes: 0,
+        fileSystem: files,
+        clock,
+        random,
+      }),
+    );
+    if (!state && wal.recovery.nextLsn > 1) throw damagedLog(`${directory} has entries, but its file state is missing`);
+    const storage = new LogStorage(settings, file, wal, state);
+    if (wal.recovery.gaps.length > 0 || wal.recovery.firstLsn > storage.first.lsn)
+      throw damagedLog(`entries are missing in ${directory}`);
+    for await (const { lsn: at, entry } of wal.read(storage.first.lsn)) {
+      storage.replica.replay(entry, at);
+      storage.#places.add(entry.seq, at);
+    }
+    // With the committed position, readers need no primary after the next start. Nothing else depends on it.
+    stack.defer(() => storage.logId && storage.save().catch(() => undefined));
+    return storage;
+  }
+
+  private constructor(settings: LogSettings, file: StateFile, wal: WriteAheadLog, state: StoredState | undefined) {
+    this.#settings = settings;
+    this.#file = file;
+    this.wal = wal;
+    this.replica = new PartitionReplica(0, state?.record);
+    this.replica.hasStore = false;
+    this.replica.committed = this.replica.confirmed = state?.committed ?? 0;
+    this.cursors = new Map(state?.cursors);
+    this.logId = state?.logId;
+    this.isVoter = state?.isVoter ?? false;
+    this.first = state?.first ?? { seq: 1, lsn: lsn(1) };
+  }
+
+  /** The last entry that readers may see. Only committed entries are trimmed. */
+  get committed(): number {
+    return Math.max(Math.min(this.replica.confirmed, this.replica.durable), this.first.seq - 1);
+  }
+
+  save(): Promise<void> {
+    return this.#file.save(() => {
+      const { logId, isVoter, committed, first } = this;
+      const { id, replicas } = this.#settings;
+      const record = this.replica.record();
+      return { id, replicas: replicas.ids, logId, isVoter, record, committed, first, cursors: [...this.cursors] };
+    });
+  }
+
+  join({ logId, promised, isVoter }: Admission): Promise<void> {
+    const { random } = this.#settings;
+    this.logId = logId ?? `${random.uint32().toString(16)}-${random.uint32().toString(16)}`;
+    this.isVoter = isVoter;
+    this.replica.promisedEpoch = promised;
+    return this.save();
+  }
+
+  /** Consecutive entries have become durable. They replace any that had their numbers. */
+  appended(entries: readonly LogEntry[], at: Lsn): void {
+    const { seq } = entries[0]!;
+    const { tailBytes } = this.#settings.tuning;
+    this.#places.add(seq, at);
+    if (this.#tail.at(-1)?.seq !== seq - 1) [this.#tail, this.#tailBytes] = [[], 0];
+    if (this.#tailBytes > tailBytes) {
+      let dropped = 0;
+      while (this.#tailBytes > tailBytes / 2) this.#tailBytes -= weightOf(this.#tail[dropped++]!);
+      this.#tail = this.#tail.slice(dropped);
+    }
+    for (const entry of entries) {
+      this.#tail.push(entry);
+      this.#tailBytes += weightOf(entry);
+    }
+  }
+
+  /** Returns some committed entries from `seq` on, which must be committed itself. */
+  async readCommitted(seq: number): Promise<readonly LogEntry[]> {
+    this.#checkKept(seq);
+    const { committed } = this;
+    const tailSeq = this.#tail[0]?.seq ?? Infinity;
+    if (seq >= tailSeq) return this.#tail.slice(seq - tailSeq, committed + 1 - tailSeq);
+    const { entries } = await this.read(this.#places.lsnOf(seq)!, Infinity).catch((error: unknown) => {
+      this.#checkKept(seq);
+      throw withOwnHint(error);
+    });
+    return entries
+      .filter(({ lsn: at, entry }) => entry.seq <= committed && this.#places.lsnOf(entry.seq) === at)
+      .map(({ entry }) => entry);
+  }
+
+  /** Reads about a megabyte, diverged entries included. No file stays open. */
+  async read(from: Lsn, entriesMax: number): Promise<{ entries: LoggedEntry[]; next: Lsn; end: boolean }> {
+    const entries: LoggedEntry[] = [];
+    let next = lsn(Math.max(from, this.wal.status().firstLsn));
+    let bytes = 0;
+    for await (const read of this.wal.read(next)) {
+      if (entries.length >= entriesMax || bytes >= readBytesMax) return { entries, next, end: false };
+      entries.push(read);
+      bytes += weightOf(read.entry);
+      next = plus(read.lsn, 1);
+    }
+    return { entries, next, end: true };
+  }
+
+  /** A snapshot has moved the replica past entries that the primary had trimmed. */
+  skipped(): void {
+    this.first = { seq: this.replica.durable + 1, lsn: this.wal.status().nextLsn };
+  }
+
+  /** Drops the entries up to `seq`, which must be committed. */
+  async trim(seq: number): Promise<void> {
+    if (seq >= this.first.seq) {
+      this.first = { seq: seq + 1, lsn: plus(this.#places.lsnOf(seq)!, 1) };
+      this.replica.logIndex.startAt(this.first.seq, this.first.lsn);
+    }
+    const needed = Math.min(this.first.lsn, this.replica.diverged.lsn ?? Infinity);
+    await this.save();
+    await this.wal.checkpoint(lsn(Math.max(0, needed - 1)));
+  }
+
+  #checkKept(seq: number): void {
+    if (seq >= this.first.seq) return;
+    const first = positionOf(this.first.seq);
+    throw new EngramError('invalid_argument', `entry ${positionOf(seq)} was trimmed; the oldest entry is ${first}`, {
+      hint: 'Follow from a later position. A saved cursor keeps the entries after it.',
+      details: { first },
+    });
+  }
+}
+
+/** The first entry of a partition opens its epoch, so the user's first entry is the second. */
+export const positionOf = (seq: number): number => Math.max(0, seq - 1);
+export const seqOf = (position: number): number => position + 1;
+
+function checkOwner(state: StoredState, { id, replicas, directory }: LogSettings): void {
+  const named = (ids: readonly string[]): string => (ids.length > 1 ? ids.join(', ') : 'none');
+  if (state.replicas.join() !== replicas.ids.join())
+    throw new OptionsError(
+      'replicas',
+      `names ${named(replicas.ids)}, but the log in ${directory} was created with ${named(state.replicas)}; only addresses can change`,
+    );
+  if (state.id !== id) throw new OptionsError('id', `is ${id}, but ${directory} belongs to replica ${state.id}`);
+}

@@ -1,0 +1,186 @@
+import { EngramError, nowMs, type NodeId } from '@engram/kernel';
+import { comparePositions, type Position } from '../../core/index.js';
+import { highestPromise, type ReplicaReport } from '../../core/log/replica-set.js';
+import { messageOf } from './errors.js';
+import type { LogStorage } from './log-storage.js';
+import type { ReplicaLinks, Request } from './replica-links.js';
+import type { LogSettings } from './settings.js';
+import type { ShippingDriver } from './shipping-driver.js';
+
+/** How long a promotion goes on without progress. */
+const patienceMs = 5_000;
+const pauseMsMax = 500;
+
+/**
+ * Joins a log, and makes this replica its primary, by the rules of `ReplicaSet`.
+ *
+ * ```text
+ * report ─▶ catch up with a primary ─▶ fence ─▶ nobody is ahead: open the epoch, and commit its first entry
+ *    ▲                                   └────▶ ship: the most advanced replica opens an interim epoch ─┐
+ *    └──────────────────────────────────────────────────────────────────────────────────────────────────┘
+ * ```
+ */
+export class Promotions {
+  /** Whether this replica expects to become the first primary of a new log. */
+  isFounding = false;
+  readonly #settings: LogSettings;
+  readonly #storage: LogStorage;
+  readonly #links: ReplicaLinks;
+  readonly #driver: ShippingDriver;
+  #promotion: Promise<void> | undefined;
+  #isElecting = false;
+
+  constructor(settings: LogSettings, storage: LogStorage, links: ReplicaLinks, driver: ShippingDriver) {
+    this.#settings = settings;
+    this.#storage = storage;
+    this.#links = links;
+    this.#driver = driver;
+  }
+
+  /** Starts the driver once the replica has joined. A new log gets its first primary when all replicas have. */
+  async start(): Promise<void> {
+    const { id, founder, replicas } = this.#settings;
+    const { changes } = this.#driver;
+    this.isFounding = founder === id && this.#storage.replica.durable === 0;
+    for (let tries = 0, hasJoined = !!this.#storage.logId; !hasJoined && !changes.ended; tries++) {
+      hasJoined = await this.#join();
+      if (!hasJoined) await this.#pause(tries);
+    }
+    if (!changes.ended) this.#driver.start();
+    for (let tries = 0; this.isFounding && !changes.ended; tries++) {
+      const reports = await this.#survey();
+      if (reports.some(({ position }) => position.seq > 0)) break;
+      if (replicas.areAll(reports) && (await this.#elect(reports, false))) break;
+      await this.#pause(tries);
+    }
+    this.isFounding = false;
+    changes.notify();
+  }
+
+  promote(): Promise<void> {
+    return (this.#promotion ??= this.#promote().finally(() => (this.#promotion = undefined)));
+  }
+
+  async respond(request: Request, from: NodeId): Promise<ReplicaReport> {
+    const driver = this.#driver;
+    if (driver.changes.ended) throw driver.changes.ended;
+    if (request.kind !== 'stream') driver.dispatch({ kind: 'peer-back', peer: from });
+    if (request.kind !== 'report' && !driver.core) throw new Error('it is new, and has yet to reach all replicas');
+    if (request.kind === 'fence') return driver.fence(request.epoch);
+    if (request.kind === 'ship') {
+      const reports = await this.#survey();
+      // A late request must not depose the primary of a later promotion.
+      if (highestPromise(reports) === request.epoch) await this.#elect(reports, true);
+    }
+    return driver.report();
+  }
+
+  async #join(): Promise<boolean> {
+    const { id, founder, replicas } = this.#settings;
+    const reports = await this.#links.askEach({ kind: 'report' });
+    for (const other of reports)
+      if (!other.logId && other.founder !== founder)
+        this.#links.problems.set(other.id, `its option primary is ${other.founder}, not ${founder}`);
+    if (!replicas.admit(id, reports)) return false;
+    // A candidate may have won and lost its disk during the first round. Those that it fenced tell so in the second.
+    const admission = replicas.admit(id, await this.#links.askEach({ kind: 'report' }));
+    if (!admission || this.#driver.changes.ended) return false;
+    this.#driver.problem = await this.#storage.join(admission).then(() => undefined, messageOf);
+    return this.#driver.problem === undefined;
+  }
+
+  async #promote(): Promise<void> {
+    const { id, replicas, clock } = this.#settings;
+    const { changes } = this.#driver;
+    const { replica } = this.#storage;
+    let deadlineMs = nowMs(clock) + patienceMs;
+    for (let tries = 0; ; tries++) {
+      const reports = await this.#survey();
+      const before = replica.durable;
+      const { state, reason } = this.#storage.wal.status();
+      if (state === 'full') throw new EngramError('disk_full', `${id} was not promoted: ${reason}`);
+      if (this.#driver.core && replicas.canElect(reports)) {
+        const epoch = highestPromise(reports);
+        const primary = reports.find(({ isPrimary, promised }) => isPrimary && promised === epoch);
+        if (primary?.id === id && this.#driver.primary === id) {
+          if (await this.#commitEpoch(epoch)) return;
+        } else if (!primary || (await this.#reach(primary.position))) {
+          if (await this.#elect(reports, false)) return;
+        }
+        // A long catch-up must leave time for the next round, but rival candidates must not go on for ever.
+        const hasAdvanced = replica.durable > before || replicas.isInterim(replica.promisedEpoch);
+        if (hasAdvanced && tries < 16) deadlineMs = nowMs(clock) + patienceMs;
+      }
+      if (changes.ended) throw changes.ended;
+      if (nowMs(clock) >= deadlineMs) throw this.#notPromoted(reports);
+      await this.#pause(tries);
+    }
+  }
+
+  /** The reports of the replicas that have joined. */
+  async #survey(): Promise<ReplicaReport[]> {
+    return (await this.#links.askEach({ kind: 'report' })).filter(({ logId }) => logId);
+  }
+
+  /** Fences the replicas that have reported. Resolves to whether this one has become the primary. */
+  async #elect(reports: readonly ReplicaReport[], isInterim: boolean): Promise<boolean> {
+    const { id, replicas } = this.#settings;
+    if (this.#isElecting) return false;
+    this.#isElecting = true;
+    try {
+      const epoch = replicas.nextEpoch(id, [...reports, this.#driver.report()], isInterim);
+      const ids = reports.map((report) => report.id);
+      const fenced = await this.#links.askEach({ kind: 'fence', epoch }, ids);
+      const own = fenced.find((report) => report.id === id);
+      if (!own || !replicas.canElect(fenced)) return false;
+      const best = replicas.mostAdvanced(own, fenced);
+      if (best === own) this.#driver.assign(epoch);
+      else if (!isInterim) await this.#links.ask(best.id, { kind: 'ship', epoch });
+      return best === own && (await this.#commitEpoch(epoch));
+    } finally {
+      this.#isElecting = false;
+    }
+  }
+
+  async #commitEpoch(epoch: number): Promise<boolean> {
+    const { replica } = this.#storage;
+    const reigns = (): boolean => replica.reign?.epoch === epoch;
+    const acked = (): number => [...(replica.reign?.cursors.values() ?? [])].reduce((sum, one) => sum + one.acked, 0);
+    return (await this.#whileAdvancing(acked, () => !reigns() || replica.reign!.committed > 0)) && reigns();
+  }
+
+  #reach(position: Position): Promise<boolean> {
+    const { replica } = this.#storage;
+    return this.#whileAdvancing(
+      () => replica.durable,
+      () => comparePositions(replica.position, position) >= 0,
+    );
+  }
+
+  async #whileAdvancing(progress: () => number, isDone: () => boolean): Promise<boolean> {
+    for (;;) {
+      const before = progress();
+      if (await this.#driver.changes.until(isDone, patienceMs)) return true;
+      if (progress() <= before) return false;
+    }
+  }
+
+  #pause(tries: number): Promise<void> {
+    return this.#driver.changes.sleep(Math.min(pauseMsMax, 10 * 2 ** tries) * (0.5 + this.#settings.random.float()));
+  }
+
+  #notPromoted(reports: readonly ReplicaReport[]): EngramError {
+    const { id, replicas } = this.#settings;
+    const joining = replicas.ids.filter(
+      (other) => !this.#links.problems.has(other) && !reports.some((one) => one.id === other && one.isVoter),
+    );
+    const reasons = [
+      ...this.#links.describeProblems(),
+      ...joining.map((other) => `${other} began with an empty directory and has not caught up`),
+    ];
+    const why = reasons.join('; ') || 'another promotion interfered, or a disk takes no writes';
+    return new EngramError('unavailable', `${id} was not promoted: ${why}`, {
+      hint: 'A promotion needs a majority of replicas that have their data, or all replicas. Start them, and call promote() again.',
+    });
+  }
+}

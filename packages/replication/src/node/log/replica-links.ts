@@ -1,0 +1,149 @@
+import { after, isClusterId, type NodeId } from '@engram/kernel';
+import type { ReplicaReport } from '../../core/log/replica-set.js';
+import { Connection } from './connection.js';
+import { messageOf } from './errors.js';
+import type { LogSettings } from './settings.js';
+import type { LogSocket } from './sockets.js';
+
+/**
+ * A connection begins with one request and its response, the report of the replica, both in JSON. After `stream` it carries
+ * the messages of the shipping core. After the others, the caller closes it.
+ */
+export type Request =
+  | { readonly kind: 'report' }
+  | { readonly kind: 'stream' }
+  /** Promise to refuse lower epochs. */
+  | { readonly kind: 'fence'; readonly epoch: number }
+  /** The candidate of this epoch is behind: become the interim primary. */
+  | { readonly kind: 'ship'; readonly epoch: number };
+
+export interface Responder {
+  report(): ReplicaReport;
+  /** Rejects with the reason for a refusal. */
+  respond(request: Request, from: NodeId): Promise<ReplicaReport>;
+  acceptStream(connection: Connection): void;
+}
+
+const version = 1;
+const timeoutsMs = { report: 2_000, stream: 2_000, fence: 10_000, ship: 20_000 };
+
+/** The connections between this replica and the others. */
+export class ReplicaLinks {
+  /** Why the last request to a replica failed. */
+  readonly problems = new Map<NodeId, string>();
+  readonly #settings: LogSettings;
+  readonly #responder: Responder;
+  readonly #open = new Set<Connection>();
+  #listener: { close(): unknown } | undefined;
+  #isClosed = false;
+
+  constructor(settings: LogSettings, responder: Responder) {
+    this.#settings = settings;
+    this.#responder = responder;
+  }
+
+  async listen(): Promise<void> {
+    const { sockets, listen } = this.#settings;
+    if (listen !== undefined) this.#listener = await sockets.listen(listen, (socket) => this.#accept(socket));
+  }
+
+  /** Returns the reports of those replicas that respond. This replica is asked like the others. */
+  async askEach(request: Request, ids = this.#settings.replicas.ids): Promise<ReplicaReport[]> {
+    const { id } = this.#settings;
+    const reports = await Promise.all(
+      ids.map((to) =>
+        to === id ? this.#responder.respond(request, id).catch(() => undefined) : this.ask(to, request),
+      ),
+    );
+    return reports.filter((report) => report !== undefined);
+  }
+
+  /** @param keep Takes over the connection, before its next message. */
+  ask(to: NodeId, request: Request, keep?: (connection: Connection) => void): Promise<ReplicaReport | undefined> {
+    if (this.#isClosed) return Promise.resolve(undefined);
+    const { id: from, replicas, addresses, sockets, clock } = this.#settings;
+    return new Promise((resolve) => {
+      const connection = new Connection(sockets.connect(addresses.get(to)!, to), this.#open);
+      const timeoutMs = timeoutsMs[request.kind];
+      const cancel = after(clock, timeoutMs, () => connection.close(`no response within ${timeoutMs} ms`));
+      connection.receiver = {
+        message: (bytes) => {
+          const { report, refused } = decode(bytes);
+          if (!isReport(report, to))
+            return connection.close(typeof refused === 'string' ? refused : 'its response is malformed');
+          cancel();
+          this.problems.delete(to);
+          connection.receiver = undefined;
+          if (keep) keep(connection);
+          else connection.close();
+          resolve(report);
+        },
+        closed: (reason) => {
+          cancel();
+          this.problems.set(to, reason);
+          resolve(undefined);
+        },
+      };
+      const { logId } = this.#responder.report();
+      connection.send(encode({ ...request, version, from, to, replicas: replicas.ids.join(', '), logId }));
+    });
+  }
+
+  /** Names the replicas that cannot be reached, with the reasons. */
+  describeProblems(): string[] {
+    return [...this.problems].map(([id, why]) => `${id} at ${this.#settings.addresses.get(id)}: ${why}`).sort();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const connection of this.#open) connection.close();
+    await this.#listener?.close();
+  }
+
+  #accept(socket: LogSocket): void {
+    const connection = new Connection(socket, this.#open);
+    if (this.#isClosed) return connection.close();
+    const cancel = after(this.#settings.clock, timeoutsMs.ship, () => connection.close());
+    const respond = async (bytes: Buffer): Promise<void> => {
+      connection.receiver = { message: () => connection.close(), closed: cancel };
+      const request = this.#checked(decode(bytes));
+      connection.send(encode({ report: await this.#responder.respond(request, request.from) }));
+      if (request.kind !== 'stream' || !this.#open.has(connection)) return;
+      cancel();
+      this.problems.delete(request.from);
+      this.#responder.acceptStream(connection);
+    };
+    const refuse = (error: unknown): void => connection.send(encode({ refused: messageOf(error) }));
+    connection.receiver = { message: (bytes) => void respond(bytes).catch(refuse), closed: cancel };
+  }
+
+  #checked(given: Record<string, unknown>): Request & { readonly from: NodeId } {
+    const { id, replicas } = this.#settings;
+    const { logId } = this.#responder.report();
+    const { kind, epoch, from } = given;
+    if (given['version'] !== version) throw new Error(`it speaks version ${version} of the protocol`);
+    if (given['replicas'] !== replicas.ids.join(', ')) throw new Error(`its replicas are ${replicas.ids.join(', ')}`);
+    if (given['to'] !== id) throw new Error(`replica ${id} listens there`);
+    if (logId && given['logId'] && given['logId'] !== logId) throw new Error('its directory holds another log');
+    const isKnown = kind === 'report' || kind === 'stream' || ((kind === 'fence' || kind === 'ship') && isCount(epoch));
+    if (!isKnown || !replicas.ids.includes(from as NodeId)) throw new Error('the request is malformed');
+    return given as Request & { from: NodeId };
+  }
+}
+
+const encode = (message: object): Buffer => Buffer.from(JSON.stringify(message));
+const isCount = (value: unknown): boolean => Number.isInteger(value) && Number(value) >= 0 && Number(value) < 2 ** 52;
+
+function decode(bytes: Buffer): Record<string, unknown> {
+  try {
+    return { ...JSON.parse(bytes.toString()) };
+  } catch {
+    return {};
+  }
+}
+
+function isReport(given: unknown, from: NodeId): given is ReplicaReport {
+  const { id, logId, promised, committed, position } = (given ?? {}) as Partial<ReplicaReport>;
+  const counts = [promised, committed, position?.epoch, position?.seq];
+  return id === from && (logId === undefined || isClusterId(logId)) && counts.every(isCount);
+}

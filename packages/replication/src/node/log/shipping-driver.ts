@@ -1,0 +1,240 @@
+import { Driver, EngramError, parseClusterId, type Instant, type NodeId } from '@engram/kernel';
+import { ReplicationCore, type ReplicationEffect, type ReplicationEvent } from '../../core/index.js';
+import { storageId, type ReplicaReport } from '../../core/log/replica-set.js';
+import { checksum } from '../log-directory.js';
+import { Appends } from './appends.js';
+import { Changes } from './changes.js';
+import type { Connection } from './connection.js';
+import { messageOf } from './errors.js';
+import type { LogStorage } from './log-storage.js';
+import type { ReplicaLinks } from './replica-links.js';
+import type { LogSettings } from './settings.js';
+
+type EffectOf<Kind> = Extract<ReplicationEffect, { kind: Kind }>;
+
+const fenceTimeoutMs = 10_000;
+const saveAgainMs = 500;
+
+/** Runs the shipping core for one partition that has no store and no coordinator. */
+export class ShippingDriver {
+  readonly appends = new Appends();
+  readonly changes: Changes;
+  /** Undefined until the replica has joined its log. */
+  core: ReplicationCore | undefined;
+  /** Why the state could not be saved, or the entries for a follower could not be read. */
+  problem: string | undefined;
+  readonly #settings: LogSettings;
+  readonly #storage: LogStorage;
+  readonly #links: ReplicaLinks;
+  readonly #streams = new Map<number, Connection>();
+  /** Open snapshots that skip only trimmed entries. The core also asks for one if it cannot read the log. */
+  readonly #soundSnapshots = new Set<number>();
+  #driver: Driver<ReplicationEvent, ReplicationEffect> | undefined;
+  #lastStream = 0;
+  #lastGrant: EffectOf<'replica-fenced'> | undefined;
+  /** The end of a primary's log when this replica, not a voter, began to follow it. */
+  #catchUp: { readonly epoch: number; readonly seq: number } | undefined;
+
+  constructor(settings: LogSettings, storage: LogStorage, links: ReplicaLinks) {
+    this.#settings = settings;
+    this.#storage = storage;
+    this.#links = links;
+    this.changes = new Changes(settings.clock);
+  }
+
+  start(): void {
+    const { id, replicas, random, clock, tuning } = this.#settings;
+    const { replica, logId, wal } = this.#storage;
+    const self = { clusterId: parseClusterId(logId!), nodeId: id, storageId };
+    const start = { records: [], entries: [], nextLsn: wal.recovery.nextLsn, replayed: replica };
+    this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
+    this.#driver = new Driver(this.core, clock, (effect) => this.#perform(effect));
+    // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
+    this.dispatch({ kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant });
+    const { epoch } = replica.lineage;
+    if (epoch === replica.promisedEpoch && replicas.ownerOf(epoch) === id) this.assign(epoch);
+  }
+
+  /** The replica that accepts appends, if it is this one or is connected. */
+  get primary(): NodeId | undefined {
+    const { replicas } = this.#settings;
+    const { reign, following } = this.#storage.replica;
+    const epoch = (reign ?? following)?.epoch;
+    return epoch === undefined || replicas.isInterim(epoch) ? undefined : replicas.ownerOf(epoch);
+  }
+
+  report(): ReplicaReport {
+    const { id, founder } = this.#settings;
+    const { logId, replica, committed, isVoter } = this.#storage;
+    const { promisedEpoch: promised, position, reign } = replica;
+    return { id, logId: this.core && logId, founder, promised, position, committed, isVoter, isPrimary: !!reign };
+  }
+
+  /** Makes the owner of the epoch the primary. If that is this replica, it must have won the epoch. */
+  assign(epoch: number): void {
+    this.dispatch({ kind: 'assignments-changed', entries: [this.#settings.replicas.assignment(epoch)] });
+  }
+
+  /** Resolves when the promise to refuse lower epochs is durable. */
+  async fence(epoch: number): Promise<ReplicaReport> {
+    const { replica, isVoter } = this.#storage;
+    this.#lastGrant = undefined;
+    this.#promise(epoch);
+    const grant = (): EffectOf<'replica-fenced'> | undefined =>
+      this.#lastGrant?.epoch === epoch ? this.#lastGrant : undefined;
+    await this.changes.until(() => grant() !== undefined || replica.promisedEpoch !== epoch, fenceTimeoutMs);
+    const granted = grant();
+    if (granted) return { ...this.report(), position: granted.position, isVoter };
+    throw new Error(replica.promisedEpoch > epoch ? 'another promotion has fenced it' : 'it cannot write to its disk');
+  }
+
+  /** @param peer Set if this replica has opened the connection. */
+  attach(connection: Connection, peer?: NodeId): void {
+    const stream = ++this.#lastStream;
+    this.#streams.set(stream, connection);
+    connection.receiver = {
+      message: (bytes) => this.dispatch({ kind: 'stream-received', stream, bytes }),
+      progress: () => this.dispatch({ kind: 'stream-receiving', stream }),
+      closed: () => this.#streams.delete(stream) && this.dispatch({ kind: 'stream-closed', stream }),
+    };
+    this.dispatch(peer ? { kind: 'stream-opened', peer, stream } : { kind: 'stream-accepted', stream });
+  }
+
+  dispatch(event: ReplicationEvent): void {
+    if (!this.#driver || this.changes.ended) return;
+    try {
+      this.#driver.dispatch(event);
+      this.#followPromise();
+    } catch (cause) {
+      return this.#fail(cause);
+    }
+    if (!this.#storage.isVoter) this.#noteCatchUp();
+    this.changes.notify();
+  }
+
+  stop(reason: Error): void {
+    this.#driver?.stop();
+    this.changes.end(reason);
+    this.appends.refuseGathered(reason);
+    for (const connection of this.#streams.values()) connection.close();
+  }
+
+  #fail(cause: unknown): void {
+    const message = (this.problem = `the log has stopped: ${messageOf(cause)}`);
+    const hint = 'Check the disk, then close the log and open it again.';
+    this.stop(new EngramError('log_failed', message, { cause, hint }));
+    this.appends.failAll(new EngramError('log_failed', message, { cause, hint, details: { indeterminate: true } }));
+  }
+
+  #promise(epoch: number): void {
+    this.dispatch({ kind: 'fence-replicas', partition: 0, epoch, nodes: [this.#settings.id] });
+  }
+
+  /** An epoch names its primary, so a follower derives the assignment from its promise. */
+  #followPromise(): void {
+    const { id, replicas } = this.#settings;
+    const { promisedEpoch: epoch, entry } = this.#storage.replica;
+    if (epoch > (entry?.epoch ?? 0) && replicas.ownerOf(epoch) !== id)
+      this.#driver!.dispatch({ kind: 'assignments-changed', entries: [replicas.assignment(epoch)] });
+  }
+
+  /** A primary's log has every committed entry that the lost disk of this replica can have acknowledged. */
+  #noteCatchUp(): void {
+    const { reign, following, primarySeq, durable } = this.#storage.replica;
+    if (following && following.epoch !== this.#catchUp?.epoch)
+      this.#catchUp = { epoch: following.epoch, seq: primarySeq };
+    if (!(reign?.open || (following && durable >= this.#catchUp!.seq))) return;
+    this.#storage.isVoter = true;
+    void this.#save();
+  }
+
+  #perform(effect: ReplicationEffect): void {
+    switch (effect.kind) {
+      case 'append-log':
+        return this.#append(effect);
+      case 'acknowledged':
+      case 'indeterminate':
+      case 'refused':
+        this.appends.conclude(effect);
+        if (this.appends.size === 0) this.changes.notify();
+        return;
+      case 'persist-replica':
+        return void this.#save().then(() => this.dispatch({ kind: 'replica-persisted', id: effect.id }));
+      case 'read-log':
+        return void this.#storage.read(effect.from, effect.entriesMax).then(
+          (read) => this.dispatch({ kind: 'log-read', id: effect.id, ...read }),
+          (error: unknown) => this.dispatch({ kind: 'log-read-failed', id: effect.id, message: messageOf(error) }),
+        );
+      case 'log-unreadable':
+        return void (this.problem = effect.reason);
+      case 'open-stream':
+        return void this.#links
+          .ask(effect.peer, { kind: 'stream' }, (connection) => this.attach(connection, effect.peer))
+          .then((report) => report ?? this.dispatch({ kind: 'stream-open-failed', peer: effect.peer }));
+      case 'send-stream':
+        return this.#streams.get(effect.stream)?.send(effect.bytes);
+      case 'close-stream':
+        return this.#streams.get(effect.stream)?.close();
+      case 'replica-fenced':
+        if (effect.granted) this.#lastGrant = effect;
+        return;
+      case 'fenced-by-epoch':
+        return this.#promise(effect.promised);
+      case 'review-entries': {
+        const entries = effect.operations.map((operation) => ({ operation }));
+        return this.dispatch({ kind: 'entries-reviewed', id: effect.id, entries });
+      }
+      case 'open-snapshot':
+        if (effect.seq! < this.#storage.first.seq) this.#soundSnapshots.add(effect.id);
+        return;
+      case 'read-snapshot':
+        return this.dispatch(
+          this.#soundSnapshots.has(effect.id)
+            ? { kind: 'snapshot-read', id: effect.id, bytes: new Uint8Array(), next: '' }
+            : { kind: 'snapshot-read-failed', id: effect.id, message: 'it would skip entries' },
+        );
+      case 'close-snapshot':
+        return void this.#soundSnapshots.delete(effect.id);
+      case 'merge-snapshot':
+        return this.dispatch({ kind: 'snapshot-merged', id: effect.id });
+      case 'finish-snapshot':
+        return this.#settings.clock.soon(() => this.#finishSnapshot(effect.id));
+      default:
+      // The other effects serve a store or a coordinator.
+    }
+  }
+
+  #append({ id, entries }: EffectOf<'append-log'>): void {
+    this.#storage.wal.append(entries, { now: true }).then(
+      ({ first }) => {
+        this.#storage.appended(entries, first);
+        this.dispatch({ kind: 'log-appended', id, first });
+      },
+      (error: EngramError) => {
+        if (error.code === 'log_failed') return this.#fail(error);
+        this.appends.diskError = error;
+        this.dispatch({ kind: 'log-append-failed', id, indeterminate: false, message: error.message });
+      },
+    );
+  }
+
+  #finishSnapshot(id: number): void {
+    const before = this.#storage.replica.durable;
+    this.dispatch({ kind: 'snapshot-merged', id });
+    if (this.#storage.replica.durable > before) this.#storage.skipped();
+  }
+
+  /** Resolves when the state is durable, or when the driver has stopped. */
+  async #save(): Promise<void> {
+    while (!this.changes.ended) {
+      try {
+        await this.#storage.save();
+        if (!this.changes.ended) this.problem = undefined;
+        return;
+      } catch (error) {
+        this.problem = messageOf(error);
+        await this.changes.sleep(saveAgainMs);
+      }
+    }
+  }
+}

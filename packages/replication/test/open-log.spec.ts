@@ -1,0 +1,125 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { getEventListeners } from 'node:events';
+import { appendFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { openWriteAheadLog, type DurableLog } from '../src/index.js';
+import { LogHandle } from '../src/node/log/log-handle.js';
+import { settingsOf } from '../src/node/log/settings.js';
+import { SimulatedFileSystem } from '../src/testing/index.js';
+import { open, take } from './open-logs.js';
+import { temporaryDirectory } from './temporary-directory.js';
+
+const replicas = { a: '127.0.0.1:1', b: '127.0.0.1:2' };
+
+async function openInMemory(files: SimulatedFileSystem): Promise<DurableLog> {
+  const settings = settingsOf({ directory: '/log' });
+  const wal = { segmentBytesMax: 8_192, groupBytesMax: 4_096, entryBytesMax: 2_048, layOutBytes: 0 };
+  const tuning = { ...settings.tuning, wal: { ...wal, fullProbeMs: 5, fullProbeBytes: 2_048 } };
+  const log = await LogHandle.open({ ...settings, files, tuning });
+  onTestFinished(() => log.close());
+  return log;
+}
+
+test('a reader continues after its cursor when the log is opened again, whatever the bytes are', async () => {
+  const directory = await temporaryDirectory();
+  const log = await open({ directory });
+  const likeProtocol = Uint8Array.of(0xc1, 1, 0);
+  await log.saveCursor('mailer', await log.append('one'));
+  const appended = Promise.all([log.append(likeProtocol), log.append('')]);
+  likeProtocol.fill(0);
+  await log.close();
+
+  const again = await open({ directory });
+
+  expect(await appended).toEqual([2, 3]);
+  expect(await take(again, 2, again.cursor('mailer') + 1)).toEqual(['\xc1\x01\x00', '']);
+  await expect(log.append('late')).rejects.toMatchObject({ code: 'shutting_down' });
+});
+
+test('a waiting reader opens no file, keeps its context, and ends by its signal or with the log', async () => {
+  const files = new SimulatedFileSystem();
+  const log = await openInMemory(files);
+  files.openForReading = () => Promise.reject(new Error('a file was read'));
+  const [tenant, stop] = [new AsyncLocalStorage<string>(), new AbortController()];
+  onTestFinished(() => tenant.disable());
+  const read = tenant.run('reader', async () => [await take(log, 1), tenant.getStore()]);
+  const [aborted, closed] = [log.follow(2, { signal: stop.signal }).next(), log.follow(2).next()];
+
+  await tenant.run('writer', () => log.append('one'));
+  stop.abort(new Error('enough'));
+
+  await expect(aborted).rejects.toThrow('enough');
+  expect(await read).toEqual([['one'], 'reader']);
+  expect(getEventListeners(stop.signal, 'abort')).toEqual([]);
+  await log.close();
+  expect((await closed).done).toBe(true);
+});
+
+test('a trim stops at a cursor, and frees a full disk', async () => {
+  const files = new SimulatedFileSystem();
+  const log = await openInMemory(files);
+  for (let at = 1; at <= 30; at++) await log.append(`${at}`.padEnd(1_000));
+  files.sizeBytes = 1e6;
+  files.sizeBytes -= files.freeBytes;
+  await expect(log.append('more')).rejects.toMatchObject({ code: 'disk_full' });
+
+  await log.saveCursor('slow', 20);
+
+  expect(await log.trim(30)).toBe(21);
+  await expect(take(log, 1, 20)).rejects.toThrow('entry 20 was trimmed; the oldest entry is 21');
+  await expect.poll(() => log.append('more')).toBe(31);
+  await log.deleteCursor('slow');
+  const trimmed = log.trim(99);
+  for (let turn = 0; turn < 100 && log.status().first < 32; turn++) await Promise.resolve();
+  await log.close();
+  expect(await trimmed).toBe(32);
+  const again = await openInMemory(files);
+  expect(await again.append('next')).toBe(32);
+  expect(await take(again, 1, again.cursor('new') + 1)).toEqual(['next']);
+});
+
+test('a failed disk stops appends and readers', async () => {
+  const files = new SimulatedFileSystem();
+  const log = await openInMemory(files);
+  await log.append('one');
+  const reader = take(log, 2).catch((error: unknown) => error);
+
+  files.fails = true;
+
+  await expect(log.append('two')).rejects.toMatchObject({ code: 'log_failed', details: { indeterminate: true } });
+  expect(await reader).toMatchObject({ code: 'log_failed' });
+  expect(log.status().problem).toContain('EIO');
+});
+
+test('a directory that is in use, damaged or of another kind is refused', async () => {
+  const [directory, plain] = [await temporaryDirectory(), await temporaryDirectory()];
+  await (await openWriteAheadLog({ directory: plain })).close();
+  const log = await open({ directory });
+  await log.append('one');
+
+  await expect(open({ directory: plain })).rejects.toThrow('only openWriteAheadLog');
+  await expect(open({ directory })).rejects.toMatchObject({ code: 'data_directory_locked' });
+  await log.close();
+  await expect(open({ directory, id: 'a', replicas })).rejects.toThrow('created with none');
+  await appendFile(join(directory, 'state'), ' ');
+  await expect(open({ directory })).rejects.toThrow('does not match its checksum');
+  await rm(join(directory, 'state'));
+  await expect(open({ directory })).rejects.toThrow('its file state is missing');
+});
+
+test('wrong options and arguments are named', async () => {
+  const settings = (options: object) => () => settingsOf({ directory: 'log', id: 'a', replicas, ...options });
+  const log = await openInMemory(new SimulatedFileSystem());
+
+  expect(settings({ listen: '0.0.0.0:1' })).toThrow('option key is needed');
+  expect(settings({ replicas: { ...replicas, c: 'c.invalid:1' } })).toThrow('option key is needed');
+  expect(settings({ key: 'short' })).toThrow('32 random bytes');
+  expect(settings({ id: 'c' })).toThrow('must be one of a, b');
+  expect(settings({ replicas: undefined })).toThrow('needs the option replicas');
+  expect(settings({ replica: 1 })).toThrow('did you mean replicas?');
+  expect(() => log.follow(NaN)).toThrow('follow takes a position');
+  await expect(log.append({} as never)).rejects.toThrow('bytes or a string');
+  await expect(log.append('x', { ack: 'most' as never })).rejects.toThrow('option ack');
+  await expect(log.saveCursor('mailer', 1)).rejects.toThrow('a committed position');
+});

@@ -1,0 +1,91 @@
+import { once } from 'node:events';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { connect, createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { open, take } from './open-logs.js';
+import { temporaryDirectory } from './temporary-directory.js';
+
+const keyOf = (byte: number): string => Buffer.alloc(32, byte).toString('base64');
+
+async function addresses(...ids: string[]): Promise<Record<string, string>> {
+  const servers = ids.map(() => createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${ports[at]}`]));
+}
+
+test('a replica that is behind is promoted with all entries, and an empty one gets those that are not trimmed', async () => {
+  const shared = { replicas: await addresses('a', 'b', 'c'), key: keyOf(1) };
+  const ofB = { ...shared, id: 'b', directory: await temporaryDirectory() };
+  const [a, behind, c] = [await open({ ...shared, id: 'a' }), await open(ofB), await open({ ...shared, id: 'c' })];
+  const large = 'x'.repeat(1024 * 1024);
+  await a.append('one', { ack: 'all' });
+  await expect.poll(() => behind.trim(1)).toBe(2);
+  await behind.close();
+  await a.append(large);
+  expect(a.status().peers[0]).toMatchObject({ id: 'b', lag: { entries: 1 } });
+  await expect(a.trim(2)).rejects.toThrow('trim needs all replicas: b at');
+  await a.close();
+
+  const b = await open(ofB);
+  await b.promote();
+  await b.append('three');
+  const empty = await open({ ...shared, id: 'a' });
+
+  for (const read of [take(empty, 2), take(b, 2), take(c, 2, 2)]) expect(await read).toEqual([large, 'three']);
+  await expect(c.append('four')).rejects.toMatchObject({ code: 'not_primary', details: { primary: 'b' } });
+});
+
+test.for([
+  [{ key: keyOf(2) }, 'the same key'],
+  [{ key: undefined }, 'the same key'],
+  [{ primary: 'b' }, 'its option primary is'],
+] as const)('replicas that differ in %o do not join, and say why', async ([difference, why]) => {
+  const shared = { replicas: await addresses('a', 'b'), key: keyOf(1) };
+  const logs = [await open({ ...shared, id: 'a' }), await open({ ...shared, id: 'b', ...difference })];
+
+  for (const log of logs)
+    await expect
+      .poll(() => log.status())
+      .toMatchObject({ role: 'joining', peers: [{ problem: expect.stringContaining(why) }] });
+});
+
+test('a replica refuses the directory of another log, and a client of another protocol', async () => {
+  const replicas = await addresses('a', 'b');
+  const root = await temporaryDirectory();
+  const start = (name: string, id: string) => open({ replicas, id, directory: join(root, name + id) });
+  for (const name of ['orders', 'mails']) {
+    const [a, b] = [await start(name, 'a'), await start(name, 'b')];
+    await a.append(name);
+    await Promise.all([a.close(), b.close()]);
+  }
+
+  const [, a] = [await start('mails', 'b'), await start('orders', 'a')];
+  const client = connect(Number(replicas['a']!.split(':')[1]), '127.0.0.1');
+  client.write('GET / HTTP/1.1\r\n\r\n');
+
+  await once(client, 'close');
+  await expect.poll(() => a.status().peers[0]!.problem).toBe('its directory holds another log');
+  await expect(start('third', 'a')).rejects.toMatchObject({ code: 'address_in_use' });
+});
+
+test('a primary that cannot read an entry lets no follower skip it', async () => {
+  const [replicas, directory] = [await addresses('a', 'b'), await temporaryDirectory()];
+  const [a, b] = [await open({ replicas, id: 'a', directory }), await open({ replicas, id: 'b' })];
+  await a.append('precious');
+  await b.close();
+  const segments = join(directory, 'segments');
+  const path = join(segments, (await readdir(segments)).find((name) => /\d{8}/.test(name))!);
+  const bytes = await readFile(path);
+  await writeFile(path, Buffer.concat([bytes.subarray(0, bytes.indexOf('precious')), Buffer.from('?')]), {
+    flag: 'r+',
+  });
+
+  const empty = await open({ replicas, id: 'b' });
+
+  await expect.poll(() => a.status().problem).toContain('is damaged');
+  await expect(a.append('next')).rejects.toMatchObject({ code: 'unavailable' });
+  expect(empty.status()).toMatchObject({ role: 'joining', first: 1, last: 0 });
+});

@@ -1,0 +1,35 @@
+import { EntryPlaces } from '../../src/core/log/entry-places.js';
+import { ReplicaSet, type ReplicaReport } from '../../src/core/log/replica-set.js';
+import { LogStorage } from '../../src/node/log/log-storage.js';
+import { ShippingDriver } from '../../src/node/log/shipping-driver.js';
+
+function replace(type: { prototype: object }, members: object): () => void {
+  const right = Object.getOwnPropertyDescriptors(type.prototype);
+  Object.defineProperties(type.prototype, Object.getOwnPropertyDescriptors(members));
+  return () => void Object.defineProperties(type.prototype, right);
+}
+
+/** Each plants a bug that the trial must find, and returns the function that removes it. */
+export const plantedBugs: Readonly<Record<string, () => () => void>> = {
+  'reads-uncommitted': () =>
+    replace(LogStorage, {
+      get committed(): number {
+        return (this as LogStorage).replica.durable;
+      },
+    }),
+  'reads-diverged': () => replace(EntryPlaces, { lsnOf: (seq: number) => seq }),
+  'promotes-behind': () => replace(ReplicaSet, { mostAdvanced: (candidate: ReplicaReport) => candidate }),
+  'minority-elects': () => replace(ReplicaSet, { canElect: () => true }),
+  'empty-disk-votes': () =>
+    replace(ReplicaSet, {
+      canElect(this: ReplicaSet, reports: ReplicaReport[]) {
+        return 2 * reports.length > this.ids.length;
+      },
+    }),
+  'no-fence': () =>
+    replace(ShippingDriver, {
+      async fence(this: ShippingDriver) {
+        return this.report();
+      },
+    }),
+};
