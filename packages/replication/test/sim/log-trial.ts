@@ -33,7 +33,10 @@ function scheduleFaults(world: SimWorld, model: LogModel, machines: readonly Rep
   const random = world.random('faults');
   const later = (msMax: number, run: () => void): void =>
     world.at(Math.min(faultsMs, world.nowMs + random.below(msMax)), run);
-  const promote = (): void => random.pick(machines).call('promotions', (log) => log.promote());
+  const promote = (): void => {
+    random.pick(machines).call('promotions', (log) => log.promote());
+    for (const machine of machines) machine.burst(random.pick([20, 200]));
+  };
   const othersOf = (one: ReplicaMachine): ReplicaMachine[] => machines.filter((other) => other !== one);
   const crash = (one: ReplicaMachine, how: 'process' | 'power' | 'disk'): void => {
     one.kill(how);

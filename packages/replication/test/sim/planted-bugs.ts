@@ -1,4 +1,3 @@
-import { EntryPlaces } from '../../src/core/log/entry-places.js';
 import { ReplicaSet, type ReplicaReport } from '../../src/core/log/replica-set.js';
 import { LogStorage } from '../../src/node/log/log-storage.js';
 import { ShippingDriver } from '../../src/node/log/shipping-driver.js';
@@ -17,7 +16,13 @@ export const plantedBugs: Readonly<Record<string, () => () => void>> = {
         return (this as LogStorage).replica.durable;
       },
     }),
-  'reads-diverged': () => replace(EntryPlaces, { lsnOf: (seq: number) => seq }),
+  'reads-diverged': () => 
+    replace(LogStorage, {
+      async readCommitted(this: LogStorage, seq: number) {
+        const entries = (await this.read(this.first.lsn, Infinity)).entries.map(({ entry }) => entry);
+        return [entries.find((entry) => entry.seq === seq)!];
+      },
+    }),
   'promotes-behind': () => replace(ReplicaSet, { mostAdvanced: (candidate: ReplicaReport) => candidate }),
   'minority-elects': () => replace(ReplicaSet, { canElect: () => true }),
   'empty-disk-votes': () =>

@@ -68,6 +68,13 @@ export class ReplicaMachine {
     });
   }
 
+  /** A primary appends several entries within this time. */
+  burst(ms: number): void {
+    if (this.#running?.log.status().role !== 'primary') return;
+    const { env, log } = this.#running;
+    for (let left = 4; left > 0; left--) after(env.clock, this.#random.below(ms), () => void this.#append(log, 'quorum'));
+  }
+
   /** Reads until `isLast` says so. */
   async read(log: DurableLog, from: number, isLast: (position: number) => Promise<boolean>): Promise<void> {
     let previous = from - 1;

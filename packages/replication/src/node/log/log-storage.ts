@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { EngramError, OptionsError } from '@engram/kernel';
+import { assert, EngramError, OptionsError } from '@engram/kernel';
 import type { CloseStack } from '@engram/kernel/node';
 import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type Lsn } from '../../core/index.js';
 import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
@@ -129,6 +129,8 @@ export class LogStorage {
       this.#checkKept(seq);
       throw withOwnHint(error);
     });
+    this.#checkKept(seq);
+    assert(entries[0]?.entry.seq === seq, 'a committed entry is at its place', { seq });
     return entries
       .filter(({ lsn: at, entry }) => entry.seq <= committed && this.#places.lsnOf(entry.seq) === at)
       .map(({ entry }) => entry);
