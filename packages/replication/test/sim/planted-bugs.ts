@@ -16,7 +16,7 @@ export const plantedBugs: Readonly<Record<string, () => () => void>> = {
         return (this as LogStorage).replica.durable;
       },
     }),
-  'reads-diverged': () => 
+  'reads-diverged': () =>
     replace(LogStorage, {
       async readCommitted(this: LogStorage, seq: number) {
         const entries = (await this.read(this.first.lsn, Infinity)).entries.map(({ entry }) => entry);

@@ -72,7 +72,8 @@ export class ReplicaMachine {
   burst(ms: number): void {
     if (this.#running?.log.status().role !== 'primary') return;
     const { env, log } = this.#running;
-    for (let left = 4; left > 0; left--) after(env.clock, this.#random.below(ms), () => void this.#append(log, 'quorum'));
+    for (let left = 4; left > 0; left--)
+      after(env.clock, this.#random.below(ms), () => void this.#append(log, 'quorum'));
   }
 
   /** Reads until `isLast` says so. */

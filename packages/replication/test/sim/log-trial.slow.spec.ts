@@ -1,0 +1,28 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { seeds } from '../../../../test-tier.js';
+import { runLogTrial } from './log-trial.js';
+import { plantedBugs } from './planted-bugs.js';
+
+test.for(seeds(1, 2, 3, 4, 5, 7, 9, 27))('all readers agree through faults and promotions: seed %i', async (seed) => {
+  expect((await runLogTrial(seed)).violations).toEqual([]);
+});
+
+test('a seed replays', async () => {
+  expect(await runLogTrial(4)).toEqual(await runLogTrial(4));
+});
+
+test.for([
+  ['reads-uncommitted', 4],
+  ['reads-diverged', 4],
+  ['promotes-behind', 5],
+  ['minority-elects', 7],
+  ['empty-disk-votes', 27],
+  ['no-fence', 3],
+] as const)('the trial finds the planted bug %s', async ([bug, from]) => {
+  onTestFinished(plantedBugs[bug]!());
+  let violations: readonly string[] = [];
+
+  for (let seed = from; seed < 100 && violations.length === 0; seed++) ({ violations } = await runLogTrial(seed));
+
+  expect(violations).not.toEqual([]);
+});
