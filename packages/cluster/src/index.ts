@@ -21,6 +21,7 @@ export {
   type RunningNode,
   type RunningNodeHandle,
 } from './node/cluster-node.js';
+export type { ClusterSwim } from './node/cluster-swim.js';
 export { ClusterKeyring } from './node/cluster-keyring.js';
 export type { ClusterNodeEvents } from './node/node-events.js';
 export type { Durability } from './node/replicated-log.js';

@@ -8,6 +8,7 @@ import {
   type Log,
   type SpaceId,
 } from '@engram/kernel';
+import type { ServiceHost } from '@engram/kernel/node';
 import { followersMax, partitionOf } from '@engram/placement';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
@@ -70,6 +71,8 @@ export interface ClusterNodeOptions {
   };
   /** Receives log lines; a pino logger fits. @default warnings and errors are written to the console */
   readonly log?: ClusterNodeLog;
+  /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
+  readonly host?: ServiceHost | undefined;
 }
 
 /** Paths of files in PEM format. */
@@ -107,7 +110,7 @@ export type ResolvedClusterNodeOptions = ReturnType<typeof resolveClusterNodeOpt
  * @throws OptionsError naming the option
  */
 export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'startClusterNode', others: object = {}) {
-  checkOptions(of, options, {
+  checkOptions<Omit<ClusterNodeOptions, 'host'>>(of, options, {
     ...others,
     id: true,
     dataDirectory: true,

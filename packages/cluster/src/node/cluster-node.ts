@@ -2,6 +2,7 @@ import type { NodeId } from '@engram/kernel';
 import type { AckLevel, SessionToken } from '@engram/replication/core';
 import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
+import type { ClusterSwim } from './cluster-swim.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { Durability } from './replicated-log.js';
 import type { ReplicatedValue, ValueHandle, ValueOptions } from './replicated-value.js';
@@ -123,6 +124,8 @@ export interface RunningNodeHandle extends RunningNode, ListsMembers, TakesTurns
 
 /** What `startClusterNode` returns. Later releases may add members, so do not implement it. */
 export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
+  /** The node's membership, for requests, shared maps and `ownersOf`, with the same port, seeds and keys. */
+  readonly swim: ClusterSwim;
   /**
    * Returns what `readKey` of the state machine returns on the primary of the key. The read is linearizable: it reflects
    * every append that a quorum had acknowledged when it began. It works on any node, and retries through a failover.

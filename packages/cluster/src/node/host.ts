@@ -1,5 +1,6 @@
 import type { Clock, NodeId, Random } from '@engram/kernel';
-import { backgroundClock, systemRandom, wallClockMs } from '@engram/kernel/node';
+import { partsOf } from '@engram/kernel/internal/node';
+import { backgroundClock, systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
 import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
 import type { SwimMachine } from '@engram/swim';
 import type { ReadableFormats } from '../core/index.js';
@@ -30,6 +31,13 @@ export interface Host {
   readonly nonce?: () => string;
   /** Sockets and clocks of membership. @default the machine's */
   readonly swim?: SwimMachine;
+}
+
+/** What a node takes from its option `host`. */
+export function hostOf(given: ServiceHost | undefined): Host {
+  const parts = partsOf<Host>(given);
+  // A simulated host has all devices, and the real one has none.
+  return parts.files === undefined ? machineHost() : { ...(parts as Host), random: parts.newRandom() };
 }
 
 /** The clock, disk and network of this machine. */

@@ -74,6 +74,8 @@ export class ReplicatingNode {
   readonly peers: NodeMembership;
   /** The calls of `lead` and `lock`. @internal */
   readonly turns: TurnCalls;
+  /** Resolves when the seeds have answered or failed for the first time. @internal */
+  seedsContacted: Promise<unknown> | undefined;
   readonly #host: Host;
   readonly #settings: NodeSettings;
   readonly #events: NodeEvents;
@@ -236,7 +238,7 @@ export class ReplicatingNode {
       version: libraryVersion,
     });
     // Seeds that do not answer are contacted again and again, so a start does not wait for them.
-    void this.peers
+    this.seedsContacted = this.peers
       .contactSeeds()
       .catch((error: unknown) => {
         if (!this.isClosing)

@@ -9,10 +9,11 @@ import {
   type NodeId,
 } from '@engram/kernel';
 import { methodsInContextOfCaller } from '@engram/kernel/internal/node';
-import { CloseStack } from '@engram/kernel/node';
+import { CloseStack, systemHost, type ServiceHost } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/rpc/internal/node';
+import type { SwimHandle } from '@engram/swim';
 import { appendMethod, decodeAppend, encodeAppend } from './append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
 import type { AppendOptions, ClusterNodeHandle, ReplicaView } from './cluster-node.js';
@@ -21,8 +22,9 @@ import {
   type ClusterNodeOptions,
   type ResolvedClusterNodeOptions,
 } from './cluster-node-options.js';
+import { clusterSwim, type ClusterSwim } from './cluster-swim.js';
 import { checkReadable, decodeRead, encodeRead, readAsPrimary, readMethod } from './current-reads.js';
-import { machineHost, type Host } from './host.js';
+import { hostOf, type Host } from './host.js';
 import { markIndeterminate } from './indeterminate.js';
 import type { Durability } from './replicated-log.js';
 import { NodeHandle } from './node-handle.js';
@@ -41,8 +43,10 @@ import { RequestStreams } from './transport/request-streams.js';
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export function startClusterNode(options: ClusterNodeOptions, state: StateMachine): Promise<ClusterNodeHandle> {
-  return startClusterNodeOn(machineHost(), options, state);
+export async function startClusterNode(options: ClusterNodeOptions, state: StateMachine): Promise<ClusterNodeHandle> {
+  const host = hostOf(options?.host);
+  if (host.swim && options.tls) throw new OptionsError('tls', 'must be left out on a simulated host, which has no TLS');
+  return startClusterNodeOn(host, options, state);
 }
 
 /** The same on another host, such as a simulated one, with a node that shows its driver. */
@@ -52,7 +56,10 @@ export async function startClusterNodeOn(
   state: StateMachine,
   tuning: NodeTuning = {},
 ): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
-  const resolved = resolveClusterNodeOptions(options);
+  const resolved = {
+    ...resolveClusterNodeOptions(options, 'startClusterNode', { host: true }),
+    host: options.host ?? systemHost,
+  };
   checkStateMachineMethods(state);
   const directory = await host.openDirectory(options.dataDirectory, resolved.id, tuning.formats);
   return CloseStack.opening(async (opened) => {
@@ -73,9 +80,11 @@ export async function startClusterNodeOn(
 const payloadBytesMax = 4 * 1024 * 1024 - 1024;
 const checkpointEveryMs = 5_000;
 
+type Options = ResolvedClusterNodeOptions & { readonly host: ServiceHost };
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
 
 class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
+  readonly swim: ClusterSwim;
   protected override readonly forgetsAbsentNodes = true;
   readonly #options: ResolvedClusterNodeOptions;
   readonly #host: Host;
@@ -91,7 +100,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
 
   static async start(
     host: Host,
-    options: ResolvedClusterNodeOptions,
+    options: Options,
     directory: Directory,
     log: WriteAheadLog,
     machine: StateMachine,
@@ -117,7 +126,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
 
   private constructor(
     host: Host,
-    options: ResolvedClusterNodeOptions,
+    options: Options,
     directory: Directory,
     log: WriteAheadLog,
     state: CheckpointedState,
@@ -127,6 +136,9 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     tuning: NodeTuning,
   ) {
     super(node);
+    // It comes from `createSwim`, but a release has declared the field with the narrower type.
+    const swim = node.peers.swim as SwimHandle<unknown>;
+    this.swim = clusterSwim(swim, options.host, async () => void (await node.seedsContacted));
     this.#host = host;
     this.#options = options;
     this.#directory = directory;

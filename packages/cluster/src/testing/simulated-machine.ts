@@ -32,10 +32,10 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
   #files = new SimulatedFileSystem();
   #diskHangsUntilMs = 0;
 
-  constructor(world: SimWorld, number: number, onEvent: (event: SimulatedEvent) => void) {
+  constructor(world: SimWorld, number: number, onEvent: (event: SimulatedEvent) => void, ip = `10.0.0.${number}`) {
     this.id = `n${number}`;
-    this.swimAddress = swimAddressOf(number);
-    this.grpcAddress = `10.0.0.${number}:50051`;
+    this.swimAddress = `${ip}:7946`;
+    this.grpcAddress = `${ip}:50051`;
     this.#world = world;
     this.#onEvent = onEvent;
     this.#random = world.random(`machine ${number}`);
@@ -108,8 +108,10 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
   }
 
   /** What one process uses of this machine. Its log goes into the trace. */
-  hostOf(env: SimEnv): Host & { readonly log: Log; readonly syncMs: () => number } {
-    const listeners = new Listeners(env.streams);
+  hostOf(
+    env: SimEnv,
+    listeners = new Listeners(env.streams),
+  ): Host & { readonly log: Log; readonly syncMs: () => number } {
     const latency = env.random.fork('disk');
     const syncMs = (): number =>
       Math.max(0, this.#diskHangsUntilMs - this.#world.nowMs) + this.diskSyncMs * diskLatency(latency);

@@ -75,6 +75,7 @@ export async function openSharedMap<Value>(
 
   const origin = Buffer.from(host.newRandom().bytes(8)).readBigUInt64BE().toString(36);
   const records = new MapRecords(codec, { origin, collectDeletes });
+  await swim?.joined?.();
   const file = directory === undefined ? undefined : await MapFile.open(directory, name, records, host);
   let link: Link | undefined;
   try {

@@ -11,6 +11,8 @@ export interface SwimCarrier {
   readonly address: string;
   readonly host?: ServiceHost;
   readonly members: { readonly reachable: readonly { readonly name: string }[] };
+  /** Resolves when the node knows its first members. The swim of a cluster node has it, which joins in the background. */
+  joined?(): Promise<void>;
   /** Reports every change of a member. */
   on(type: 'change', listener: () => void): () => void;
   /** Resolves when the handler of the member has run. */

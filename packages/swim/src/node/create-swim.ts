@@ -116,6 +116,8 @@ export interface SwimMachine {
   readonly randomBytes: (count: number) => Uint8Array;
   /** Milliseconds since 1970. */
   readonly wallClockMs: () => number;
+  /** The IP address that a node advertises if it listens everywhere. @internal */
+  readonly outwardHost?: string;
   /** Binds the sockets. @internal */
   readonly bind: (options: TransportOptions) => Promise<Transports>;
   /** Replaces the file in `dataDirectory`. @internal */
@@ -220,7 +222,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   try {
     signal?.throwIfAborted();
     const { udp, tcp } = transports;
-    const address = advertisedAddress(options.advertise, { host: bind.host, port: udp.port });
+    const address = advertisedAddress(options.advertise ?? machine?.outwardHost, { host: bind.host, port: udp.port });
     const reaches = (family: 4 | 6): boolean => udp.reaches(family);
     const seeds = new Seeds(options.seeds ?? [], {
       lookup,

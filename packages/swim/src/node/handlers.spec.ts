@@ -21,3 +21,18 @@ test('a burst of busy handlers lets the event loop turn, and those that are abor
   turns.pop()!();
   expect(started).toEqual([1, 2, 4]);
 });
+
+test('handlers that are busy only after an await let the event loop turn too', async () => {
+  let now = instant(0);
+  const handlers = new Handlers({ now: () => now, schedule: () => () => undefined, soon() {} }, () => undefined);
+  let finished = 0;
+  handlers.add(async () => {
+    await Promise.resolve();
+    now = plusMs(now, 5);
+    finished++;
+  }, {});
+  for (let run = 1; run <= 1_000; run++)
+    handlers.run({ kind: 'run-handler', run, from: parseNodeId('b'), topic: '', bytes: new Uint8Array() });
+  await new Promise(setImmediate);
+  expect(finished).toBe(2);
+});

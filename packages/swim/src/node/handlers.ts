@@ -94,11 +94,11 @@ export class Handlers {
     });
   }
 
-  #startWaiting(): void {
+  async #startWaiting(): Promise<void> {
     for (const request of this.#waiting.values()) {
       if (this.#spentMs >= sliceMs) {
         this.#spentMs = 0;
-        return this.#clock.soon(() => this.#startWaiting());
+        return this.#clock.soon(() => void this.#startWaiting());
       }
       const running = new Run(request.from);
       this.#waiting.delete(request.run);
@@ -107,6 +107,8 @@ export class Handlers {
       void this.#outcome(request, running).then((outcome) => {
         if (this.#running.delete(request.run)) this.#report(outcome);
       });
+      // What handlers do after an `await` counts too. If all began at once, those parts would run without a break.
+      if (this.#waiting.size > 0) await undefined;
       this.#spentMs += msBetween(startedAt, this.#clock.now());
     }
     this.#isScheduled = false;
