@@ -59,6 +59,14 @@ export function library(entry, bundled = [], esmOnly = []) {
   return { ...config, noExternal: [...bundled, ...replaced], esbuildPlugins: [forBundlers] };
 }
 
+/** A program in `src/main.ts` whose package can also be imported, like a library with the entry point `src/index.ts`. */
+export function applicationWithLibrary() {
+  return application(['src/main.ts', 'src/index.ts'], [], async () => {
+    emitDeclarations(process.cwd(), ['src/index.ts']);
+    await emitCommonJs([], ['main.js']);
+  });
+}
+
 export function copyLicense(name) {
   const directory = ['.', '../..'].map((from) => join(from, 'node_modules', name)).find((path) => existsSync(path));
   const license = readdirSync(directory).find((file) => /^licen[sc]e/i.test(file));

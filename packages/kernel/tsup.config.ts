@@ -6,4 +6,5 @@ export default library([
   'src/sim/index.ts',
   'src/realms.ts',
   'src/node/internal.ts',
+  'src/node/run-world.ts',
 ]);

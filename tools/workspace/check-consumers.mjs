@@ -29,20 +29,24 @@ const entries = libraries.flatMap(({ name, exports }) =>
 const modules = [
   ['assert', 'node:assert'],
   ['hooks', 'node:async_hooks'],
-  ...libraries.map(({ name }) => [name.slice('@engram/'.length), name]),
+  // Only tests load the simulator.
+  ...libraries.filter(({ name }) => name !== '@engram/netsim').map(({ name }) => [name.slice('@engram/'.length), name]),
 ];
 const required = modules.map(([name, from]) => `const ${name} = require('${from}');`).join('\n');
 const imported = modules.map(([name, from]) => `import * as ${name} from '${from}';`).join('\n');
 const [requireUse, importUse] = ["const use = require('./use.cjs');", "import use from './use.cjs';"];
 const use = (changes = '') => `use({ ${modules.map(([name]) => name)}, ${changes} }, process.env.DATA)`;
 const program = (changes) => `${use(changes)}.then(() => console.log('used'));`;
-const test = `test('the packages work', () => ${use()}.then(() => console.log('used')), 60_000);`;
+const test = `test('the packages work', () => ${use()}.then(() => console.log('used')), 60_000);
+  test('a service is simulated', () => simulate({ assert, netsim, cluster, gossip }, process.env.DATA), 60_000);`;
+const requiringTest = `const netsim = require('@engram/netsim'), simulate = require('./simulate.cjs');\n${test}`;
+const importingTest = `import * as netsim from '@engram/netsim';\nimport simulate from './simulate.cjs';\n${test}`;
 
 const files = {
   'package.json': '{"private":true}',
-  'jest.test.js': [...entries.map((name) => `require('${name}');`), required, requireUse, test].join('\n'),
-  'vitest.test.mjs': ["import { test } from 'vitest';", imported, importUse, test].join('\n'),
-  'node-test.cjs': ["const { test } = require('node:test');", required, requireUse, test].join('\n'),
+  'jest.test.js': [...entries.map((name) => `require('${name}');`), required, requireUse, requiringTest].join('\n'),
+  'vitest.test.mjs': ["import { test } from 'vitest';", imported, importUse, importingTest].join('\n'),
+  'node-test.cjs': ["const { test } = require('node:test');", required, requireUse, requiringTest].join('\n'),
   'program.mjs': [imported, importUse, program()].join('\n'),
   'formats.mjs': `${imported}\n${importUse}
     import { createRequire } from 'node:module';
@@ -69,7 +73,8 @@ try {
   mkdirSync(project);
   for (const [name, text] of Object.entries({ ...files, '.npmrc': registry.npmrc }))
     writeFileSync(join(project, name), text);
-  cpSync(join(import.meta.dirname, 'consumers/use.cjs'), join(project, 'use.cjs'));
+  for (const file of ['use.cjs', 'simulate.cjs'])
+    cpSync(join(import.meta.dirname, 'consumers', file), join(project, file));
   const names = libraries.map(({ name }) => name);
   const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
   const installed = await run('npm', [...installArguments('npm', names), ...tools, ...flags], {

@@ -10,10 +10,11 @@ import { build } from 'tsup';
  * Runs in the library's directory, after its ES modules and declarations are written.
  *
  * @param {readonly string[]} inlined Dependencies that exist only as ES modules, which Jest cannot load.
+ * @param {readonly string[]} [programs] Files of `dist` that nobody imports.
  */
-export async function emitCommonJs(inlined) {
+export async function emitCommonJs(inlined, programs = []) {
   const files = readdirSync('dist', { recursive: true }).map((file) => file.replaceAll(sep, '/'));
-  const modules = files.filter((file) => file.endsWith('.js'));
+  const modules = files.filter((file) => file.endsWith('.js') && !programs.includes(file));
   await build({
     config: false,
     silent: true,

@@ -1,5 +1,11 @@
-// What a cart is, and how it changes. `shared-cart.ts` shares it, and `cart.spec.ts` tests it.
-import { Counter, type ObservedMap } from '@engram/conflict';
+// Who is online, and one cart that all of them change, also while they are cut off from each other.
+// The cart lasts as long as one of the processes does.
+import { Counter, ObservedMap } from '@engram/conflict';
+import { openSharedMap } from '@engram/gossip';
+import type { ServiceHost } from '@engram/kernel/node';
+import { createSwim } from '@engram/swim';
+
+type Settings = { host: ServiceHost; name: string; address: string; peers: readonly string[] };
 
 export interface Change {
   readonly action: 'add' | 'remove';
@@ -10,4 +16,29 @@ export interface Change {
 export function changed(cart: ObservedMap, { action, item }: Change, actor: string): ObservedMap {
   if (action === 'remove') return cart.remove(actor, item);
   return cart.update(actor, item, Counter, (count) => count.increment(actor));
+}
+
+export async function startCart({ host, name, address, peers }: Settings) {
+  // A restarted process has forgotten its counts, so it must not count on under the same name.
+  const actor = `${name}-${host.randomUUID().slice(0, 8)}`;
+  const node = await createSwim({ host, cluster: 'shop', name, bind: address, seeds: peers, preset: 'fast' });
+  await node.join();
+  const carts = await openSharedMap(ObservedMap, { swim: node });
+
+  const view = () => ({
+    online: node.members.reachable.map((member) => member.name).sort(),
+    cart: carts.get('family')?.value ?? {},
+  });
+  node.on('change', () => console.log(view()));
+  carts.on('received', () => console.log(view()));
+
+  return {
+    view,
+    change: (change: Change) => void carts.update('family', (cart) => changed(cart, change, actor)),
+    async close() {
+      await carts.close();
+      await node.leave();
+      await node.close();
+    },
+  };
 }

@@ -4,6 +4,7 @@ import { isClusterPlan, reportOf, type AnyPlan, type AnyReport } from './any-run
 import type { ClusterFault } from './clusters/fault.js';
 import { withSchedule as withClusterSchedule } from './clusters/plan.js';
 import { clusterScenarioNamed } from './clusters/scenarios.js';
+import { fewer, onlyFaults } from './fewer-faults.js';
 import { timesOf, type Plan } from './plan.js';
 
 type Action = FaultAction | ClusterFault;
@@ -110,24 +111,11 @@ class Shrinker {
     return this.#smallest !== before;
   }
 
-  /**
-   * Delta debugging by complements (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input",
-   * 2002): removes halves, then quarters, and so on down to single items.
-   */
-  async #fewer<T>(itemsOf: () => readonly T[], planWith: (items: readonly T[]) => AnyPlan | undefined): Promise<void> {
-    for (let parts = 2; ; ) {
-      const items = itemsOf();
-      const size = Math.ceil(items.length / parts);
-      if (items.length === 0) return;
-      let from = 0;
-      while (from < itemsOf().length) {
-        const now = itemsOf();
-        const plan = planWith(now.filter((_, i) => i < from || i >= from + size));
-        if (!plan || !(await this.#try(plan))) from += size;
-      }
-      if (size <= 1) return;
-      parts *= 2;
-    }
+  #fewer<T>(itemsOf: () => readonly T[], planWith: (items: readonly T[]) => AnyPlan | undefined): Promise<void> {
+    return fewer(itemsOf, async (items) => {
+      const plan = planWith(items);
+      return plan !== undefined && this.#try(plan);
+    });
   }
 
   async #simplerAction(at: number): Promise<void> {
@@ -169,27 +157,11 @@ const isRemedy = (action: Action, plan: AnyPlan): boolean =>
 const faultsOf = (plan: AnyPlan): readonly Action[] =>
   (plan.schedule as readonly Action[]).filter((action) => !isRemedy(action, plan));
 
-/**
- * The plan with only the given faults. A repair stays as long as there is a fault for it to undo: without the end of
- * a partition, views stay wrong, which would be another failure and not a smaller version of this one.
- */
-function withFaults(plan: AnyPlan, faults: readonly Action[]): AnyPlan {
-  const kept = new Set(faults);
-  const down = new Set<string>();
-  let isNetworkBad = false;
-  const schedule = (plan.schedule as readonly Action[]).filter((action) => {
-    if (isRemedy(action, plan)) {
-      const undoes = action.kind === 'restart' ? down.delete(action.node) : isNetworkBad;
-      if (action.kind === 'heal') isNetworkBad = false;
-      return undoes;
-    }
-    if (!kept.has(action)) return false;
-    if (action.kind === 'kill' || action.kind === 'stop') down.add(action.node);
-    isNetworkBad ||= action.kind === 'partition' || action.kind === 'block' || action.kind === 'disturb';
-    return true;
-  });
-  return withSchedule(plan, schedule);
-}
+const withFaults = (plan: AnyPlan, faults: readonly Action[]): AnyPlan =>
+  withSchedule(
+    plan,
+    onlyFaults<Action>(plan.schedule, faults, (action) => isRemedy(action, plan)),
+  );
 
 /** The plan with only the given nodes, and without the actions on the others. Spares stay. */
 function withNames(plan: Plan, names: readonly string[]): AnyPlan {

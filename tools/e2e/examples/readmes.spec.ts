@@ -62,6 +62,10 @@ test.concurrent.for(withOutput)('example $nth with output in the README of $name
   expect(await runExample(example.code, root)).toBe(example.output);
 });
 
+test('the example of netsim finds its bug', async () => {
+  expect(await runExample(examplesOf('apps/netsim')[0]!.code, root)).toMatch(/^Seed \d+ fails .*: visits are lost\n/);
+});
+
 describe('installed from tarballs', () => {
   let pnpm: string;
   let registry: Awaited<ReturnType<typeof forbidRegistry>>;

@@ -3,6 +3,16 @@ import { verdictLine } from '../cli/show-report.js';
 import type { Drawing } from './drawing.js';
 import { escaped } from './escaped.js';
 
+/** What a page shows of any report. */
+type Reported = Pick<AnyReport, 'hash' | 'verdict' | 'voidBecause'> & {
+  readonly plan: { readonly scenario: string; readonly seed: number | string; readonly flaw?: string | undefined };
+  readonly checks: readonly {
+    readonly checker: string;
+    readonly violations: readonly string[];
+    readonly promise?: string;
+  }[];
+};
+
 export interface PageParts {
   /** Names and values, as plain text. */
   readonly facts: Readonly<Record<string, string>>;
@@ -17,13 +27,22 @@ export interface PageParts {
 export const tableOf = (rows: readonly (readonly [string, string])[]): string =>
   `<table>${rows.map(([name, text]) => `<tr><th>${escaped(name)}</th><td>${escaped(text)}</td></tr>`).join('')}</table>`;
 
+/** A list of events. The `kind` of each is a class of the style sheet. */
+export function storyOf(
+  story: readonly { readonly atMs: number; readonly kind: string; readonly text: string }[],
+): string {
+  const lines = story.map(
+    ({ atMs, kind, text }) => `<li class="${kind}"><time>${(atMs / 1_000).toFixed(2)}</time> ${escaped(text)}</li>`,
+  );
+  return `<ol class="story">${lines.join('\n')}</ol>`;
+}
+
 /**
  * A self-contained page without scripts or network requests, which its own content security policy forbids. `again`
  * is the command that repeats the run.
  */
-export function pageOf(report: AnyReport, again: string, { facts, legend, timeline, sections }: PageParts): string {
-  const { plan, hash, verdict } = report;
-  const checks: readonly (AnyReport['checks'][number] & { readonly promise?: string })[] = report.checks;
+export function pageOf(report: Reported, again: string, { facts, legend, timeline, sections }: PageParts): string {
+  const { plan, hash, verdict, checks } = report;
   const title = escaped(
     `${plan.scenario}, seed ${plan.seed}${plan.flaw === undefined ? '' : `, planted flaw ${plan.flaw}`}`,
   );

@@ -1,29 +1,43 @@
+import type { EventEmitter } from 'node:events';
+import { runInThisContext } from 'node:vm';
 import { EngramError } from '../index.js';
 import { isError } from '../realms.js';
 import type { RunLimits, RunResult, SimWorld } from '../sim/index.js';
-import { forbidRealTime } from './real-time-guard.js';
+import { RealTimeGuard } from './real-time-guard.js';
 
-/** After this many events the real event loop gets a turn, so that the timeout of a test can end the run. */
-const eventsPerTurn = 10_000;
+export type { RealTimeGuard };
+
+export interface Supervision {
+  /** After this many events the real event loop gets a turn, so that the timeout of a test can end the run. */
+  readonly eventsPerTurn?: number;
+  /** It also gets one after this much virtual time. */
+  readonly msPerTurn?: number;
+  readonly extendGuard?: (guard: RealTimeGuard) => void;
+}
 
 /** The implementation of `runAsync`. */
-export async function runWorld(world: SimWorld, limits: RunLimits): Promise<RunResult> {
+export async function runWorld(
+  world: SimWorld,
+  limits: RunLimits,
+  { eventsPerTurn = 10_000, msPerTurn = Infinity, extendGuard }: Supervision = {},
+): Promise<RunResult> {
   const steps = world.steps(limits);
   const unhandled: EngramError[] = [];
-  const onRejection = (cause: unknown): void => void unhandled.push(unhandledError('a promise was rejected', cause));
-  const onException = (cause: unknown): void => void unhandled.push(unhandledError('a callback threw', cause));
-  process.on('unhandledRejection', onRejection).on('uncaughtException', onException);
-  let guard = forbidRealTime();
+  const guard = new RealTimeGuard(extendGuard);
+  guard.onLift(
+    takeOver('unhandledRejection', (cause) => unhandled.push(unhandledError('a promise was rejected', cause))),
+  );
+  guard.onLift(takeOver('uncaughtException', (cause) => unhandled.push(unhandledError('a callback threw', cause))));
   /** Gives the real event loop a turn, because Node reports unhandled rejections only between turns. */
   const takeTurn = async (): Promise<void> => {
-    guard.lift();
+    guard.isWatching = false;
     await new Promise((resolve) => setImmediate(resolve));
     if (unhandled.length > 0) throw world.failure(unhandled[0]);
   };
   try {
     // Promise callbacks that the caller started before the run complete before the first event.
     await settled();
-    for (let events = 1; ; events++) {
+    for (let events = 1, turnAtMs = world.nowMs; ; events++) {
       const step = steps.next();
       if (step.done !== true) await settled();
       if (guard.used !== undefined) throw world.failure(guard.used);
@@ -31,15 +45,33 @@ export async function runWorld(world: SimWorld, limits: RunLimits): Promise<RunR
         await takeTurn();
         return step.value;
       }
-      if (events % eventsPerTurn > 0) continue;
+      if (events % eventsPerTurn > 0 && world.nowMs < turnAtMs + msPerTurn) continue;
+      turnAtMs = world.nowMs;
       await takeTurn();
-      guard = forbidRealTime();
+      guard.isWatching = true;
     }
+  } catch (error) {
+    // What the failure has rejected must not reach the test runner as a second error.
+    await settled();
+    await takeTurn().catch(() => undefined);
+    throw error;
   } finally {
     guard.lift();
-    process.off('unhandledRejection', onRejection).off('uncaughtException', onException);
     steps.return(undefined as never);
   }
+}
+
+/** Jest gives a test a copy of `process`, which gets no events. */
+const realProcess = runInThisContext('process') as EventEmitter;
+
+/** Makes this the only listener until the result is called. A test runner's own would end the test without its seed. */
+function takeOver(event: string, listener: (cause: unknown) => void): () => void {
+  const others = realProcess.rawListeners(event) as (() => void)[];
+  realProcess.removeAllListeners(event).on(event, listener);
+  return () => {
+    realProcess.off(event, listener);
+    for (const other of others) realProcess.on(event, other);
+  };
 }
 
 /**

@@ -98,6 +98,7 @@ export class SimWorld {
   readonly #wallClockStartMs: number;
   readonly #checks: ((world: SimWorld) => void)[] = [];
   #running = false;
+  #latestNode: string | undefined;
   #eventsEver = 0;
   /** Number of events since time last advanced. */
   #stuck = 0;
@@ -145,6 +146,11 @@ export class SimWorld {
   /** Events that have happened so far. */
   get events(): number {
     return this.#eventsEver;
+  }
+
+  /** The node that has handled the latest event, and whose promises run until the next. @internal */
+  get activeNode(): string | undefined {
+    return this.#context.running?.id ?? this.#latestNode;
   }
 
   get network(): SimNetwork {
@@ -321,7 +327,7 @@ export class SimWorld {
 
   #step(event: SimEvent): void {
     const context = this.#context;
-    context.running = undefined;
+    context.running = this.#latestNode = undefined;
     this.#hash.addNumber(event.at);
     try {
       event.fire();
@@ -329,6 +335,7 @@ export class SimWorld {
       if (!(error instanceof ExitSignal)) throw error;
       error.bootNumber.machine.exited(error);
     }
+    this.#latestNode = this.activeNode;
     context.running = undefined;
     this.record?.noteEvent(event.at, this.#hash.word);
     for (const check of this.#checks) check(this);

@@ -1,5 +1,4 @@
-import { escaped } from '../../report/escaped.js';
-import { pageOf } from '../../report/frame.js';
+import { pageOf, storyOf } from '../../report/frame.js';
 import type { ClusterHistory } from '../history.js';
 import type { ClusterReport } from '../run-cluster.js';
 import { clusterScenarioNamed } from '../scenarios.js';
@@ -14,14 +13,11 @@ export function clusterPage(
   story: readonly StoryLine[],
   again: string,
 ): string {
-  const lines = story.map(
-    ({ atMs, kind, text }) => `<li class="${kind}"><time>${(atMs / 1_000).toFixed(2)}</time> ${escaped(text)}</li>`,
-  );
   return pageOf(report, again, {
     facts: { scenario: clusterScenarioNamed(report.plan.scenario).summary, ...summaryOf(report, history) },
     legend:
       'Each node with the number of partitions that it is primary of, and <i class="impaired"></i> its faults. Each partition with its primary, and <i class="outage"></i> when no write succeeded. Writes: <i class="acknowledged"></i> acknowledged <i class="failed"></i> failed <i class="unknown"></i> outcome unknown.',
     timeline: history && timelineOf(history),
-    sections: { 'What happened': `<ol class="story">${lines.join('\n')}</ol>` },
+    sections: { 'What happened': storyOf(story) },
   });
 }

@@ -1,0 +1,100 @@
+import { SimulatedMachine } from '@engram/cluster/internal/simulation';
+import { EngramError } from '@engram/kernel';
+import type { SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
+import type { ServiceProcess, ServiceTest } from './service-test.js';
+import { simulatedHost } from './simulated-host.js';
+
+/** What a machine uses of its run. */
+export interface Surroundings<Service> {
+  readonly world: SimWorld;
+  readonly test: ServiceTest<Service>;
+  peers(): readonly string[];
+  note(text: string): void;
+  fail(source: 'start' | 'workload' | 'close', error: unknown): void;
+}
+
+interface Process<Service> extends SimProcess {
+  readonly env: SimEnv;
+  readonly given: ServiceProcess;
+  /** Present from the end of the start to the beginning of a stop. */
+  running?: { readonly service: Service } | undefined;
+}
+
+/** Not all of them are retryable. A process that has just restarted has no handlers yet. */
+const codesOfFaults: readonly string[] = [
+  'deadline_exceeded',
+  'disk_full',
+  'log_failed',
+  'shutting_down',
+  'route_not_found',
+];
+
+const isOfFault = (error: unknown): error is EngramError =>
+  error instanceof EngramError && (error.retryable || codesOfFaults.includes(error.code));
+
+/** Runs the user's code. All of it begins in an event of the process, so a pause delays it and a crash ends it. */
+export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> {
+  /** Why the latest start failed, unless one has succeeded since. */
+  startError: Error | undefined;
+  readonly #run: Surroundings<Service>;
+
+  constructor(run: Surroundings<Service>, number: number) {
+    // On loopback the libraries work with and without keys.
+    super(run.world, number, () => undefined, `127.0.0.${number}`);
+    this.#run = run;
+  }
+
+  get running(): Process<Service>['running'] {
+    return this.isAlive ? this.latest?.running : undefined;
+  }
+
+  /** Calls the workload once. `onEnd` is not called if the process dies first. */
+  request(onEnd: (error?: EngramError) => void): void {
+    const process = this.latest!;
+    process.env.clock.soon(async () => {
+      if (!process.running) return;
+      try {
+        await this.#run.test.workload?.(process.running.service, process.given);
+        onEnd();
+      } catch (error) {
+        if (isOfFault(error)) onEnd(error);
+        else this.#run.fail('workload', error);
+      }
+    });
+  }
+
+  protected boot(env: SimEnv): Process<Service> {
+    const host = simulatedHost(this, env, this.#run.world.network);
+    const process: Process<Service> = {
+      env,
+      given: { host, name: this.id, address: this.swimAddress, peers: this.#run.peers() },
+      stop: () => env.clock.soon(() => void this.#close(process)),
+    };
+    env.clock.soon(() => void this.#start(process));
+    return process;
+  }
+
+  async #start(process: Process<Service>): Promise<void> {
+    try {
+      process.running = { service: await this.#run.test.start(process.given) };
+      this.startError = undefined;
+      this.#run.note('has started');
+    } catch (error) {
+      if (!isOfFault(error)) return this.#run.fail('start', error);
+      this.startError = error;
+      this.#run.note(`cannot start: ${error.message}`);
+      this.giveUp(process.env, error);
+    }
+  }
+
+  async #close(process: Process<Service>): Promise<void> {
+    const service = process.running?.service as { close?(): unknown } | undefined;
+    process.running = undefined;
+    try {
+      await service?.close?.();
+    } catch (error) {
+      if (!isOfFault(error)) this.#run.fail('close', error);
+    }
+    process.env.clock.soon(() => process.env.exit('has stopped'));
+  }
+}

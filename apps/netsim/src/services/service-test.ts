@@ -1,0 +1,52 @@
+import type { FaultKind } from '@engram/cluster/internal/simulation';
+import type { ServiceHost } from '@engram/kernel/node';
+
+/** What one process is given, in place of its configuration in production. */
+export interface ServiceProcess {
+  /** Its clock, random numbers, network and disk. Pass it to each library as the option `host`. */
+  readonly host: ServiceHost;
+  /** `n1`, `n2` and so on. A restarted process has the same name, address and disk. */
+  readonly name: string;
+  /** For `bind` of a swim node, or `listen` of a cluster node: `127.0.0.1:7946`, `127.0.0.2:7946` and so on. */
+  readonly address: string;
+  /** The addresses of all processes, this one included, for `seeds` or `join`. */
+  readonly peers: readonly string[];
+}
+
+/** A service, what its clients do, and what must hold. */
+export interface ServiceTest<Service> {
+  /** Starts one process, also after each crash. If the result has a method `close`, an orderly stop calls it. */
+  start(process: ServiceProcess): Service | PromiseLike<Service>;
+  /**
+   * Makes one request in a running process. It is called about ten times a second, and calls may overlap. An `EngramError`
+   * that a fault explains, such as `unavailable`, counts as a failed request. Any other error fails the run.
+   */
+  workload?(service: Service, process: ServiceProcess): unknown;
+  /** Throws or returns false if something is wrong. It is called after the faults, until it holds or `settleMs` is over. */
+  invariant(services: readonly Service[]): unknown;
+}
+
+/** Options of `simulateService`. Times are simulated. */
+export interface SimulateServiceOptions {
+  /** The number of runs, with seeds from 1 on, or a list of seeds. @default 20 */
+  readonly seeds?: number | readonly number[];
+  /** The number of processes, from 1 to 50. @default 3 */
+  readonly nodes?: number;
+  /** The kinds of faults that a seed chooses from. @default all */
+  readonly faults?: readonly FaultKind[];
+  /** How long the workload and the faults go on. @default 30_000 */
+  readonly durationMs?: number;
+  /** How long the processes may take to start, and the invariant to hold after the faults. @default 60_000 */
+  readonly settleMs?: number;
+  /** Receives the timeline page of a failure. @default a new temporary directory */
+  readonly reportDirectory?: string;
+}
+
+/** A run in which the invariant held. */
+export interface PassedRun {
+  readonly seed: number;
+  /** A hash of every packet, timer and fault. The same code and seed give the same hash in every process. */
+  readonly hash: string;
+  /** Calls of the workload. Those that neither succeeded nor failed were cut short by a crash, or still waited at the end. */
+  readonly requests: { readonly begun: number; readonly succeeded: number; readonly failed: number };
+}

@@ -1,0 +1,104 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { EngramError } from '@engram/kernel';
+import { createSwim } from '@engram/swim';
+import { afterAll, expect, test } from 'vitest';
+import { simulateService, type ServiceTest, type SimulateServiceOptions } from '../index.js';
+
+const reportDirectory = mkdtempSync(join(tmpdir(), 'netsim-'));
+afterAll(() => rmSync(reportDirectory, { recursive: true }));
+
+const simulate = (parts: Partial<ServiceTest<unknown>>, options: SimulateServiceOptions = {}) =>
+  simulateService(() => ({ start() {}, invariant() {}, ...parts }), {
+    seeds: 1,
+    durationMs: 2_000,
+    settleMs: 6_000,
+    reportDirectory,
+    ...options,
+  });
+
+test('a failure has its seed, only the fault that it needs and a page, and the seed repeats it', async () => {
+  const dislikesPauses: Partial<ServiceTest<unknown>> = {
+    async workload(_service, { host }) {
+      const before = host.now();
+      await host.sleep(500);
+      if (host.now() - before < 1_500) return;
+      console.log('<late>');
+      throw new Error('overslept');
+    },
+  };
+  const options = { durationMs: 30_000, faults: ['kill', 'partition', 'pause'] } as const;
+  const error = await simulate(dislikesPauses, { ...options, seeds: 20 }).catch((thrown) => thrown);
+  const { seed, faults, page } = error.details;
+
+  expect(error.message).toMatch(new RegExp(`^Seed ${seed} fails in the workload at .*: overslept\n`));
+  expect(faults).toEqual([expect.stringMatching(/n\d freezes for/)]);
+  expect(readFileSync(page, 'utf8')).toMatch(/<svg.*frozen.*n\d: &[#\w]+;late/s);
+  await expect(simulate(dislikesPauses, { ...options, seeds: [seed] })).rejects.toThrow(error.message);
+});
+
+test('a single process runs under the faults that it can have', async () => {
+  expect(await simulate({}, { nodes: 1, seeds: 10 })).toHaveLength(10);
+});
+
+const importedEarlier = setImmediate;
+test.each([
+  ['now', () => Date.now()],
+  ['the date', () => new Date()],
+  ['hrtime', () => process.hrtime.bigint()],
+  ['setTimeout', () => setTimeout(() => undefined, 1)],
+  ['a timer', () => importedEarlier(() => undefined)],
+  ['randomUUID', () => crypto.randomUUID()],
+  ['a socket', () => createServer().listen(0, '127.0.0.1')],
+  ['a socket', () => connect(join(reportDirectory, 'socket'))],
+  ['fetch', () => fetch('data:,')],
+  ['a file', () => stat(reportDirectory)],
+])('%s of the real machine is an error that names the line, even if the service catches it', async (what, use) => {
+  await expect(simulate({ start: () => (async () => use())().catch(() => undefined) })).rejects.toThrow(
+    new RegExp(`${what} of the machine was used in virtual time, at .*simulate-service\\.spec\\.ts:\\d+`),
+  );
+});
+
+const never = () => new Promise(() => undefined);
+const refuse = () => Promise.reject(new EngramError('unavailable', 'nobody there'));
+let shared = 0;
+test.each<[string, Partial<ServiceTest<unknown>>, SimulateServiceOptions?]>([
+  [
+    'nobody handled it: lost',
+    { start: () => void Promise.reject(new Error('lost')), invariant: () => false },
+    { nodes: 1 },
+  ],
+  ['has not started within 6000 ms: start must return', { start: never }],
+  ['has not started within 6000 ms: nobody there', { start: refuse }],
+  ['the invariant has not returned', { invariant: never }],
+  ['the invariant returned false', { invariant: () => false }],
+  ['prove nothing: nobody there', { workload: refuse }],
+  ['fails in close', { start: () => ({ close: () => Promise.reject(new Error('stuck')) }) }, { faults: ['stop'] }],
+  ['two different runs', { start: ({ host }) => host.sleep(++shared) }],
+  ['Pass host to each', { start: ({ name }) => createSwim({ cluster: 'c', name, bind: '127.0.0.1:0' }) }],
+  ['its address is', { start: ({ host, name }) => createSwim({ host, cluster: 'c', name, bind: '127.0.0.1:7000' }) }],
+  ['invariant must be a function', { invariant: undefined }],
+  ['seeds must be', {}, { seeds: [] }],
+  ['faults must be', {}, { faults: ['flood'] }],
+])('a test fails with "%s"', async (message, parts, options) => {
+  await expect(simulate(parts, options)).rejects.toThrow(message);
+});
+
+test('concurrent simulations take turns, each in the context of its caller, and leave the process as it was', async () => {
+  const ofProcess = () => [Date, console.log, setTimeout, process.listeners('unhandledRejection')];
+  const before = ofProcess();
+  const tenant = new AsyncLocalStorage<string>();
+  await Promise.all(
+    ['a', 'b'].map((name) => {
+      const check = () => void expect(tenant.getStore()).toBe(name);
+      return tenant.run(name, () => simulate({ start: check, workload: check, invariant: check }));
+    }),
+  );
+  tenant.disable();
+  expect(ofProcess()).toEqual(before);
+});

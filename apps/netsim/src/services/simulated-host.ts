@@ -1,0 +1,101 @@
+import type { Host } from '@engram/cluster/internal/node';
+import type { SimulatedMachine } from '@engram/cluster/internal/simulation';
+import { Listeners, simulatedListen } from '@engram/cluster/testing';
+import { EngramError, isUnspecified, type Random } from '@engram/kernel';
+import { createHost } from '@engram/kernel/internal/node';
+import type { ServiceHost } from '@engram/kernel/node';
+import type { SimEnv, SimNetwork } from '@engram/kernel/sim';
+import type { SwimMachine } from '@engram/swim';
+import { simulatedDisk } from './simulated-disk.js';
+
+const firstFreePort = 50_051;
+/** `join` tells by these whether a seed is merely not running. */
+const systemCodes: Record<string, string> = { refused: 'ECONNREFUSED', reset: 'ECONNRESET', timeout: 'ETIMEDOUT' };
+
+/** The host of one process on a simulated machine. */
+export function simulatedHost(machine: SimulatedMachine, env: SimEnv, network: SimNetwork): ServiceHost {
+  // Until the process listens, its machine refuses connections.
+  let beginAccepting!: () => void;
+  const listeners = new Listeners({
+    ...env.streams,
+    onAccept: (accept) => (beginAccepting = () => env.streams.onAccept(accept)),
+  });
+  const devices = machine.hostOf(env, listeners);
+  const { clock } = env;
+  const [own, libraries] = [env.random.fork('service'), env.random.fork('libraries')];
+  let streams = 0;
+  const parts = {
+    ...devices,
+    ...simulatedDisk(devices.files),
+    ...portsOf(machine, devices.swim!, listeners, network, beginAccepting),
+    backgroundClock: clock,
+    newRandom: () => libraries.fork(String(streams++)),
+    nextTurn: () => new Promise<void>((resolve) => clock.soon(resolve)),
+  };
+  return createHost(parts, { random: () => own.float(), randomUUID: () => uuidOf(own) });
+}
+
+/** A machine has one port for membership, and any number for TCP. */
+function portsOf(
+  { id, swimAddress }: SimulatedMachine,
+  swim: SwimMachine,
+  listeners: Listeners,
+  network: SimNetwork,
+  onBound: () => void,
+): Pick<Host, 'swim' | 'listen'> {
+  const [ip, swimPort] = split(swimAddress);
+  const bound = new Set<number>();
+  const refuse = (host: string, port: number): never => {
+    throw new EngramError('invalid_options', `${id} cannot listen on ${host}:${port}; its address is ${swimAddress}`, {
+      hint: 'Give membership the address that start receives, and anything else another port of that IP address.',
+    });
+  };
+  const take = (host: string, port: number): void => {
+    if (host !== ip && !isUnspecified(host)) refuse(host, port);
+    if (bound.has(port))
+      throw new EngramError('address_in_use', `${ip}:${port} is in use`, {
+        hint: 'A simulated process has one membership; that of a cluster node is node.swim. Anything else needs a port of its own.',
+      });
+    bound.add(port);
+    onBound();
+  };
+  return {
+    swim: {
+      ...swim,
+      outwardHost: ip,
+      async bind(options) {
+        if (options.port !== 0 && options.port !== swimPort) refuse(options.host, options.port);
+        take(options.host, swimPort);
+        const { udp, tcp } = await swim.bind({
+          ...options,
+          onClosed: (stream, why) => options.onClosed(stream, systemCodes[why] ?? why),
+        });
+        const { close } = udp;
+        udp.close = () => (bound.delete(swimPort), close());
+        return { udp, tcp };
+      },
+    },
+    async listen(wanted, accept) {
+      const [host, given] = split(wanted);
+      let port = given;
+      if (given === 0) for (port = firstFreePort; bound.has(port); ) port++;
+      take(host, port);
+      const address = `${ip}:${port}`;
+      // A machine sends from the address that it got last.
+      if (network.ownerOf(address) !== id) for (const each of [address, swimAddress]) network.move(each, id);
+      const { close } = await simulatedListen(listeners.at(address))(address, accept);
+      return { port, close: () => (bound.delete(port), close()) };
+    },
+  };
+}
+
+function split(address: string): [host: string, port: number] {
+  const colon = address.lastIndexOf(':');
+  return [address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), Number(address.slice(colon + 1))];
+}
+
+function uuidOf(random: Random): string {
+  return 'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replaceAll(/[xy]/g, (digit) =>
+    (digit === 'x' ? random.below(16) : 8 + random.below(4)).toString(16),
+  );
+}

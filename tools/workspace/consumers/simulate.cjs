@@ -1,0 +1,28 @@
+/** What a test runner could break in `simulateService`: a run, the guard, and an unhandled rejection. */
+module.exports = async function simulate({ assert, netsim, cluster, gossip }, reportDirectory) {
+  const options = { seeds: 1, nodes: 2, durationMs: 1_000, faults: [], reportDirectory };
+  const run = (start) =>
+    netsim.simulateService(() => ({ start, invariant: (maps) => maps.every(({ size }) => size === 2) }), options);
+  const start = async ({ host, name, address, peers }) => {
+    const node = await cluster.startClusterNode(
+      { host, id: name, dataDirectory: 'data', listen: address, join: peers, policies: { partitions: 1 } },
+      { apply() {}, snapshot: () => [], merge() {} },
+    );
+    const map = await gossip.openSharedMap(Math.max, { swim: node.swim, directory: 'map' });
+    await node.lock('once', ({ token }) => console.log(map.set(name, token)));
+    return map;
+  };
+  await run(start);
+  await assert.rejects(
+    run(() => new Date()),
+    /the date of the machine .*simulate\.cjs:\d+/,
+  );
+  await assert.rejects(
+    run((given) => start({ ...given, host: undefined })),
+    /of the machine .*simulate\.cjs:\d+/,
+  );
+  await assert.rejects(
+    run(() => void Promise.reject(new Error('lost'))),
+    /Seed 1 fails in a process.*lost/,
+  );
+};
