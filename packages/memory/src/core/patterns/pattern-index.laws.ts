@@ -179,6 +179,16 @@ describe('patterns', () => {
     expect(labelsOf(...texts)).toEqual(['adoption agency', 'pottery class']);
   });
 
+  test('have different labels, also where two topics share their most frequent phrase', () => {
+    const texts = [
+      'ferry, harbor, tennis court',
+      'ferry, harbor, tennis court',
+      'ferry, studio, harbor, tennis court',
+      'violin, castle, glacier, ferry, harbor',
+    ];
+    expect(labelsOf(...texts)).toEqual(['tennis court']);
+  });
+
   test('contain no word that was forgotten', () => {
     fc.assert(
       fc.property(memories, fc.constantFrom(...words), (all, word) => {

@@ -105,7 +105,7 @@ const lookupsPerTurn = 1_024;
  * memory ─▶ topic words ─▶ pairs of words in one memory ─▶ pairs that occur together often enough
  *        ─▶ each pair joins the heaviest one that shares a word and half of its memories ─▶ what joins nothing is a topic
  *        ─▶ topics that revolve around the same word are one
- *        ─▶ topics with a common memory whose vectors mean the same are one pattern
+ *        ─▶ topics with a common memory whose vectors mean the same are one pattern, as are those with one label
  * ```
  *
  * Memories need no vectors. All vectors must have the same dimension.
@@ -230,11 +230,15 @@ export class PatternIndex {
       if (++steps % stepsPerTurn === 0) yield;
       topics.push({ peaks: group, sources: new Set(group.flatMap(({ sources }) => [...sources])) });
     }
-    const patterns: Pattern[] = [];
+    const byLabel = new Map<string, { readonly topics: readonly Topic[]; readonly pattern: Pattern }>();
     for (const same of yield* groupByMeaning(topics, this.#vectors)) {
       if (++steps % stepsPerTurn === 0) yield;
-      patterns.push(describe(same));
+      const pattern = describe(same);
+      const { label } = pattern;
+      const all = [...(byLabel.get(label)?.topics ?? []), ...same];
+      byLabel.set(label, { topics: all, pattern: byLabel.has(label) ? { ...describe(all), label } : pattern });
     }
+    const patterns = [...byLabel.values()].map(({ pattern }) => pattern);
     return patterns.sort((a, b) => b.sources.length - a.sources.length || (a.id < b.id ? -1 : 1));
   }
 
