@@ -216,8 +216,12 @@ class SpacePatterns {
   async #apply(change: Change, work: Work): Promise<void> {
     if (this.#failure) return;
     if ('remove' in change) this.#index.remove(change.remove);
-    else for (const _ of this.#index.adding(change.add)) await work.step();
+    else this.#index.add(change.add);
     await work.step();
+    this.#checkSize();
+  }
+
+  #checkSize(): void {
     if (this.#index.bytes <= this.#bytesMax) return;
     this.#index = new PatternIndex();
     this.#failure = new EngramError(
@@ -239,6 +243,8 @@ class SpacePatterns {
     while (step.done !== true) {
       await work.step();
       step = run.next();
+      this.#checkSize();
+      if (this.#failure) throw this.#failure;
     }
     if (removals === this.#removals) [this.#recent, this.#recentAt] = [step.value, changes];
     this.#computedMs = beganMs;

@@ -189,6 +189,28 @@ describe('patterns', () => {
     expect(labelsOf(...texts)).toEqual(['tennis court']);
   });
 
+  test('are the same if they were computed after each change', () => {
+    const many = fc.array(fc.subarray(words, { minLength: 1, maxLength: 4 }), { minLength: 40, maxLength: 70 });
+    fc.assert(
+      fc.property(many, fc.array(fc.nat(), { minLength: 30, maxLength: 30 }), (texts, toggled) => {
+        const all = texts.map((text, n) => ({
+          id: parseMemoryId(`m${n}`),
+          content: text.join(' '),
+          whenMs: n * dayMs,
+          confidence: 1,
+        }));
+        const index = new PatternIndex();
+        for (const memory of all.slice(20)) index.add(memory);
+        for (const memory of toggled.map((n) => all[n % 40]!)) {
+          if (index.has(memory.id)) index.remove(memory.id);
+          else index.add(memory);
+          expect(patternsOf(index)).toEqual(patternsIn(all.filter(({ id }) => index.has(id))));
+        }
+      }),
+      { numRuns: cases(60) },
+    );
+  });
+
   test('contain no word that was forgotten', () => {
     fc.assert(
       fc.property(memories, fc.constantFrom(...words), (all, word) => {

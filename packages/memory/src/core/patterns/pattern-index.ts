@@ -2,7 +2,8 @@ import { hash64, type MemoryId } from '@engram/kernel';
 import type { Memory } from '../memory.js';
 import { directionOf, VectorSum } from './directions.js';
 import { groupByMeaning } from './meaning.js';
-import { topicWordsOf } from './topic-words.js';
+import { cohesionMin, PairCounts, togetherMin, type CountedMemory, type CountedTerm } from './pair-counts.js';
+import { offerWords, plainFormOf, topicTermOf } from './topic-words.js';
 
 /** A topic that several memories share. */
 export interface Pattern {
@@ -34,28 +35,22 @@ export interface Pattern {
 /** What the index needs of a memory. */
 export type PatternMemory = Pick<Memory, 'id' | 'content' | 'whenMs' | 'confidence' | 'embedding'>;
 
-interface Source {
+interface Source extends CountedMemory {
   readonly id: MemoryId;
   readonly whenMs: number;
   readonly day: number;
   readonly confidence: number;
   /** The topic words of the memory, as it spells them. */
-  readonly spellings: readonly Spelling[];
+  spellings: readonly Spelling[];
   /** For each of them, `+` if it directly follows the one before. */
   readonly joints: string;
   /** Where its vector points to, if it has one. */
-  readonly direction: Int8Array | undefined;
+  direction: Int8Array | undefined;
 }
 
-interface Term {
+interface Term extends CountedTerm<Source> {
   readonly text: string;
-  readonly sources: Set<Source>;
   readonly spellings: Map<string, Spelling>;
-  /**
-   * Number of memories that contain another word as well, if there are enough of them. Each pair has its count in the term
-   * whose text is first.
-   */
-  readonly together: Map<Term, number>;
 }
 
 /** One way to write a term, and the number of memories that do so. */
@@ -82,11 +77,8 @@ interface Topic {
   readonly sources: ReadonlySet<Source>;
 }
 
-/** Two words are a topic when this many memories contain both, on at least two days. */
-const togetherMin = 3;
+/** A topic comes up on at least this many days. */
 const daysMin = 2;
-/** Cosine of the memories with one word and those with the other. */
-const cohesionMin = 0.3;
 /** A word that more than half of the memories contain, such as the name of a speaker, is no topic. */
 const commonMin = 16;
 const labelWords = 5;
@@ -95,7 +87,6 @@ const phraseSourcesMax = 100;
 const dayMs = 86_400_000;
 /** Steps between two pauses: below a millisecond of work. */
 const stepsPerTurn = 64;
-const lookupsPerTurn = 1_024;
 
 /**
  * Finds the topics of a set of memories. The result depends only on the set: not on the order in which the memories came,
@@ -113,9 +104,11 @@ const lookupsPerTurn = 1_024;
 export class PatternIndex {
   readonly #sources = new Map<MemoryId, Source>();
   readonly #terms = new Map<string, Term>();
+  /** The spellings that a memory has had letter by letter. Most words are among them, and need no analysis. */
+  readonly #literal = new Map<string, Spelling>();
   readonly #vectors = new VectorSum();
   #words = 0;
-  #pairs = 0;
+  readonly #pairs = new PairCounts<Source, Term>();
 
   /** Number of memories. */
   get size(): number {
@@ -125,7 +118,7 @@ export class PatternIndex {
   /** Roughly how much RAM the index needs. */
   get bytes(): number {
     const { count, dimension } = this.#vectors;
-    const words = 400 * this.#terms.size + 50 * (this.#words + this.#pairs);
+    const words = 400 * this.#terms.size + 50 * (this.#words + this.#pairs.size);
     return words + 290 * this.#sources.size + (200 + dimension) * count;
   }
 
@@ -136,39 +129,34 @@ export class PatternIndex {
 
   /** Adds a memory. One that is in the index already is replaced. */
   add(memory: PatternMemory): void {
-    const run = this.adding(memory);
-    while (run.next().done !== true);
-  }
-
-  /** Adds a memory, and yields after short pieces of work. The index must not be used in between. */
-  *adding(memory: PatternMemory): Generator<void, void> {
     const { id, content, whenMs, confidence, embedding } = memory;
     this.remove(id);
-    const words = topicWordsOf(content);
-    const spellings = words.map(({ term, spelling }) => spellingIn(this.#termOf(term), spelling));
-    const joints = words.map(({ continues }) => (continues ? '+' : ' ')).join('');
+    const taken: Spelling[] = [];
+    const joints = offerWords(content, (word) => this.#take(word, taken));
+    // A copy has no spare capacity.
+    const spellings = taken.slice();
     const direction = embedding && directionOf(embedding);
-    const source: Source = { id, whenMs, day: Math.floor(whenMs / dayMs), confidence, spellings, joints, direction };
+    const slots = spellings.map(({ term }) => term.slot);
+    const source: Source = {
+      id,
+      whenMs,
+      day: Math.floor(whenMs / dayMs),
+      confidence,
+      slots,
+      spellings,
+      joints,
+      direction,
+    };
     this.#sources.set(id, source);
     if (direction) this.#vectors.add(direction);
     this.#words += spellings.length;
-    for (const spelling of spellings) {
-      spelling.count += 1;
-      spelling.term.sources.add(source);
-    }
-    for (const [a, b] of pairsOf(source)) {
-      const known = a.together.get(b);
-      // A pair that few memories contain is not kept, but counted again each time. It has grown by one at most.
-      let count = (known ?? 0) + 1;
-      if (known === undefined) {
-        const isLong = Math.min(a.sources.size, b.sources.size) > lookupsPerTurn;
-        count = isLong ? yield* countShared(a.sources, b.sources) : sharedBy(a.sources, b.sources, togetherMin);
-      }
-      if (count >= togetherMin) {
-        if (known === undefined) this.#pairs += 1;
-        a.together.set(b, count);
-      }
-    }
+    for (const spelling of spellings) spelling.count += 1;
+    this.#pairs.add(source);
+  }
+
+  /** @deprecated Use `add`, which is always short. */
+  *adding(memory: PatternMemory): Generator<void, void> {
+    yield this.add(memory);
   }
 
   /** Removes a memory, and every trace of the words that only it contained. */
@@ -178,22 +166,17 @@ export class PatternIndex {
     this.#sources.delete(id);
     if (source.direction) this.#vectors.remove(source.direction);
     this.#words -= source.spellings.length;
-    for (const [a, b] of pairsOf(source)) {
-      const known = a.together.get(b);
-      if (known === undefined) continue;
-      if (known > togetherMin) a.together.set(b, known - 1);
-      else {
-        a.together.delete(b);
-        this.#pairs -= 1;
-      }
-    }
+    this.#pairs.remove(source);
     for (const spelling of source.spellings) {
       const { term, text } = spelling;
       spelling.count -= 1;
-      if (spelling.count === 0) term.spellings.delete(text);
-      term.sources.delete(source);
-      if (term.sources.size === 0) this.#terms.delete(term.text);
+      if (spelling.count > 0) continue;
+      term.spellings.delete(text);
+      this.#literal.delete(text);
+      if (term.count === 0) this.#terms.delete(term.text);
     }
+    // Its terms may refer to it for a while.
+    [source.spellings, source.direction] = [[], undefined];
   }
 
   /**
@@ -204,16 +187,18 @@ export class PatternIndex {
     const peaks: Peak[] = [];
     const byTerm = new Map<Term, Peak[]>();
     let steps = 0;
-    for (const a of this.#terms.values()) {
-      if (a.sources.size > commonMax) continue;
-      for (const [b, count] of a.together) {
+    yield* this.#pairs.refresh(commonMax);
+    for (const rarer of this.#terms.values())
+      for (const [slot, count] of rarer.together ?? []) {
         if (++steps % stepsPerTurn === 0) yield;
-        const peak = b.sources.size > commonMax ? undefined : peakOf(a, b, count);
+        const other = this.#pairs.termAt(slot);
+        const more = other.count - rarer.count;
+        if (more < 0 || (more === 0 && other.text < rarer.text) || other.count > commonMax) continue;
+        const peak = peakOf(rarer, other, count);
         if (peak === undefined) continue;
         peaks.push(peak);
-        for (const term of [a, b]) byTerm.set(term, [...(byTerm.get(term) ?? []), peak]);
+        for (const term of [rarer, other]) byTerm.set(term, [...(byTerm.get(term) ?? []), peak]);
       }
-    }
     peaks.sort(heavierFirst);
     yield;
     const members = new Map<Peak, Peak[]>();
@@ -242,22 +227,34 @@ export class PatternIndex {
     return patterns.sort((a, b) => b.sources.length - a.sources.length || (a.id < b.id ? -1 : 1));
   }
 
-  #termOf(text: string): Term {
+  /** Takes a topic word, unless its term is taken already. */
+  #take(word: string, taken: Spelling[]): boolean {
+    const known = this.#literal.get(word);
+    const term = known?.term ?? this.#termOf(word);
+    if (term === undefined || taken.some((each) => each.term === term)) return false;
+    const spelling = known ?? spellingIn(term, plainFormOf(word));
+    if (known === undefined && spelling.text === word) this.#literal.set(spelling.text, spelling);
+    taken.push(spelling);
+    return true;
+  }
+
+  #termOf(word: string): Term | undefined {
+    const text = topicTermOf(word);
+    if (text === undefined) return undefined;
     const known = this.#terms.get(text);
     if (known) return known;
-    const term: Term = { text, sources: new Set(), spellings: new Map(), together: new Map() };
+    const term = this.#pairs.newTerm((slot) => ({
+      text,
+      slot,
+      count: 0,
+      sources: [],
+      spellings: new Map(),
+      together: undefined,
+      changesLeft: -1,
+    }));
     this.#terms.set(text, term);
     return term;
   }
-}
-
-/** The pairs of topic words in a memory, each in the order of the alphabet. */
-function* pairsOf({ spellings }: Source): Iterable<readonly [Term, Term]> {
-  for (const [at, { term: a }] of spellings.entries())
-    for (let next = at + 1; next < spellings.length; next += 1) {
-      const { term: b } = spellings[next]!;
-      yield a.text < b.text ? [a, b] : [b, a];
-    }
 }
 
 function spellingIn(term: Term, text: string): Spelling {
@@ -266,11 +263,11 @@ function spellingIn(term: Term, text: string): Spelling {
   return spelling;
 }
 
-function peakOf(a: Term, b: Term, count: number): Peak | undefined {
-  const cohesion = count / Math.sqrt(a.sources.size * b.sources.size);
-  if (cohesion < cohesionMin) return undefined;
-  const [few, many] = a.sources.size < b.sources.size ? [a.sources, b.sources] : [b.sources, a.sources];
-  const sources = new Set([...few].filter((source) => many.has(source)));
+function peakOf(rarer: Term, other: Term, count: number): Peak | undefined {
+  const cohesion = count / Math.sqrt(rarer.count * other.count);
+  if (count < togetherMin || cohesion < cohesionMin) return undefined;
+  const [a, b] = rarer.text < other.text ? [rarer, other] : [other, rarer];
+  const sources = new Set(rarer.sources.filter(({ slots }) => slots.includes(other.slot)));
   const days = new Set([...sources].map(({ day }) => day)).size;
   if (days < daysMin) return undefined;
   return { a, b, sources, key: `${a.text} ${b.text}`, weight: cohesion * magnitudeOf(count), days, parent: undefined };
@@ -299,23 +296,10 @@ function parentOf(peak: Peak, byTerm: ReadonlyMap<Term, readonly Peak[]>): Peak 
   return parent;
 }
 
-/** @param enough Stops counting there. */
-function sharedBy(a: ReadonlySet<Source>, b: ReadonlySet<Source>, enough = Infinity): number {
+function sharedBy(a: ReadonlySet<Source>, b: ReadonlySet<Source>): number {
   const [few, many] = a.size < b.size ? [a, b] : [b, a];
   let shared = 0;
-  for (const source of few) if (many.has(source) && ++shared === enough) break;
-  return shared;
-}
-
-/** Counts up to `togetherMin`. Two frequent words that hardly ever come together take long, so this yields now and then. */
-function* countShared(a: ReadonlySet<Source>, b: ReadonlySet<Source>): Generator<void, number> {
-  const [few, many] = a.size < b.size ? [a, b] : [b, a];
-  let shared = 0;
-  let steps = 0;
-  for (const source of few) {
-    if (many.has(source) && ++shared === togetherMin) break;
-    if (++steps % lookupsPerTurn === 0) yield;
-  }
+  for (const source of few) if (many.has(source)) shared += 1;
   return shared;
 }
 
@@ -338,7 +322,7 @@ function* joinedByWord(groups: readonly Peak[][]): Generator<void, readonly (rea
     const word = [a, b].find((term) => {
       const peaks = leaders.has(term) ? [...leaders.get(term)!, ...group] : [];
       const withWord = peaks.flatMap((peak) => (peak.a === term || peak.b === term ? [...peak.sources] : []));
-      return 3 * new Set(withWord).size >= term.sources.size;
+      return 3 * new Set(withWord).size >= term.count;
     });
     if (word !== undefined) for (const peak of group) leaders.get(word)!.push(peak);
     else {
@@ -369,7 +353,7 @@ function describe(topics: readonly Topic[]): Pattern {
     why: {
       words: [spellingOf(a, sources), spellingOf(b, sources)],
       together: top.sources.size,
-      each: [a.sources.size, b.sources.size],
+      each: [a.count, b.count],
       days: top.days,
     },
   };

@@ -13,27 +13,31 @@ const charactersMax = 65_536;
 /** Topic words read from one memory. A long text names its topics early. */
 const topicWordsMax = 64;
 
-export interface TopicWord {
-  readonly term: string;
-  /** As the text has it first. */
-  readonly spelling: string;
-  /** Whether only a space or a hyphen is between it and the topic word before it. */
-  readonly continues: boolean;
-}
-
-/** The topic words of a text in their order, each once: the index terms that can be a topic. */
-export function topicWordsOf(content: string): readonly TopicWord[] {
-  const words = new Map<string, TopicWord>();
+/**
+ * Offers the words of a text in their order, until enough of them are taken.
+ *
+ * @returns for each word that was taken, `+` if only a space or a hyphen is between it and the one before
+ */
+export function offerWords(content: string, take: (word: string) => boolean): string {
+  const joints: string[] = [];
   let end = -2;
   for (const { 0: word, index } of content.slice(0, charactersMax).matchAll(written)) {
-    if (words.size === topicWordsMax) break;
-    if (!isLetters.test(word)) continue;
-    const { term, stopWord, tellsWhen } = readWhole(word);
-    if (stopWord === undefined && !tellsWhen && !words.has(term) && isTopic.test(term) && !smallTalk.has(term)) {
-      const spelling = word.toLowerCase().replace(/['\u2019]s$/, '');
-      words.set(term, { term, spelling, continues: index === end + 1 && /[\s-]/.test(content[end]!) });
-      end = index + word.length;
-    }
+    if (joints.length === topicWordsMax) break;
+    if (word.length < 3 || !take(word)) continue;
+    joints.push(index === end + 1 && /[\s-]/.test(content[end]!) ? '+' : ' ');
+    end = index + word.length;
   }
-  return [...words.values()];
+  return joints.join('');
+}
+
+/** The index term of a word, if it can be a topic. */
+export function topicTermOf(word: string): string | undefined {
+  if (!isLetters.test(word)) return undefined;
+  const { term, stopWord, tellsWhen } = readWhole(word);
+  return stopWord === undefined && !tellsWhen && isTopic.test(term) && !smallTalk.has(term) ? term : undefined;
+}
+
+/** A word as a label has it. */
+export function plainFormOf(word: string): string {
+  return word.toLowerCase().replace(/['\u2019]s$/, '');
 }
