@@ -106,7 +106,7 @@ ${listOf(figureParts)}
 Names for several:
 ${listOf(groups)}
 
-peers compares writes with etcd. text and vectors compare searches with PostgreSQL and pgvector, SQLite FTS5 and LanceDB.
+peers compares writes with etcd and PostgreSQL. text and vectors compare searches with PostgreSQL and pgvector, SQLite FTS5 and LanceDB.
 etcd and PostgreSQL must be on the path. A system that is absent is left out, with a note on how to install it.
 
 --install            installs the npm packages of those systems into .cache/bench-peers, and ends

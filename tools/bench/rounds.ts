@@ -15,6 +15,8 @@ export interface Caller {
 
 export interface Load {
   readonly label: string;
+  /** Rates and CPU times count this many for each request. @default 1 */
+  readonly items?: number;
   /** Of all its servers so far. */
   cpuSeconds(): number;
   /** Connects the callers of one round. */
@@ -97,7 +99,8 @@ export class Series {
       const seconds = (performance.now() - began) / 1_000;
       await load.finish?.();
       await untilIdle(load);
-      const { n, p99Ms } = latency.summary();
+      const { n: requests, p99Ms } = latency.summary();
+      const n = requests * (load.items ?? 1);
       this.perSecond.push(n / seconds);
       this.micros.push(((load.cpuSeconds() - cpuBefore) * 1e6) / n);
       this.p99Ms.push(p99Ms);

@@ -146,7 +146,7 @@ export async function measureBatch(world: BenchContext): Promise<Figure> {
   };
 }
 
-function expectAllStored(body: Buffer): void {
+export function expectAllStored(body: Buffer): void {
   if (body.includes('"refused"')) throw new Error(`an item was refused: ${body.toString().slice(0, 500)}`);
 }
 

@@ -11,3 +11,13 @@ export function memoryOfFixedSize(corpus: Corpus, index: number, space: string):
   const json = (content: string): string => JSON.stringify({ memory_space: space, content, tags });
   return json(text.slice(0, MEMORY_BYTES - json('').length));
 }
+
+export const BULK_ITEMS = 400;
+
+/** Joins the JSON of memories into arrays. The last one is filled up with the first memories. */
+export function bulkBodies(memories: readonly Buffer[]): Buffer[] {
+  return Array.from({ length: Math.ceil(memories.length / BULK_ITEMS) }, (_, batch) => {
+    const items = Array.from({ length: BULK_ITEMS }, (_, at) => memories[(batch * BULK_ITEMS + at) % memories.length]);
+    return Buffer.from(`[${items.join()}]`);
+  });
+}

@@ -1,6 +1,7 @@
 /** The ways in which clients reach a cluster of Engram or etcd. */
 import { EngramClient } from '@engram/client';
 import type { Corpus } from '../corpus.js';
+import { expectAllStored } from '../figures/batch.js';
 import type { Requests } from '../http-connection.js';
 import { httpCallers } from '../http-load.js';
 import { countMemories, recallOnce } from '../node-api.js';
@@ -10,6 +11,7 @@ import { shareOf } from '../write-series.js';
 import { primariesOf, SPACES } from './engram-system.js';
 import { keyOf } from './etcd-system.js';
 import { GrpcConnection, grpcMessage } from './grpc-connection.js';
+import { BULK_ITEMS, bulkBodies } from './memories.js';
 import type { PeerCluster, PeerServer } from './peer-cluster.js';
 
 export const CONNECTIONS = 64;
@@ -19,18 +21,23 @@ export function engramLoads(cluster: PeerCluster, corpus: Corpus) {
   const primaries = async (): Promise<number[]> =>
     servers.length === 1 ? SPACES.map(() => 0) : primariesOf(servers[0]!, SPACES);
   /** The bodies are for the spaces in turn. */
-  const toPrimaries = async (requests: Requests, count: number): Promise<Caller[]> => {
+  const toPrimaries = async (
+    requests: Requests,
+    count: number,
+    join = (bodies: Buffer[]) => bodies,
+  ): Promise<Caller[]> => {
     const places = await primaries();
     return spread(
       servers.filter((_, at) => places.includes(at)),
       count,
       (server, share) => {
         const bodies = requests.bodies.filter((_, at) => servers[places[at % SPACES.length]!] === server);
-        return httpCallers(server.url, { ...requests, bodies }, share);
+        return httpCallers(server.url, { ...requests, bodies: join(bodies) }, share);
       },
     );
   };
   const writes = { ...system.writes, mayRefuse: true };
+  const batches = { ...writes, path: '/api/v1/memory/batch', expectStatus: 200, check: expectAllStored };
   const drafts = writes.bodies.map(
     (body) => JSON.parse(body.toString()) as { memory_space: string; content: string; tags: string[] },
   );
@@ -58,6 +65,10 @@ export function engramLoads(cluster: PeerCluster, corpus: Corpus) {
   return {
     any: writing('to any node', (count) => overHttp(servers, writes, count)),
     direct: writing('to the primary', (count) => toPrimaries(writes, count)),
+    bulk: {
+      ...writing(`batches of ${BULK_ITEMS}`, (count) => toPrimaries(batches, count, bulkBodies)),
+      items: BULK_ITEMS,
+    },
     client: writing('@engram/client', async (count) => Array.from({ length: count }, () => ({ ask: remember }))),
     recalls: loadOn(cluster, 'recalls at the primary', (count) => toPrimaries(recalls, count)),
     memoriesPerSpace: () => countMemories(servers[0]!.url, SPACES[0]!),

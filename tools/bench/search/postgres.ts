@@ -1,35 +1,20 @@
 /** PostgreSQL with a GIN index for words and pgvector's HNSW, asked with prepared statements and binary vectors. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { chownSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import { freePorts } from '../../e2e/harness/free-ports.js';
+import { join } from 'node:path';
+import {
+  initialize,
+  missingPostgres,
+  postgresVersion,
+  serve,
+  type Client,
+  type Statement,
+} from '../postgres-server.js';
 import { diskBytes } from '../process-facts.js';
 import { DIMENSION } from './embeddings.js';
-import { missingPackage, requirePackage } from './peer-packages.js';
-import { startPeerProcess } from './peer-process.js';
 import { LIMIT, type Peer, type Query, type Settings } from './search-system.js';
-
-interface Statement {
-  readonly name?: string;
-  readonly text: string;
-  readonly values: readonly unknown[];
-}
-
-interface Client {
-  connect(): Promise<void>;
-  query(statement: string | Statement): Promise<{ rows: { content: string }[] }>;
-  on(event: 'error', listener: () => void): void;
-}
-
-/** PostgreSQL refuses to run as root. */
-const user = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
 
 const BUFFERS_MB_TO_FILL = 1_024;
 /** An index is built in RAM, and a short query pays for neither workers nor compilation. */
 const configuration = [
-  'listen_addresses=127.0.0.1',
-  'unix_socket_directories=',
   'maintenance_work_mem=4GB',
   'work_mem=64MB',
   'max_parallel_maintenance_workers=0',
@@ -42,36 +27,12 @@ export const postgres: Peer = {
   name: 'PostgreSQL',
   kinds: ['text', 'vectors'],
   offersAllWords: true,
-  missing: () =>
-    programs() === undefined
-      ? 'PostgreSQL with pgvector is not on the path (Debian 13: apt-get install postgresql-17-pgvector; conda-forge: postgresql pgvector)'
-      : missingPackage('pg'),
-  version: () => execFileSync(join(programs()!, 'postgres'), ['--version'], { env: {}, encoding: 'utf8' }).trim(),
+  missing: missingPostgres,
+  version: postgresVersion,
 
   async fill(directory, kind, batches) {
-    const passwordFile = join(directory, 'password');
-    writeFileSync(passwordFile, randomUUID(), { mode: 0o600 });
-    if (user) for (const path of [directory, passwordFile]) chownSync(path, user.uid, user.gid);
-    const options = [
-      '-D',
-      'db',
-      '-U',
-      'bench',
-      '-A',
-      'scram-sha-256',
-      '--pwfile=password',
-      '-E',
-      'UTF8',
-      '--no-locale',
-      '--no-sync',
-    ];
-    execFileSync(join(programs()!, 'initdb'), options, {
-      ...user,
-      cwd: directory,
-      env: { HOME: directory },
-      stdio: 'pipe',
-    });
-    const { connect, stop } = await serve(directory, BUFFERS_MB_TO_FILL);
+    initialize(directory);
+    const { connect, stop } = await serve(directory, BUFFERS_MB_TO_FILL, configuration);
     const db = await connect();
     const [column, value, index] =
       kind === 'text'
@@ -92,7 +53,11 @@ export const postgres: Peer = {
 
   async start(directory) {
     // All data fits into the buffers. More of them would only add to its RAM.
-    const { connect, ...server } = await serve(directory, Math.ceil(diskBytes(join(directory, 'db/base')) / 1e6));
+    const { connect, ...server } = await serve(
+      directory,
+      Math.ceil(diskBytes(join(directory, 'db/base')) / 1e6),
+      configuration,
+    );
     // Each connection is a process with caches of its own, so connections last for all rounds.
     const pool: Promise<Client>[] = [];
     const connection = async (at: number, { ef }: Settings): Promise<Client> => {
@@ -135,39 +100,4 @@ function statementOf(query: Query, { allWords }: Settings): Statement {
     text: `select content from memories order by searched <#> $1 limit ${LIMIT}`,
     values: [binary],
   };
-}
-
-async function serve(directory: string, buffersMb: number) {
-  const [port] = await freePorts(1);
-  const { Client } = requirePackage('pg') as { Client: new (options: object) => Client & { end(): Promise<void> } };
-  const password = readFileSync(join(directory, 'password'), 'utf8');
-  const connect = async () => {
-    const db = new Client({ host: '127.0.0.1', port, user: 'bench', password, database: 'postgres', ssl: false });
-    // The stop of the server ends its connections.
-    db.on('error', () => undefined);
-    await db.connect();
-    return db;
-  };
-  const options = [
-    '-D',
-    'db',
-    '-p',
-    `${port}`,
-    '-B',
-    `${buffersMb}MB`,
-    ...configuration.flatMap((setting) => ['-c', setting]),
-  ];
-  const probe = async (): Promise<void> => (await connect()).end();
-  return { connect, ...(await startPeerProcess([join(programs()!, 'postgres'), ...options], directory, probe, user)) };
-}
-
-/** The directory of an installation that has pgvector. Debian's are not on the path. */
-function programs(): string | undefined {
-  const debian = '/usr/lib/postgresql';
-  const installed = existsSync(debian) ? readdirSync(debian).map((version) => join(debian, version, 'bin')) : [];
-  return [...(process.env['PATH'] ?? '').split(delimiter), ...installed].find((directory) => {
-    if (!existsSync(join(directory, 'postgres'))) return false;
-    const { stdout } = spawnSync(join(directory, 'pg_config'), ['--sharedir'], { env: {}, encoding: 'utf8' });
-    return existsSync(join((stdout ?? '').trim(), 'extension/vector.control'));
-  });
 }
