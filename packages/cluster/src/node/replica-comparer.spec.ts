@@ -7,7 +7,7 @@ import { ReplicaComparer, type ComparerParts } from './replica-comparer.js';
 function replicas(ofPrimary: string[], ofFollower: string[], ofMoved?: string[]) {
   const clock = new ManualClock();
   const map = mapOf(['a', 'b', 'c'], [placed('a', ['b'])]);
-  const state = { followerSeq: 5, leads: true };
+  const state = { followerSeq: 5, leads: true, hasUnsent: false };
   const done: string[] = [];
   const comparers = new Map<NodeId, ReplicaComparer>();
   const ask = async (from: string, to: string, method: string, request: Buffer) =>
@@ -19,6 +19,7 @@ function replicas(ofPrimary: string[], ofFollower: string[], ofMoved?: string[])
       contents: {
         digest: () => keys.join().length,
         marks: () => [],
+        hasUnsent: () => state.hasUnsent,
         fingerprints: (_: number, after = '', limit = Infinity) =>
           keys
             .filter((key) => key > after)
@@ -64,6 +65,14 @@ test('a difference that is seen twice is repaired: what only the follower has, a
   const { round } = replicas(['both', 'policy', 'tea'], ['both', 'jam']);
   expect(await round()).toEqual([]);
   expect(await round()).toEqual(['a appends jam', 'a appends policy', 'b merges tea']);
+});
+
+test('provisional writes that wait on a follower are not taken for damage', async () => {
+  const { round, state } = replicas(['both'], ['both', 'jam']);
+  state.hasUnsent = true;
+  expect([await round(), await round()]).toEqual([[], []]);
+  state.hasUnsent = false;
+  expect([await round(), await round()]).toEqual([[], ['a appends jam']]);
 });
 
 test('replicas are compared only at the same position', async () => {

@@ -448,14 +448,16 @@ export class ReplicaComparer implements Primaries {
     return jsonOf(await this.#compareRange(asked as RecordsRequest, from));
   }
 
-  /** Null if this node cannot tell, because it has no digest for any of these positions. */
+  /** Null if this node cannot tell, because it has no digest for any of these positions, or has records that no log has yet. */
   #isEqual({ partition, digests }: Candidate, from: NodeId): boolean | null {
     this.#checkPrimary(partition, from);
     const own = [...digestsOf(partition, this.#parts), ...this.#parts.contents.marks(partition)];
     for (const { epoch, seq, digest } of digests) {
       const same = own.find((each) => each.epoch === epoch && each.seq === seq);
-      if (same?.digest === digest) this.#parts.onEqual?.(partition, epoch);
-      if (same !== undefined) return same.digest === digest;
+      if (same === undefined) continue;
+      if (same.digest !== digest) return this.#parts.contents.hasUnsent?.(partition) === true ? null : false;
+      this.#parts.onEqual?.(partition, epoch);
+      return true;
     }
     return null;
   }

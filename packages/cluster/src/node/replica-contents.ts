@@ -24,8 +24,8 @@ export interface ReplicaContents {
    * arrive after that write. @default none is
    */
   isMutable?(key: string): boolean;
-  /** Whether records wait for their primary. A decommissioned node stays in the roster until none does. @default none does */
-  hasUnsent?(): boolean;
+  /** Whether records of a partition, or of any, wait for their primary. A decommissioned node stays in the roster until none does. @default none does */
+  hasUnsent?(partition?: number): boolean;
   /** Reads all records from the disk, so that the digests show which are damaged. Never rejects. @default none can be */
   verify?(): Promise<void>;
 }

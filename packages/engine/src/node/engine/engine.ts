@@ -229,7 +229,7 @@ export class Engine {
     });
     this.#state = new MemoryState({
       verify: () => this.scrub.now(),
-      hasUnsent: () => (this.withoutPrimary?.waiting ?? 0) > 0,
+      hasUnsent: (partition) => this.withoutPrimary?.hasUnsent(partition) === true,
       disk: this.disk,
       unconfirmed: this.unconfirmed,
       spacesOf: (partition) => this.spaceDirectory.spacesOf(partition),

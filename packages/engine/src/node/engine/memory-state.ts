@@ -55,7 +55,7 @@ export interface MemoryStateParts {
   /** Reads all memories from the disk, to find those that are damaged. */
   readonly verify?: () => Promise<void>;
   /** Whether provisional writes wait for their primary. @internal */
-  readonly hasUnsent?: () => boolean;
+  readonly hasUnsent?: (partition?: number) => boolean;
   /** Writes that may still vanish. A replica that got one outside the log would show it. @internal */
   readonly unconfirmed?: Pick<UnconfirmedWrites, 'hides' | 'statesAt'> & Partial<Pick<UnconfirmedWrites, 'pendingIn'>>;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */

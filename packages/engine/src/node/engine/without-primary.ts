@@ -101,6 +101,12 @@ export class WithoutPrimary {
     return this.#parts.writes.count > 0 && this.#parts.writes.has(space);
   }
 
+  /** The same for a partition, or for any. @internal */
+  hasUnsent(partition: number | undefined): boolean {
+    if (partition === undefined) return this.waiting > 0;
+    return this.#parts.store.spaceDirectory.spacesOf(partition).some((space) => this.isWaiting(space));
+  }
+
   /** Number of the writes to one space, or to all, that wait for their primary or still for the disk. @internal */
   outstandingIn(space: SpaceId | undefined): number {
     const { writes } = this.#parts;
