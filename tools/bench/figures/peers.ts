@@ -32,7 +32,7 @@ interface Pair {
 
 export async function measurePeers(world: BenchContext, parts: readonly string[]): Promise<Figure> {
   const wants = (part: string): boolean => parts.includes(part);
-  const missingEtcd = missing('etcd');
+  const missingEtcd = parts.every((part) => part === 'postgres') ? undefined : missing('etcd');
   const rows: Rows[] = [];
   const withPair = async (servers: number, measure: (pair: Pair) => Promise<void>): Promise<void> => {
     world.progress(`peers, starting ${servers} of each`);
