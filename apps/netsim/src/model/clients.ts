@@ -8,7 +8,6 @@ import {
   type Outcome,
   type Policy,
   type Stored,
-  type Shown,
   type Target,
   type WriteTerms,
 } from './api.js';
@@ -24,7 +23,7 @@ import {
   type Store,
   type Version,
 } from './journal.js';
-import { isAcknowledged } from './space-model.js';
+import { isAcknowledged, mayAct } from './space-model.js';
 
 export interface ClientsOptions {
   readonly target: Target;
@@ -68,7 +67,6 @@ export class Clients {
   readonly #emptied = new Set<string>();
   #keys = 0;
   #hasInterruptedExpiry = false;
-  #conflicts: readonly Shown[] = [];
 
   constructor({ target, journal, random, habits }: ClientsOptions) {
     this.#target = target;
@@ -294,14 +292,26 @@ export class Clients {
   async #resolveConflict(node: string): Promise<void> {
     const api = this.#target.api(node);
     const listed = await api.conflicts();
-    // A client also acts on an earlier list, or no decision would meet a fault that prevents listing.
-    if (listed.outcome === 'ok')
-      this.#conflicts = listed.result.memories.filter(({ space }) => this.#spaces.includes(space));
-    if (this.#conflicts.length === 0) return;
-    const { space, id } = this.#random.pick(this.#conflicts);
-    this.#journal.of(space).resolvedIds.add(id);
+    // Without a list, a client tries an id that it has contested. Otherwise hardly a decision would meet an outage.
+    const ours =
+      listed.outcome === 'ok'
+        ? listed.result.memories.filter(({ space }) => this.#spaces.includes(space))
+        : this.#contested();
+    if (ours.length === 0) return;
+    const { space, id } = this.#random.pick(ours);
     const call = this.#journal.begin(['resolve'], node, {});
-    this.#journal.end(call, await api.resolveConflict(space, id, this.#random.chance(0.7) ? 'keep_both' : 'undo'));
+    const resolved = await api.resolveConflict(space, id, this.#random.chance(0.7) ? 'keep_both' : 'undo');
+    if (this.#journal.end(call, resolved).outcome !== 'refused') this.#journal.of(space).resolvedIds.add(id);
+  }
+
+  /** The ids under which several versions may have been stored. */
+  #contested(): readonly { readonly space: string; readonly id: string }[] {
+    return this.#spaces.flatMap((space) => {
+      const ids = this.#journal
+        .of(space)
+        .versions.flatMap(({ id, stores }) => (id !== undefined && stores.some(mayAct) ? id : []));
+      return ids.filter((id, at) => ids.indexOf(id) < at).map((id) => ({ space, id }));
+    });
   }
 
   async #read(space: string, node: string): Promise<void> {
