@@ -119,10 +119,12 @@ export class MapRecords<Value> {
     return expired;
   }
 
-  /** The id of the creation that the next `set` writes to, if it writes to one. */
-  creationFor(key: string, isExpiring: boolean): string | undefined {
-    if (!isExpiring && this.#isInSlot(key)) return undefined;
-    return this.#targetOf(key, isExpiring)?.id ?? this.#creations.nextId(key, isExpiring);
+  /** Names the creation or the life that the next `set` writes to. The first life has no name. */
+  nextTarget(key: string, isExpiring: boolean): string | undefined {
+    if (isExpiring || !this.#isInSlot(key))
+      return this.#targetOf(key, isExpiring)?.id ?? this.#creations.nextId(key, isExpiring);
+    const life = this.#lifeToWrite(key);
+    return life === 0 ? undefined : `${life}`;
   }
 
   /** Returns the tree that was written. Changes nothing if it throws. */
@@ -182,9 +184,13 @@ export class MapRecords<Value> {
     for (const creation of lasting) this.#creations.delete(creation);
   }
 
-  #setSlot(key: string, value: Value): MapTree {
+  #lifeToWrite(key: string): number {
     const slot = this.#slots.get(key);
-    const life = slot === undefined ? 0 : slot.life + (slot.value === undefined ? 1 : 0);
+    return slot === undefined ? 0 : slot.life + (slot.value === undefined ? 1 : 0);
+  }
+
+  #setSlot(key: string, value: Value): MapTree {
+    const life = this.#lifeToWrite(key);
     const tree = life === 0 && (this.hasDeltas || !this.#codec.hasBytes(value)) ? plainTree : extendedTree;
     this.#mergeSlot(tree, key, life, { value });
     return tree;

@@ -117,3 +117,17 @@ test('a key expires with an event, and a wrong ttlMs or collectDeletes is refuse
   expect(map!.set('key', 1, { ttlMs: 1 })).toBe(1);
   expect([await new Promise((resolve) => map!.on('expired', resolve)), map!.size]).toEqual([{ keys: ['key'] }, 0]);
 });
+
+test('a write after a delete counts, although a peer has given the earlier value a deadline', async () => {
+  type Counts = Record<string, number>;
+  const merge = (a: Counts, b: Counts): Counts =>
+    Object.fromEntries([...Object.entries(a), ...Object.entries(b)].sort((x, y) => x[1] - y[1]));
+  const [a, b] = await lineOf<Counts>(2, merge as never);
+  a!.update('key', () => ({ [a!.actorFor('key')]: 5 }));
+  await until(() => expect(b!.has('key')).toBe(true));
+  b!.set('key', { b: 9 }, { ttlMs: 3_600_000 });
+  a!.delete('key');
+  const written = a!.update('key', () => ({ [a!.actorFor('key')]: 1 }));
+  await until(() => expect(a!.get('key')).toHaveProperty('b'));
+  expect(a!.get('key')).toMatchObject(written);
+});

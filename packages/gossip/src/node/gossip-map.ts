@@ -159,9 +159,9 @@ export class GossipMap<Value> implements LiveMap<Value> {
   actorFor(key: string): string {
     this.#checkWritable(key);
     const actor = this.#file?.keepActor(this.#origin) ?? this.#origin;
-    // Each creation of a key numbers its operations from 1, and two creations may be merged.
-    const creation = this.#current.creationFor(key, this.#operation?.ttlMs !== undefined);
-    return creation === undefined ? actor : `${actor}.${markOf(creation)}`;
+    // Each creation or life of a key numbers its operations from 1, and their values may be merged.
+    const target = this.#current.nextTarget(key, this.#operation?.ttlMs !== undefined);
+    return target === undefined ? actor : `${actor}.${markOf(target)}`;
   }
 
   async saved(): Promise<void> {
