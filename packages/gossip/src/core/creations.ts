@@ -8,6 +8,8 @@ export interface Creation<Value> {
   /** `<block>.<serial> <key>`. The block names the start of the process that created the key. */
   readonly id: string;
   readonly createdAt: number;
+  /** How many creations this start of the process had made, loaded or received before. */
+  readonly arrival: number;
   /** 0 for never. */
   expiresAt: number;
   cell: Cell<Value> | null;
@@ -35,6 +37,7 @@ export class Creations<Value> {
   readonly #deadlines = new DeadlineHeap<Creation<Value>>();
   /** Expiring creations are counted apart, because they would leave gaps in the ranges. */
   readonly #counts = { lasting: 0, expiring: 0 };
+  #arrivals = 0;
   #nowMs = 0;
 
   constructor(cells: Cells<Value>, origin: string, changed: (change: Change) => void) {
@@ -70,7 +73,16 @@ export class Creations<Value> {
     for (const { id } of this.#bySerial.values()) yield [creationsTree, id];
   }
 
-  nextId(key: string, isExpiring: boolean): string {
+  /**
+   * Names the copy that `write` changes. An expiring creation has a new name each time it arrives: after it has expired here,
+   * a peer that renewed it may return it without this process's latest operations.
+   */
+  nameOf(key: string, target: Creation<Value> | undefined, hasTtl: boolean): string {
+    if (target ? target.expiresAt > 0 : hasTtl) return `${this.#origin} ${target?.arrival ?? this.#arrivals}`;
+    return target?.id ?? this.#nextId(key, false);
+  }
+
+  #nextId(key: string, isExpiring: boolean): string {
     const { lasting, expiring } = this.#counts;
     return isExpiring
       ? `${this.#origin}.t.${expiring} ${key}`
@@ -82,7 +94,7 @@ export class Creations<Value> {
     const isExpiring = target ? target.expiresAt > 0 : ttlMs !== undefined;
     const deadlines = [this.#nowMs + Math.ceil(ttlMs ?? 0), ...this.of(key).map(({ expiresAt }) => expiresAt)];
     const expiresAt = isExpiring ? Math.min(Math.max(...deadlines), Number.MAX_SAFE_INTEGER) : 0;
-    this.merge(target?.id ?? this.nextId(key, isExpiring), target?.createdAt ?? this.#nowMs, expiresAt, { value });
+    this.merge(target?.id ?? this.#nextId(key, isExpiring), target?.createdAt ?? this.#nowMs, expiresAt, { value });
     if (!target) this.#counts[isExpiring ? 'expiring' : 'lasting'] += 1;
   }
 
@@ -102,7 +114,7 @@ export class Creations<Value> {
     if (!merged) return false;
     if (present?.cell === merged.cell && present.expiresAt >= expiresAt) return true;
 
-    const creation = present ?? { id, createdAt, expiresAt, cell: merged.cell };
+    const creation = present ?? { id, createdAt, arrival: this.#arrivals++, expiresAt, cell: merged.cell };
     creation.cell = merged.cell;
     creation.expiresAt = Math.max(creation.expiresAt, expiresAt);
     creation.containedIn = undefined;

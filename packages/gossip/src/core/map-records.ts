@@ -122,7 +122,7 @@ export class MapRecords<Value> {
   /** Names the creation or the life that the next `set` writes to. The first life has no name. */
   nextTarget(key: string, isExpiring: boolean): string | undefined {
     if (isExpiring || !this.#isInSlot(key))
-      return this.#targetOf(key, isExpiring)?.id ?? this.#creations.nextId(key, isExpiring);
+      return this.#creations.nameOf(key, this.#targetOf(key, isExpiring), isExpiring);
     const life = this.#lifeToWrite(key);
     return life === 0 ? undefined : `${life}`;
   }

@@ -1,4 +1,4 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openSharedMap, type LiveMap, type SharedMapOptions } from '../index.js';
 
 const maps: { close(): Promise<void> }[] = [];
@@ -130,4 +130,20 @@ test('a write after a delete counts, although a peer has given the earlier value
   const written = a!.update('key', () => ({ [a!.actorFor('key')]: 1 }));
   await until(() => expect(a!.get('key')).toHaveProperty('b'));
   expect(a!.get('key')).toMatchObject(written);
+});
+
+test('a key keeps its actor while it is renewed, and has another when a peer returns it after its expiry', async () => {
+  const [a, b] = await lineOf<number>(2, Math.max as never);
+  const now = vi.spyOn(Date, 'now').mockReturnValue(1_000);
+  onTestFinished(() => now.mockRestore());
+  a!.set('key', 1, { ttlMs: 10 });
+  const actor = a!.actorFor('key');
+  a!.set('key', 2, { ttlMs: 20 });
+  expect(a!.actorFor('key')).toBe(actor);
+  await until(() => expect(b!.get('key')).toBe(2));
+  b!.set('key', 3, { ttlMs: 1_000 });
+  now.mockReturnValue(1_500);
+  expect(a!.has('key')).toBe(false);
+  await until(() => expect(a!.get('key')).toBe(3));
+  expect(a!.actorFor('key')).not.toBe(actor);
 });
