@@ -1,7 +1,10 @@
 /** What one change of a large value costs, and what deleted keys cost a new process, beside Yjs: `npm run bench:deltas`. */
 import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
+import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Counter, ObservedMap, ObservedSet, Register } from '@engram/conflict';
@@ -114,6 +117,24 @@ console.log(
   `One change reaches a peer, ${CHANGES} times. Aim: 1 kB and 2 ms among 5000 entries, twice that among 50000.`,
 );
 console.table(changes);
+
+async function bytesSaved(saveDeltas: boolean): Promise<number> {
+  const directory = await mkdtemp(join(tmpdir(), 'engram-deltas-'));
+  const map = await openSharedMap<ObservedSet>(ObservedSet, { directory, saveDeltas });
+  const sizeAfter = async (users: readonly number[]): Promise<number> => {
+    map.update('key', (set) => users.reduce((all, at) => all.add('a', `user-${at}`), set));
+    await map.saved();
+    return (await stat(join(directory, 'map.map'))).size;
+  };
+  const before = await sizeAfter(Array.from({ length: 5_000 }, (_, at) => at));
+  const after = await sizeAfter([5_000]);
+  await map.close();
+  await rm(directory, { recursive: true });
+  return after - before;
+}
+
+console.log('Bytes that one change among 5000 entries adds to the file.');
+console.table({ 'with saveDeltas': await bytesSaved(true), without: await bytesSaved(false) });
 
 type Fate = 'never set' | 'deleted' | 'expired';
 

@@ -12,7 +12,7 @@ import { readTree } from '../core/push-messages.js';
  * ```
  *
  * Format 2 adds the trees of creations, a line with the actor, and deltas, which follow their record under the tree `<tree>+`.
- * A file has it only while it needs it, because earlier releases refuse it.
+ * A file has it only after the user has opted in, because earlier releases refuse it.
  */
 export type StoredRecord = readonly [tree: string, key: string, record: unknown];
 

@@ -35,7 +35,7 @@ export class MapFile {
   #unsaved = new Map<string, Unsaved>();
   #deltasLength = 0;
   #format: Format = 1;
-  #hasDeltas = false;
+  #saveDeltas = false;
   #actor: string | undefined;
   #savedActor: string | undefined;
   /** The latest write, which may be over. */
@@ -59,7 +59,13 @@ export class MapFile {
   }
 
   /** Reads the file of a map into `records`, or creates it. */
-  static async open(directory: string, name: string, records: MapRecords<unknown>, host: MapHost): Promise<MapFile> {
+  static async open(
+    directory: string,
+    name: string,
+    records: MapRecords<unknown>,
+    host: MapHost,
+    saveDeltas: boolean,
+  ): Promise<MapFile> {
     if (typeof directory !== 'string' || directory === '')
       throw new OptionsError('directory', `must be a path, not ${describeValue(directory)}`);
     const disk = host.mapDisk ?? systemDisk;
@@ -69,6 +75,7 @@ export class MapFile {
       await disk.createDirectory(dirname(path));
       unlock = await disk.lock(path);
       const file = new MapFile(path, name, records, unlock, host);
+      file.#saveDeltas = saveDeltas;
       await file.#load();
       await file.#rewrite();
       return file;
@@ -100,7 +107,6 @@ export class MapFile {
       if (deltas) {
         deltas.push(delta!);
         this.#deltasLength += delta!.length;
-        this.#hasDeltas = true;
       }
       this.#unsaved.set(name, { tree, key, deltas });
     }
@@ -118,9 +124,6 @@ export class MapFile {
     this.#isClosed = true;
     try {
       await saved;
-      // Without its deltas, the file may suit an earlier release again. If this fails, all is saved as it is.
-      this.#hasDeltas = false;
-      if (this.#neededFormat < this.#format) await this.#rewrite().catch(() => undefined);
     } finally {
       await this.#file?.close();
       await this.#unlock();
@@ -128,7 +131,7 @@ export class MapFile {
   }
 
   get #neededFormat(): Format {
-    return this.#hasDeltas || this.hasActor || this.#records.hasCreations ? 2 : 1;
+    return this.#saveDeltas || this.hasActor || this.#records.hasCreations ? 2 : 1;
   }
 
   async #load(): Promise<void> {
@@ -184,7 +187,7 @@ export class MapFile {
   }
 
   #linesOf({ tree, key, deltas }: Unsaved): readonly StoredRecord[] {
-    if (deltas) return deltas.map((delta) => [deltaTreeOf(tree), key, JSON.parse(delta)]);
+    if (deltas && this.#format === 2) return deltas.map((delta) => [deltaTreeOf(tree), key, JSON.parse(delta)]);
     const record = this.#records.get(tree, key);
     return record === undefined ? [] : [[tree, key, record]];
   }

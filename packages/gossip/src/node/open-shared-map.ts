@@ -44,6 +44,7 @@ export async function openSharedMap<Value>(
     allowUnauthenticated: true,
     swim: true,
     directory: true,
+    saveDeltas: true,
     collectDeletes: true,
     host: true,
     intervalMs: true,
@@ -59,6 +60,7 @@ export async function openSharedMap<Value>(
     allowUnauthenticated,
     swim,
     directory,
+    saveDeltas = false,
     collectDeletes = false,
     host: given,
     ...timing
@@ -70,13 +72,17 @@ export async function openSharedMap<Value>(
       throw new OptionsError(option, 'cannot be combined with swim, whose port, members and keyring the map uses');
   if (host.mapDisk !== undefined && swim === undefined)
     throw new OptionsError('swim', 'is needed on a simulated host, which has no HTTP');
-  if (typeof collectDeletes !== 'boolean')
-    throw new OptionsError('collectDeletes', `must be true or false, not ${describeValue(collectDeletes)}`);
+  for (const [option, value] of Object.entries({ saveDeltas, collectDeletes }))
+    if (typeof value !== 'boolean')
+      throw new OptionsError(option, `must be true or false, not ${describeValue(value)}`);
 
   const origin = Buffer.from(host.newRandom().bytes(8)).readBigUInt64BE().toString(36);
   const records = new MapRecords(codec, { origin, collectDeletes });
   await swim?.joined?.();
-  const file = directory === undefined ? undefined : await MapFile.open(directory, name, records, host);
+  const file =
+    directory === undefined
+      ? undefined
+      : await MapFile.open(directory, name, records, host, saveDeltas || collectDeletes);
   let link: Link | undefined;
   try {
     link = swim === undefined ? await HttpLink.open(name, options) : new SwimLink(name, swim, host);

@@ -22,6 +22,8 @@ export interface SharedMapOptions extends GossipOptions {
   readonly swim?: SwimCarrier;
   /** Keeps the map in the file `<name>.map` of this directory, which is created if need be. @default none: only in RAM */
   readonly directory?: string;
+  /** Saves a change of a large value as a delta. Releases before 0.3.0 cannot open such a file. @default false */
+  readonly saveDeltas?: boolean;
   /** The keys that this process creates leave no marker when they are deleted. Peers before release 0.3.0 do not see them. @default false */
   readonly collectDeletes?: boolean;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default that of `swim`, or the real one */

@@ -1,6 +1,6 @@
 /** Shared maps of the built releases among those of today. */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -105,4 +105,18 @@ test('a file goes from 915489ee to today and back, until it has something that t
     await map.close();
   }
   await expect(openSets('released', { directory })).rejects.toThrow('has format 2');
+});
+
+test.each([false, true])('915489ee opens what a crash leaves, unless saveDeltas is on: %s', async (saveDeltas) => {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-map-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const { map, add } = await openSets('today', { directory, saveDeltas });
+  for (const from of [0, 100]) {
+    add('a', from, 100);
+    await map.saved();
+  }
+  cpSync(join(directory, 'map.map'), join(directory, 'crashed/map.map'));
+  const opened = openSets('released', { directory: join(directory, 'crashed') });
+  if (saveDeltas) await expect(opened).rejects.toThrow('has format 2');
+  else expect((await opened).count()).toBe(200);
 });
