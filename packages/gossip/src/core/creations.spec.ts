@@ -52,6 +52,33 @@ test('keys expire at their latest deadline, and leave nothing, also if they were
   expect([recordsOf(map), map.size]).toEqual([[], 0]);
 });
 
+test.each([true, false])('a delete wins over a concurrent first deadline: collectDeletes %s', (collects) => {
+  const [a, b] = [replica('a', collects), replica('b', collects)];
+  for (const next of [undefined, undefined, 1]) {
+    a.set('key', 8);
+    exchange(a, b);
+    a.delete('key');
+    if (next) a.set('key', next);
+    b.set('key', 9, 100);
+    exchange(b, a);
+    expect([a.value('key'), b.value('key'), b.size]).toEqual([next, next, next ?? 0]);
+  }
+});
+
+test.each([true, false])('a first deadline ends older copies, but no later deadline: collectDeletes %s', (collects) => {
+  const [a, b, away] = [replica('a', collects), replica('b', collects), replica('c', collects)];
+  a.set('key', 7);
+  for (const other of [b, away]) exchange(a, other);
+  a.set('key', 1, 10);
+  b.set('key', 9, 100);
+  a.advance(10);
+  exchange(away, a);
+  expect([a.size, away.size]).toEqual([0, 0]);
+  a.set('key', 2);
+  exchange(a, b);
+  expect([a.value('key'), b.value('key')]).toEqual([9, 9]);
+});
+
 test('ranges have one form, in whatever order their numbers come', () => {
   const join = (a: Ranges, b: Ranges): Ranges => union(a, b, () => undefined);
   const rangesOf = (numbers: number[]): Ranges => numbers.reduce<Ranges>((all, one) => join(all, [one, 1]), []);

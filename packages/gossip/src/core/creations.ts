@@ -17,6 +17,9 @@ export interface Creation<Value> {
   containedIn?: Creation<Value> | undefined;
 }
 
+/** A creation, or a life of a key that leaves a marker. */
+export type Source = Pick<Creation<unknown>, 'id' | 'createdAt' | 'expiresAt'>;
+
 /** Bounds the record that a delete changes. */
 const blockSize = 4_096;
 const none: readonly never[] = [];
@@ -24,7 +27,10 @@ const none: readonly never[] = [];
 /**
  * The keys that leave no marker. Each creation has a serial number that is never used again, so a delete need only remember
  * that number, and neighbouring numbers join into ranges. A process that returns with a deleted creation is recognised by
- * them, however long it was away. A creation with a deadline needs not even that: every copy of it ends by itself.
+ * them, however long it was away. An expiry needs not even that: every copy of the creation ends by itself.
+ *
+ * The first deadline moves the value of `a.0.7` to its successor `a.m0.7`. The ranges of `a.m0` list what has moved, and end
+ * only the original. Those of `a.0` list what was deleted, and end both.
  */
 export class Creations<Value> {
   readonly #cells: Cells<Value>;
@@ -89,27 +95,34 @@ export class Creations<Value> {
       : `${this.#origin}.${Math.floor(lasting / blockSize)}.${lasting % blockSize} ${key}`;
   }
 
-  /** Writes to a creation, or makes a new one. */
-  write(key: string, target: Creation<Value> | undefined, value: Value, ttlMs: number | undefined): void {
-    const isExpiring = target ? target.expiresAt > 0 : ttlMs !== undefined;
+  /** Writes to a creation, or makes a new one. The first deadline of a target makes its successor. */
+  write(key: string, target: Source | undefined, value: Value, ttlMs: number | undefined): void {
+    const isExpiring = ttlMs !== undefined || (target !== undefined && target.expiresAt > 0);
     const deadlines = [this.#nowMs + Math.ceil(ttlMs ?? 0), ...this.of(key).map(({ expiresAt }) => expiresAt)];
     const expiresAt = isExpiring ? Math.min(Math.max(...deadlines), Number.MAX_SAFE_INTEGER) : 0;
-    this.merge(target?.id ?? this.#nextId(key, isExpiring), target?.createdAt ?? this.#nowMs, expiresAt, { value });
+    const id = target?.id ?? this.#nextId(key, isExpiring);
+    this.merge(
+      isExpiring && target?.expiresAt === 0 ? successorOf(id) : id,
+      target?.createdAt ?? this.#nowMs,
+      expiresAt,
+      { value },
+    );
     if (!target) this.#counts[isExpiring ? 'expiring' : 'lasting'] += 1;
   }
 
   delete({ id, createdAt, expiresAt }: Creation<Value>): void {
-    if (expiresAt > 0) return void this.merge(id, createdAt, expiresAt, { json: null });
+    if (expiresAt > 0 && originalOf(id) === id) return void this.merge(id, createdAt, expiresAt, { json: null });
     const { block, serial } = partsOf(id);
-    this.collect(block, [serial, 1]);
+    this.collect(originalOf(block), [serial, 1]);
   }
 
   /** Returns false for a delta that comes too early. */
   merge(id: string, createdAt: number, expiresAt: number, input: Input<Value>): boolean {
     const { block, serial, key } = partsOf(id);
     const present = this.get(id);
-    const isOver = expiresAt > 0 ? expiresAt <= this.#nowMs : includes(this.rangesOf(block) ?? none, serial);
-    if (!present && isOver) return true;
+    const isIn = (name: string): boolean => includes(this.rangesOf(name) ?? none, serial);
+    if (!present && (isIn(originalOf(block)) || (expiresAt > 0 ? expiresAt <= this.#nowMs : isIn(successorOf(block)))))
+      return true;
     const merged = this.#cells.merge(key, present?.cell, input);
     if (!merged) return false;
     if (present?.cell === merged.cell && present.expiresAt >= expiresAt) return true;
@@ -124,6 +137,7 @@ export class Creations<Value> {
     const delta =
       merged.delta === undefined ? undefined : JSON.stringify([createdAt, creation.expiresAt, merged.delta]);
     this.#changed({ tree: creationsTree, key: id, delta });
+    if (!present && originalOf(block) !== block && lifeOf(id) === undefined) this.collect(block, [serial, 1]);
     return true;
   }
 
@@ -134,10 +148,11 @@ export class Creations<Value> {
     if (serials.length === 0) return;
     this.#collected.set(block, all);
     this.#changed({ tree: collectedTree, key: block });
-    for (const serial of serials) {
-      const creation = this.#bySerial.get(`${block}.${serial}`);
-      if (creation) this.#drop(creation);
-    }
+    for (const ended of originalOf(block) === block ? [block, successorOf(block)] : [originalOf(block)])
+      for (const serial of serials) {
+        const creation = this.#bySerial.get(`${ended}.${serial}`);
+        if (creation) this.drop(creation);
+      }
   }
 
   /** Sets the time, and drops what has expired. `ended` gets the key of each creation that still had a value. */
@@ -148,13 +163,14 @@ export class Creations<Value> {
       if (creation.expiresAt > nowMs) this.#deadlines.add(creation.expiresAt, creation);
       else {
         const { cell, id } = creation;
-        this.#drop(creation);
+        this.drop(creation);
         if (cell) ended(partsOf(id).key);
       }
     }
   }
 
-  #drop(creation: Creation<Value>): void {
+  /** Forgets a creation. Something else must keep its copies from returning. */
+  drop(creation: Creation<Value>): void {
     creation.cell = null;
     this.#bySerial.delete(serialOf(creation.id));
     this.#list(partsOf(creation.id).key, creation);
@@ -173,7 +189,20 @@ export class Creations<Value> {
   }
 }
 
-const serialOf = (id: string): string => id.slice(0, id.indexOf(' '));
+/** These take an id or a block. */
+const successorOf = (name: string): string => name.replace('.', '.m');
+const originalOf = (name: string): string => name.replace(/^(\w+\.)m/, '$1');
+
+export const sourceOfLife = (key: string, life: number): Source => ({
+  id: `_.0.${life} ${key}`,
+  createdAt: 0,
+  expiresAt: 0,
+});
+/** The life of which this creation is the successor, if any. */
+export const lifeOf = (id: string): number | undefined => (id.startsWith('_.') ? partsOf(id).serial : undefined);
+
+/** The number of a life is unique only with its key. */
+const serialOf = (id: string): string => (id.startsWith('_.') ? id : id.slice(0, id.indexOf(' ')));
 
 function partsOf(id: string): { readonly block: string; readonly serial: number; readonly key: string } {
   const match = /^(\w+\.\w+)\.(\d+) /.exec(id);

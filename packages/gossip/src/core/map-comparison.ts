@@ -67,9 +67,9 @@ export class MapComparison {
     this.#core.expectDifferences(now);
   }
 
-  /** A comparison has changed the record, and hashed it for the tree that it compared. */
+  /** A comparison has changed the record, and hashed it for the tree that it compared. A successor also changes the collected tree. */
   repaired(change: Change, now: Instant): void {
-    if (this.#hasDeltas || change.isDropped) this.changed(change, now);
+    if (this.#hasDeltas || change.isDropped || change.tree === collectedTree) this.changed(change, now);
   }
 
   /** Whether a message would take more than a turn to hash for. The hashing then begins, and the message should wait. */

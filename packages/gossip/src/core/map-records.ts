@@ -1,5 +1,5 @@
 import { Cells, type Content, type Input, type ValueCodec } from './cells.js';
-import { Creations, type Creation } from './creations.js';
+import { Creations, lifeOf, sourceOfLife, type Creation, type Source } from './creations.js';
 import {
   collectedTree,
   creationsTree,
@@ -29,10 +29,12 @@ interface RecordsOptions {
 
 const unused: Slot<never> = { plain: undefined, life: 0, extended: undefined, value: undefined };
 const deleted = { json: null };
+const movedPrefix = '_ ';
 
 /**
  * The content of a shared map. A key has lives: a delete ends one, and a `set` that has seen the delete begins the next.
  * The later life wins. Within one life a delete wins, and values are merged. Keys that leave no marker are `Creations`.
+ * The first deadline moves the value of a life to a creation, its successor, which a delete of that life still ends.
  */
 export class MapRecords<Value> {
   readonly #codec: ValueCodec<Value>;
@@ -40,6 +42,8 @@ export class MapRecords<Value> {
   readonly #tagged: Cells<Value>;
   readonly #collectDeletes: boolean;
   readonly #slots = new Map<string, Slot<Value>>();
+  /** By key, the last life that has moved. It takes no more values, or old copies would outlast the deadline. */
+  readonly #moved = new Map<string, number>();
   readonly #creations: Creations<Value>;
   /** What readers get of the keys that have creations. */
   readonly #views = new Map<string, Value>();
@@ -54,7 +58,10 @@ export class MapRecords<Value> {
     this.#creations = new Creations(this.#tagged, origin, (change) => {
       this.#changes.push(change);
       const key = userKeyOf(change);
-      if (key !== undefined) this.#show(key, this.value(key));
+      if (key === undefined) return;
+      this.#show(key, this.value(key));
+      const life = lifeOf(change.key);
+      if (life !== undefined) this.#markMoved(key, life);
     });
   }
 
@@ -68,7 +75,7 @@ export class MapRecords<Value> {
 
   /** Whether there are records that releases before 0.3.0 do not know. */
   get hasCreations(): boolean {
-    return !this.#creations.isEmpty;
+    return !this.#creations.isEmpty || this.#moved.size > 0;
   }
 
   get nextExpiry(): number {
@@ -86,7 +93,10 @@ export class MapRecords<Value> {
 
   /** The record as it is exchanged and stored, or with a digest in the place of its value. */
   get(tree: string, key: string, form: 'jsonOf' | 'digestOf' = 'jsonOf'): unknown {
-    if (tree === collectedTree) return this.#creations.rangesOf(key);
+    if (tree === collectedTree)
+      return key.startsWith(movedPrefix)
+        ? this.#moved.get(key.slice(movedPrefix.length))
+        : this.#creations.rangesOf(key);
     if (tree === creationsTree) {
       const creation = this.#creations.get(key);
       return creation && [creation.createdAt, creation.expiresAt, this.#tagged[form](creation.cell)];
@@ -102,6 +112,7 @@ export class MapRecords<Value> {
       if (plain !== undefined) yield [plainTree, key];
       if (extended !== undefined) yield [extendedTree, key];
     }
+    for (const key of this.#moved.keys()) yield [collectedTree, movedPrefix + key];
     yield* this.#creations.all();
   }
 
@@ -136,7 +147,7 @@ export class MapRecords<Value> {
   }
 
   delete(key: string): void {
-    if (this.#isInSlot(key)) this.#deleteSlot(key);
+    if (this.#isInSlot(key) || this.#hasMoved(key)) this.#deleteSlot(key);
     for (const creation of this.#creations.of(key)) this.#creations.delete(creation);
   }
 
@@ -144,7 +155,9 @@ export class MapRecords<Value> {
   merge(tree: string, key: string, record: unknown, isDelta = false): boolean {
     if (tree === plainTree) return this.#mergeSlot(tree, key, 0, isDelta ? { delta: record } : { json: record });
     if (tree === collectedTree) {
-      this.#creations.collect(key, record);
+      if (!key.startsWith(movedPrefix)) this.#creations.collect(key, record);
+      else if (isCount(record)) this.#markMoved(key.slice(movedPrefix.length), record);
+      else throw notARecord(record);
       return true;
     }
     if (
@@ -155,33 +168,59 @@ export class MapRecords<Value> {
       throw notARecord(record);
     const input = isDelta ? { delta: record.at(-1) } : { json: record.at(-1) };
     return tree === creationsTree
-      ? this.#creations.merge(key, record[0], record[1], input)
+      ? this.#isDeleted(userKeyOf({ tree, key })!, lifeOf(key)) ||
+          this.#creations.merge(key, record[0], record[1], input)
       : this.#mergeSlot(extendedTree, key, record[0], input);
   }
 
+  #isDeleted(key: string, life: number | undefined): boolean {
+    if (life === undefined) return false;
+    const slot = this.#slots.get(key) ?? unused;
+    return life < slot.life || (life === slot.life && slot.extended === null) || (life === 0 && slot.plain === null);
+  }
+
+  #hasMoved(key: string): boolean {
+    return this.#moved.has(key) && !this.#isDeleted(key, this.#moved.get(key));
+  }
+
   #isInSlot(key: string): boolean {
+    // A next life would count as a delete of the successor, which a peer may have renewed.
+    if (this.#hasMoved(key)) return false;
     return (!this.#collectDeletes && !this.#views.has(key)) || this.#slots.get(key)?.value !== undefined;
   }
 
   /** The oldest, because it may be deleted already, and its value must then not live on in a newer one. */
   #targetOf(key: string, isExpiring: boolean): Creation<Value> | undefined {
     const all = this.#creations.of(key);
-    return isExpiring
-      ? all.find(({ expiresAt }) => expiresAt > 0)
-      : (all.find(({ expiresAt }) => expiresAt === 0) ?? all[0]);
+    if (!isExpiring) return all.find(({ expiresAt }) => expiresAt === 0) ?? all[0];
+    // If the oldest has no deadline, the target is its successor, which does not exist yet.
+    return this.#slots.get(key)?.value === undefined && all[0]?.expiresAt ? all[0] : undefined;
   }
 
-  /** Records without a deadline are deleted, or their copies would bring the key back when it has expired. */
+  /** Each record without a deadline moves to a successor of its own. Only the first write can throw. */
   #setExpiring(key: string, value: Value, ttlMs: number): void {
-    const lasting = this.#creations.of(key).filter(({ expiresAt }) => expiresAt === 0);
-    const hasSlot = this.#slots.get(key)?.value !== undefined;
-    const whole =
-      hasSlot || lasting.length > 0
-        ? this.#codec.merge(this.value(key)!, this.#tagged.merge(key, undefined, { value })!.cell!.value)
-        : value;
-    this.#creations.write(key, this.#targetOf(key, true), whole, ttlMs);
-    if (hasSlot) this.#deleteSlot(key);
-    for (const creation of lasting) this.#creations.delete(creation);
+    const lasting = this.#creations
+      .of(key)
+      .filter(({ expiresAt }) => expiresAt === 0)
+      .map((creation): [Source, Value] => [creation, this.#tagged.copyOf(creation.cell!)]);
+    const slot = this.#slots.get(key);
+    if (slot?.value !== undefined) lasting.unshift([sourceOfLife(key, slot.life), slot.value]);
+    const target = this.#targetOf(key, true);
+    if (target || lasting.length === 0) this.#creations.write(key, target, value, ttlMs);
+    else lasting[0]![1] = this.#codec.merge(lasting[0]![1], this.#tagged.merge(key, undefined, { value })!.cell!.value);
+    for (const [source, own] of lasting) this.#creations.write(key, source, own, ttlMs);
+  }
+
+  #markMoved(key: string, moved: number): void {
+    if (moved <= (this.#moved.get(key) ?? -1)) return;
+    this.#moved.set(key, moved);
+    this.#changes.push({ tree: collectedTree, key: movedPrefix + key });
+    const slot = this.#slots.get(key) ?? unused;
+    const plain = slot.plain === null ? null : undefined;
+    const extended = slot.life > moved || (slot.life === moved && slot.extended === null) ? slot.extended : undefined;
+    if (plain !== slot.plain) this.#changes.push({ tree: plainTree, key, isDropped: true });
+    if (extended !== slot.extended) this.#changes.push({ tree: extendedTree, key, isDropped: true });
+    this.#putSlot(key, plain, Math.max(slot.life, moved), extended);
   }
 
   #lifeToWrite(key: string): number {
@@ -199,7 +238,7 @@ export class MapRecords<Value> {
   #deleteSlot(key: string): void {
     const { life, extended } = this.#slots.get(key) ?? unused;
     this.#mergeSlot(plainTree, key, 0, deleted);
-    if (extended !== undefined) this.#mergeSlot(extendedTree, key, life, deleted);
+    if (extended !== undefined || life > 0) this.#mergeSlot(extendedTree, key, life, deleted);
   }
 
   #mergeSlot(tree: MapTree, key: string, theirLife: number, input: Input<Value>): boolean {
@@ -207,18 +246,26 @@ export class MapRecords<Value> {
     let { plain, life, extended } = slot as Slot<Value>;
     const isPlain = tree === plainTree;
     if (!isPlain && theirLife < life) return true;
+    if (theirLife <= (this.#moved.get(key) ?? -1) && !('json' in input && input.json === null)) return true;
     const present = isPlain ? plain : theirLife === life ? extended : undefined;
     const merged = (isPlain ? this.#plain : this.#tagged).merge(key, present, input);
     if (!merged) return false;
     if (merged.cell === present) return true;
     if (isPlain) plain = merged.cell;
     else [life, extended] = [theirLife, merged.cell];
-    this.#slots.set(key, { plain, life, extended, value: this.#valueOf(plain, life, extended) });
+    this.#putSlot(key, plain, life, extended);
     const delta =
       merged.delta === undefined ? undefined : JSON.stringify(isPlain ? merged.delta : [life, merged.delta]);
     this.#changes.push({ tree, key, delta });
-    this.#show(key, this.#views.get(key) ?? slot.value);
     return true;
+  }
+
+  #putSlot(key: string, plain: Content<Value>, life: number, extended: Content<Value>): void {
+    const before = this.value(key);
+    this.#slots.set(key, { plain, life, extended, value: this.#valueOf(plain, life, extended) });
+    this.#show(key, before);
+    for (const creation of this.#creations.of(key))
+      if (this.#isDeleted(key, lifeOf(creation.id))) this.#creations.drop(creation);
   }
 
   #valueOf(plain: Content<Value>, life: number, extended: Content<Value>): Value | undefined {

@@ -6,7 +6,7 @@ export const plainTree = 'records';
 export const extendedTree = 'extended';
 /** `[createdAt, expiresAt, value]` for keys that leave no marker. Releases before 0.3.0 ignore this tree and the next. */
 export const creationsTree = 'creations';
-/** Ranges of the serial numbers of deleted creations. */
+/** Ranges of the serial numbers of deleted or moved creations, and under `_ <key>` the last life of a key that has moved. */
 export const collectedTree = 'collected';
 /** The sets of records that a map consists of. A comparison begins with the deletes, which may settle the rest. */
 export const mapTrees = [collectedTree, plainTree, extendedTree, creationsTree] as const;

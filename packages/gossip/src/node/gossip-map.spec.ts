@@ -123,13 +123,14 @@ test('a write after a delete counts, although a peer has given the earlier value
   const merge = (a: Counts, b: Counts): Counts =>
     Object.fromEntries([...Object.entries(a), ...Object.entries(b)].sort((x, y) => x[1] - y[1]));
   const [a, b] = await lineOf<Counts>(2, merge as never);
-  a!.update('key', () => ({ [a!.actorFor('key')]: 5 }));
+  const earlier = a!.actorFor('key');
+  a!.set('key', { [earlier]: 5 });
   await until(() => expect(b!.has('key')).toBe(true));
   b!.set('key', { b: 9 }, { ttlMs: 3_600_000 });
   a!.delete('key');
   const written = a!.update('key', () => ({ [a!.actorFor('key')]: 1 }));
-  await until(() => expect(a!.get('key')).toHaveProperty('b'));
-  expect(a!.get('key')).toMatchObject(written);
+  await until(() => expect([a!.get('key'), b!.get('key')]).toEqual([written, written]));
+  expect(written).not.toHaveProperty([earlier]);
 });
 
 test('a key keeps its actor while it is renewed, and has another when a peer returns it after its expiry', async () => {

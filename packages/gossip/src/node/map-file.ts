@@ -194,7 +194,7 @@ export class MapFile {
 
   *#allLines(actor: string | undefined): Iterable<StoredRecord> {
     if (actor !== undefined) yield [actorLine, actor, null];
-    for (const [tree, key] of this.#records.all()) yield [tree, key, this.#records.get(tree, key)];
+    for (const [tree, key] of this.#records.all()) yield* this.#linesOf({ tree, key, deltas: undefined });
   }
 
   async #rewrite(): Promise<void> {

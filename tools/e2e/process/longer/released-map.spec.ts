@@ -90,6 +90,11 @@ test('a large value converges through a map of 915489ee, and beside one', async 
   await compare(old, b);
   await expect.poll(() => b.reports).toEqual([expect.stringContaining('a release before 0.3.0')]);
   expect([[...old.map.keys()], old.reports]).toEqual([['key'], []]);
+
+  b.map.setPeers([a.map.address, old.map.address]);
+  b.map.update('key', (set) => set, { ttlMs: 600_000 });
+  old.map.delete('key');
+  await expect.poll(() => all.filter(({ map }) => map.has('key')).length).toBe(0);
 });
 
 test('a file goes from 915489ee to today and back, until it has something that the release does not know', async () => {
