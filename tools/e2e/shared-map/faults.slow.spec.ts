@@ -52,6 +52,9 @@ test.each(seeds(...range(Number(process.env['MAP_SEEDS'] ?? 8))))(
       const index = random.below(3);
       const map = maps[index]!;
       const action = random.pick(['add', 'add', 'add', 'remove', 'create', 'delete', 'brief', 'reuse', 'cut', 'crash']);
+      // A first deadline or a renewal, perhaps of a key that another process has deleted.
+      for (const key of [...map.keys()].filter((name, at) => name.startsWith('key') && (at + step) % 8 === 0))
+        add(map, key, [step], { ttlMs: 600_000 });
       if (action === 'add') {
         add(map, 'large', [step], large);
         promise(map, step, true);

@@ -39,7 +39,7 @@ test.each([true, false])(
   },
 );
 
-test('keys expire at their latest deadline, and leave nothing, also if they were deleted', () => {
+test('keys expire at their latest deadline, and only a deleted one leaves its number', () => {
   const map = replica('a', false);
   for (const ttlMs of [5, 3, 8, 1, 9, 2, 7, 4, 6]) map.set(`${ttlMs}`, 1, ttlMs);
   const old = recordsOf(map);
@@ -49,7 +49,7 @@ test('keys expire at their latest deadline, and leave nothing, also if they were
   map.delete('6');
   expect(Array.from({ length: 10 }, (_, at) => map.advance(at + 1)).join()).toBe('1,,3,4,5,,7,8,9,2');
   for (const record of old) map.merge(...record);
-  expect([recordsOf(map), map.size]).toEqual([[], 0]);
+  expect([recordsOf(map), map.size]).toEqual([[['collected', 'a.t0', [8, 1]]], 0]);
 });
 
 test.each([true, false])('a delete wins over a concurrent first deadline: collectDeletes %s', (collects) => {
@@ -79,6 +79,17 @@ test.each([true, false])('a first deadline ends older copies, but no later deadl
   expect([a.value('key'), b.value('key')]).toEqual([9, 9]);
 });
 
+test('a delete wins over a renewal that arrives after the old deadline', () => {
+  const [a, b] = [replica('a', false), replica('b', false)];
+  a.set('key', 1, 10);
+  exchange(a, b);
+  b.set('key', 2, 100);
+  a.delete('key');
+  for (const map of [a, b]) map.advance(50);
+  exchange(b, a);
+  expect([a.size, b.size]).toEqual([0, 0]);
+});
+
 test('ranges have one form, in whatever order their numbers come', () => {
   const join = (a: Ranges, b: Ranges): Ranges => union(a, b, () => undefined);
   const rangesOf = (numbers: number[]): Ranges => numbers.reduce<Ranges>((all, one) => join(all, [one, 1]), []);
@@ -93,6 +104,8 @@ test('ranges have one form, in whatever order their numbers come', () => {
 test.each<[string, string, unknown]>([
   ['collected', 'a.0', [0, 1e12]],
   ['collected', 'a.0', [1]],
+  ['collected', '_ key', -1],
+  ['creations', 'a.t0.0 key', [0, 1, null]],
   ['creations', 'key', [0, 0, 1]],
   ['creations', 'a.0.0 key', [0, 'soon', 1]],
 ])('a malformed record is refused: %#', (...record) => {

@@ -89,10 +89,8 @@ export class Creations<Value> {
   }
 
   #nextId(key: string, isExpiring: boolean): string {
-    const { lasting, expiring } = this.#counts;
-    return isExpiring
-      ? `${this.#origin}.t.${expiring} ${key}`
-      : `${this.#origin}.${Math.floor(lasting / blockSize)}.${lasting % blockSize} ${key}`;
+    const count = this.#counts[isExpiring ? 'expiring' : 'lasting'];
+    return `${this.#origin}.${isExpiring ? 't' : ''}${Math.floor(count / blockSize)}.${count % blockSize} ${key}`;
   }
 
   /** Writes to a creation, or makes a new one. The first deadline of a target makes its successor. */
@@ -110,8 +108,7 @@ export class Creations<Value> {
     if (!target) this.#counts[isExpiring ? 'expiring' : 'lasting'] += 1;
   }
 
-  delete({ id, createdAt, expiresAt }: Creation<Value>): void {
-    if (expiresAt > 0 && originalOf(id) === id) return void this.merge(id, createdAt, expiresAt, { json: null });
+  delete({ id }: Creation<Value>): void {
     const { block, serial } = partsOf(id);
     this.collect(originalOf(block), [serial, 1]);
   }
@@ -125,6 +122,7 @@ export class Creations<Value> {
       return true;
     const merged = this.#cells.merge(key, present?.cell, input);
     if (!merged) return false;
+    if (!merged.cell) throw notARecord(null);
     if (present?.cell === merged.cell && present.expiresAt >= expiresAt) return true;
 
     const creation = present ?? { id, createdAt, arrival: this.#arrivals++, expiresAt, cell: merged.cell };
