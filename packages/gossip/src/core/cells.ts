@@ -93,6 +93,15 @@ export class Cells<Value> {
     return { cell: cell.bytes === present.bytes && textOf(json) === textOf(present.json) ? present : cell };
   }
 
+  /** False also if the two cannot be merged. */
+  contains(key: string, whole: Cell<Value>, part: Cell<Value>): boolean {
+    try {
+      return this.merge(key, whole, { value: this.copyOf(part) })?.cell === whole;
+    } catch {
+      return false;
+    }
+  }
+
   #patch(key: string, present: Cell<Value>, delta: unknown): Merged<Value> | undefined {
     const value = this.#codec.deltas!.merge(present.value, delta);
     if (value === undefined) return undefined;

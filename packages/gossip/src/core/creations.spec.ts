@@ -90,6 +90,19 @@ test('a delete wins over a renewal that arrives after the old deadline', () => {
   expect([a.size, b.size]).toEqual([0, 0]);
 });
 
+test.each([
+  ['a concurrent creation extends it', 0, 100, [[], 9, ['key'], undefined]],
+  ['a creation after its end does not', 10, 90, [[], 1, ['key'], undefined]],
+  ['a creation without a deadline stays', 0, undefined, [['key'], 1, [], 1]],
+])('a value reaches its deadline: %s', (_name, createdAt, ttlMs, expected) => {
+  const [a, b] = [replica('a'), replica('b')];
+  a.set('key', 9, 10);
+  b.advance(createdAt);
+  b.set('key', 1, ttlMs);
+  exchange(a, b);
+  expect([a.advance(10), a.value('key'), a.advance(100), a.value('key')]).toEqual(expected);
+});
+
 test('ranges have one form, in whatever order their numbers come', () => {
   const join = (a: Ranges, b: Ranges): Ranges => union(a, b, () => undefined);
   const rangesOf = (numbers: number[]): Ranges => numbers.reduce<Ranges>((all, one) => join(all, [one, 1]), []);

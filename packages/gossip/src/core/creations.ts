@@ -153,18 +153,33 @@ export class Creations<Value> {
       }
   }
 
-  /** Sets the time, and drops what has expired. `ended` gets the key of each creation that still had a value. */
+  /** Sets the time, and drops what has expired. `ended` gets the key of each. */
   advance(nowMs: number, ended: (key: string) => void): void {
     this.#nowMs = Math.floor(nowMs);
     while (this.#deadlines.next <= nowMs) {
       const creation = this.#deadlines.take();
+      const { key } = partsOf(creation.id);
+      if (!creation.cell) continue;
+      if (creation.expiresAt <= nowMs) this.#extend(key, creation);
       if (creation.expiresAt > nowMs) this.#deadlines.add(creation.expiresAt, creation);
       else {
-        const { cell, id } = creation;
         this.drop(creation);
-        if (cell) ended(partsOf(id).key);
+        ended(key);
       }
     }
+  }
+
+  /**
+   * Gives a creation that is due the latest deadline of those that began before its end, unless its value lives on there.
+   * Any earlier, a key that was deleted and set again could inherit the old deadline, while the delete is on its way.
+   */
+  #extend(key: string, creation: Creation<Value>): void {
+    let last = creation;
+    for (const other of this.of(key))
+      if (other.createdAt < last.expiresAt && other.expiresAt > last.expiresAt) last = other;
+    if (last.expiresAt <= this.#nowMs || this.#cells.contains(key, last.cell!, creation.cell!)) return;
+    creation.expiresAt = last.expiresAt;
+    this.#changed({ tree: creationsTree, key: creation.id });
   }
 
   /** Forgets a creation. Something else must keep its copies from returning. */

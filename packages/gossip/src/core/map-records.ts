@@ -126,7 +126,9 @@ export class MapRecords<Value> {
   /** Sets the time in milliseconds since 1970, and returns the keys that have expired. */
   advance(nowMs: number): readonly string[] {
     const expired: string[] = [];
-    this.#creations.advance(nowMs, (key) => this.value(key) === undefined && expired.push(key));
+    this.#creations.advance(nowMs, (key) => {
+      if (this.#creations.of(key).every(({ expiresAt }) => expiresAt === 0)) expired.push(key);
+    });
     return expired;
   }
 

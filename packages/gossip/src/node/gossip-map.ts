@@ -241,6 +241,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
     const keys = this.#records.advance(this.#host.wallClockMs());
     this.#operation = undefined;
     const changes = this.#records.takeChanges();
+    if (!this.#closed && changes.some(({ isDropped }) => !isDropped)) this.#file?.changed(changes);
     if (changes.length > 0) this.#dispatch({ kind: 'written', changes });
     if (keys.length > 0 && !this.#closed) this.#emit('expired', { keys });
   }
