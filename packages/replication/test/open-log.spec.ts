@@ -56,6 +56,19 @@ test('a waiting reader opens no file, keeps its context, and ends by its signal 
   expect((await closed).done).toBe(true);
 });
 
+test('return and throw end a reader whose next waits', async () => {
+  const log = await openInMemory(new SimulatedFileSystem());
+  const { signal } = new AbortController();
+  const [returned, thrown] = [log.follow(1, { signal }), log.follow()];
+  const waiting = [returned.next(), thrown.next()];
+
+  expect((await returned.return!()).done).toBe(true);
+  await expect(thrown.throw!(new Error('enough'))).rejects.toThrow('enough');
+
+  expect(await Promise.all(waiting)).toEqual([{ done: true }, { done: true }]);
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
 test('a trim stops at a cursor, and frees a full disk', async () => {
   const files = new SimulatedFileSystem();
   const log = await openInMemory(files);

@@ -81,7 +81,18 @@ export class LogHandle implements DurableLog {
     if (from !== undefined) checkPosition('follow', from);
     checkOptions('follow', options, { signal: true });
     checkSignal(options.signal);
-    return this.#follow(from, options.signal);
+    let isLeft = false;
+    const entries = this.#follow(from, options.signal, () => isLeft || this.#isClosed);
+    // A generator queues these calls behind a `next` that waits.
+    for (const name of ['return', 'throw'] as const) {
+      const end = entries[name].bind(entries);
+      entries[name] = (value: unknown) => {
+        isLeft = true;
+        this.#driver.changes.notify();
+        return end(value);
+      };
+    }
+    return entries;
   }
 
   cursor(name: string): number {
@@ -179,7 +190,11 @@ export class LogHandle implements DurableLog {
     changes.notify();
   }
 
-  async *#follow(from: number | undefined, signal: AbortSignal | undefined): AsyncGenerator<CommittedEntry> {
+  async *#follow(
+    from: number | undefined,
+    signal: AbortSignal | undefined,
+    isOver: () => boolean,
+  ): AsyncGenerator<CommittedEntry> {
     const storage = this.#storage;
     const { changes } = this.#driver;
     // An empty replica learns only from its primary where the log begins.
@@ -188,12 +203,12 @@ export class LogHandle implements DurableLog {
     const wanted = (): number => next ?? seqOf(this.#first);
     const goesOn = (): boolean => {
       signal?.throwIfAborted();
-      if (!this.#isClosed && changes.ended) throw changes.ended;
-      return !this.#isClosed;
+      if (!isOver() && changes.ended) throw changes.ended;
+      return !isOver();
     };
     while (goesOn()) {
       if (storage.committed < wanted()) {
-        await changes.until(() => this.#isClosed || storage.committed >= wanted(), signal);
+        await changes.until(() => isOver() || storage.committed >= wanted(), signal);
         continue;
       }
       for (const { seq, payload } of await storage.readCommitted(wanted())) {
