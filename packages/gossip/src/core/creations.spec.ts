@@ -103,6 +103,16 @@ test.each([
   expect([a.advance(10), a.value('key'), a.advance(100), a.value('key')]).toEqual(expected);
 });
 
+test.each([0, 1])('scattered deletes take a bit for each key: from %i on', (first) => {
+  const [a, b] = [replica('a'), replica('b')];
+  for (let at = 0; at < 800; at++) a.set(`${at}`, 1, 10);
+  exchange(a, b);
+  for (let at = first; at < 800; at += 3) a.delete(`${at}`);
+  exchange(a, b);
+  expect(a.get('collected', 'a.t0')).toHaveLength(200);
+  expect([recordsOf(b), b.size]).toEqual([recordsOf(a), 533]);
+});
+
 test('ranges have one form, in whatever order their numbers come', () => {
   const join = (a: Ranges, b: Ranges): Ranges => union(a, b, () => undefined);
   const rangesOf = (numbers: number[]): Ranges => numbers.reduce<Ranges>((all, one) => join(all, [one, 1]), []);
@@ -117,6 +127,8 @@ test('ranges have one form, in whatever order their numbers come', () => {
 test.each<[string, string, unknown]>([
   ['collected', 'a.0', [0, 1e12]],
   ['collected', 'a.0', [1]],
+  ['collected', 'a.0', 'xy'],
+  ['collected', 'a.0', 'f'.repeat(1_025)],
   ['collected', '_ key', -1],
   ['creations', 'a.t0.0 key', [0, 1, null]],
   ['creations', 'key', [0, 0, 1]],

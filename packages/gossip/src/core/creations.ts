@@ -1,7 +1,7 @@
 import type { Cell, Cells, Input } from './cells.js';
 import { DeadlineHeap } from './deadline-heap.js';
 import { collectedTree, creationsTree, notARecord, type Change } from './map-trees.js';
-import { includes, isRanges, union, type Ranges } from './serial-ranges.js';
+import { includes, packRanges, union, unpackRanges, type Ranges } from './serial-ranges.js';
 
 /** A key from the `set` that created it until its delete or expiry. Times are milliseconds since 1970. */
 export interface Creation<Value> {
@@ -70,8 +70,9 @@ export class Creations<Value> {
     return this.#bySerial.get(serialOf(id));
   }
 
-  rangesOf(block: string): Ranges | undefined {
-    return this.#collected.get(block);
+  rangesOf(block: string): Ranges | string | undefined {
+    const ranges = this.#collected.get(block);
+    return ranges && packRanges(ranges);
   }
 
   *all(): IterableIterator<readonly [tree: typeof collectedTree | typeof creationsTree, key: string]> {
@@ -117,7 +118,7 @@ export class Creations<Value> {
   merge(id: string, createdAt: number, expiresAt: number, input: Input<Value>): boolean {
     const { block, serial, key } = partsOf(id);
     const present = this.get(id);
-    const isIn = (name: string): boolean => includes(this.rangesOf(name) ?? none, serial);
+    const isIn = (name: string): boolean => includes(this.#collected.get(name) ?? none, serial);
     if (!present && (isIn(originalOf(block)) || (expiresAt > 0 ? expiresAt <= this.#nowMs : isIn(successorOf(block)))))
       return true;
     const merged = this.#cells.merge(key, present?.cell, input);
@@ -139,10 +140,11 @@ export class Creations<Value> {
     return true;
   }
 
-  collect(block: string, ranges: unknown): void {
-    if (!isRanges(ranges, blockSize)) throw notARecord(ranges);
+  collect(block: string, record: unknown): void {
+    const ranges = unpackRanges(record, blockSize);
+    if (!ranges) throw notARecord(record);
     const serials: number[] = [];
-    const all = union(this.rangesOf(block) ?? none, ranges, (serial) => serials.push(serial));
+    const all = union(this.#collected.get(block) ?? none, ranges, (serial) => serials.push(serial));
     if (serials.length === 0) return;
     this.#collected.set(block, all);
     this.#changed({ tree: collectedTree, key: block });

@@ -3,7 +3,29 @@ import { isCount } from './map-trees.js';
 /** A set of whole numbers from 0, as the lengths of its gaps and runs: `[2, 3, 1, 1]` has 2, 3, 4 and 6. */
 export type Ranges = readonly number[];
 
-export function isRanges(json: unknown, limit: number): json is Ranges {
+/** More gaps and runs than this take more room than the bitmap of a block. */
+const lengthsMax = 512;
+
+/** The ranges as they are sent and saved: if there are many, as a bitmap in hexadecimal digits. */
+export function packRanges(ranges: Ranges): Ranges | string {
+  if (ranges.length <= lengthsMax) return ranges;
+  const bits = ranges.map((length, at) => `${at % 2}`.repeat(length));
+  return BigInt(`0b${bits.reverse().join('')}`).toString(16);
+}
+
+/** Undefined unless it is a set of numbers below the limit. */
+export function unpackRanges(json: unknown, limit: number): Ranges | undefined {
+  if (typeof json !== 'string') return isRanges(json, limit) ? json : undefined;
+  if (json.length > limit / 4 || !/^[1-9a-f][\da-f]*$/.test(json)) return undefined;
+  const runs = [
+    ...BigInt(`0x${json}`)
+      .toString(2)
+      .matchAll(/(1+)(0*)/g),
+  ];
+  return runs.reverse().flatMap(([, run, gap]) => [gap!.length, run!.length]);
+}
+
+function isRanges(json: unknown, limit: number): json is Ranges {
   return (
     Array.isArray(json) && json.length % 2 === 0 && json.every(isCount) && json.reduce((a, b) => a + b, 0) <= limit
   );
