@@ -19,6 +19,7 @@ class Story extends MemoryCluster {
     for (const { node } of story.running) {
       const { wallClock, restoreWatch } = node!.engine;
       wallClock.expiryMs = async () => wallClock.nowMs();
+      await story.settle(wallClock.compare());
       await story.settle(restoreWatch.isRestoring());
     }
     return story;

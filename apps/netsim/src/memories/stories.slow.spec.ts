@@ -27,6 +27,8 @@ class Story {
     const cluster = story.#cluster;
     expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
     const deposed = story.primary!;
+    // A primary takes no store before it has compared its clock.
+    await cluster.settle(deposed.node!.engine.wallClock.compare());
     cluster.world.network.partition([
       [deposed.id],
       cluster.running.filter((one) => one !== deposed).map((one) => one.id),
