@@ -7,7 +7,7 @@ import { ReplicaComparer, type ComparerParts } from './replica-comparer.js';
 function replicas(ofPrimary: string[], ofFollower: string[], ofMoved?: string[]) {
   const clock = new ManualClock();
   const map = mapOf(['a', 'b', 'c'], [placed('a', ['b'])]);
-  const state = { followerSeq: 5, leads: true, hasUnsent: false };
+  const state = { followerSeq: 5, leads: true, unsentOn: '' };
   const done: string[] = [];
   const comparers = new Map<NodeId, ReplicaComparer>();
   const ask = async (from: string, to: string, method: string, request: Buffer) =>
@@ -19,7 +19,7 @@ function replicas(ofPrimary: string[], ofFollower: string[], ofMoved?: string[])
       contents: {
         digest: () => keys.join().length,
         marks: () => [],
-        hasUnsent: () => state.hasUnsent,
+        hasUnsent: () => state.unsentOn === name,
         fingerprints: (_: number, after = '', limit = Infinity) =>
           keys
             .filter((key) => key > after)
@@ -67,11 +67,11 @@ test('a difference that is seen twice is repaired: what only the follower has, a
   expect(await round()).toEqual(['a appends jam', 'a appends policy', 'b merges tea']);
 });
 
-test('provisional writes that wait on a follower are not taken for damage', async () => {
+test.each(['a', 'b'])('provisional writes that wait on %s are not taken for damage', async (name) => {
   const { round, state } = replicas(['both'], ['both', 'jam']);
-  state.hasUnsent = true;
+  state.unsentOn = name;
   expect([await round(), await round()]).toEqual([[], []]);
-  state.hasUnsent = false;
+  state.unsentOn = '';
   expect([await round(), await round()]).toEqual([[], ['a appends jam']]);
 });
 

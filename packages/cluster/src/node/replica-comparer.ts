@@ -315,7 +315,7 @@ export class ReplicaComparer implements Primaries {
           this.#stats.equal += 1;
           this.#parts.onEqual?.(partition, digests[0]!.epoch);
         }
-        if (answers[index] === false) different.add(partition);
+        if (answers[index] === false && this.#parts.contents.hasUnsent?.(partition) !== true) different.add(partition);
       }
     }
     for (const partition of different) if (before?.has(partition)) await this.#repair(peer, partition);

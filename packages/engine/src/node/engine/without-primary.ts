@@ -104,7 +104,7 @@ export class WithoutPrimary {
   /** The same for a partition, or for any. @internal */
   hasUnsent(partition: number | undefined): boolean {
     if (partition === undefined) return this.waiting > 0;
-    return this.#parts.store.spaceDirectory.spacesOf(partition).some((space) => this.isWaiting(space));
+    return this.#parts.store.spaceDirectory.spacesOf(partition).some((space) => this.outstandingIn(space) > 0);
   }
 
   /** Number of the writes to one space, or to all, that wait for their primary or still for the disk. @internal */
