@@ -1,4 +1,4 @@
-import { createHistogram, type EventLoopUtilization, type RecordableHistogram } from 'node:perf_hooks';
+import { createHistogram, performance, type EventLoopUtilization, type RecordableHistogram } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
 
 const sampleMs = 10;
@@ -23,6 +23,8 @@ export class EventLoopLag {
   /** In microseconds. */
   readonly #lags = createHistogram();
   readonly #gauges: readonly (readonly [Gauge, (lags: RecordableHistogram) => number])[];
+  /** Sampling can outlast its node, and must not move to fake timers that a later test installs. */
+  readonly #setTimeout = setTimeout;
   #isSampling = false;
 
   /** Replaces the gauges that `collectDefaultMetrics` has registered. */
@@ -40,7 +42,7 @@ export class EventLoopLag {
     if (this.#isSampling) return;
     this.#isSampling = true;
     const [dueMs, before] = [performance.now() + sampleMs, performance.eventLoopUtilization()];
-    setTimeout(() => this.#record(dueMs, before), sampleMs).unref();
+    this.#setTimeout(() => this.#record(dueMs, before), sampleMs).unref();
   }
 
   /** Sets the gauges from the samples since the last call. Without samples they are zero. */
