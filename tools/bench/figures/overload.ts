@@ -146,37 +146,40 @@ class Trial {
 
   async besideNeighbours(senders: readonly Sender[]): Promise<void> {
     const label = `beside ${NEIGHBOURS} spinning processes`;
-    spin(NEIGHBOURS, this.#cores[0]!, 2 * this.#forMs + PATIENCE_MS);
-    const ended = pause(2 * this.#forMs + PATIENCE_MS);
-    const { sent, accepted, refused } = await this.#watch(label, senders, FEW_PER_SECOND, true, 2 * this.#forMs);
+    const forMs = 2 * this.#forMs;
+    const { sent, accepted, refused } = await this.#watch(label, senders, FEW_PER_SECOND, true, forMs, () => {
+      spin(NEIGHBOURS, this.#cores[0]!, forMs + PATIENCE_MS);
+      return pause(forMs + PATIENCE_MS);
+    });
     this.#note(`${label}: accepted`, (100 * accepted) / sent, '%', { atLeast: 95 });
     this.#note(`${label}: refused`, (100 * refused) / sent, '%');
-    await ended;
   }
 
   async besideBusySpace(busy: readonly Sender[], quiet: readonly Sender[]): Promise<void> {
     const label = `beside a space at ${SURGE} ×`;
     const capacity = await closedLoop(busy, CONNECTIONS, this.#world.sizes.roundMs);
-    const [{ sent, accepted }] = await Promise.all([
-      this.#watch(label, quiet, FEW_PER_SECOND, true),
+    const { sent, accepted } = await this.#watch(label, quiet, FEW_PER_SECOND, true, this.#forMs, () =>
       openLoop(busy, SURGE * capacity, this.#forMs),
-    ]);
+    );
     this.#note(`${label}: accepted`, (100 * accepted) / sent, '%', { atLeast: 95 });
+    for (const sender of [...busy, ...quiet]) sender.close();
   }
 
-  /** Runs a load, and notes how the servers fare meanwhile. */
+  /** Runs a load, and notes how the servers fare meanwhile. `disturb` begins with the load. */
   async #watch(
     label: string,
     senders: readonly Sender[],
     perSecond: number,
     hasAims: boolean,
     forMs = this.#forMs,
+    disturb?: () => Promise<unknown>,
   ): Promise<Tally> {
     this.#world.progress(`overload, ${this.#name}, ${label}`);
     const { changes } = watched[this.#name];
     const [before, partialBefore] = [await this.#counter(changes), await this.#partialAnswers()];
     const probers = this.#servers.map(({ url }) => probeSender(url, watched[this.#name].probePath));
-    const [tally, probes] = await Promise.all([
+    const [, tally, probes] = await Promise.all([
+      disturb?.(),
       openLoop(senders, perSecond, forMs),
       openLoop(probers, 2, forMs, PROBE_PATIENCE_MS),
     ]);

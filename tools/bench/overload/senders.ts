@@ -40,11 +40,16 @@ export function httpSender(url: string, requests: Requests, bytes = requestBytes
     const callback = (length: number): boolean => (reader.push(readBuffer.subarray(0, length)), true);
     const socket = connect({ host, port: Number(port), noDelay: true, onread: { buffer: readBuffer, callback } });
     const connection: Connection = { socket };
-    socket.on('error', () => undefined).on('close', () => connection.done?.('unanswered'));
+    socket.on('close', () => connection.done?.('unanswered'));
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      // The load's own lack of sockets must not count against the server.
+      if (error.code === 'EMFILE' || error.code === 'EADDRNOTAVAIL') throw error;
+    });
     return connection;
   };
   return {
     send(done) {
+      while (idle.at(-1)?.socket.destroyed) idle.pop();
       const connection = idle.pop() ?? open();
       connection.done = done;
       connection.socket.write(bytes[sent++ % bytes.length]!);

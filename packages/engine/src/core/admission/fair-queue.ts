@@ -27,6 +27,10 @@ export class FairQueue<Request extends Queued> {
     return this.#byAge.values().next().value;
   }
 
+  get lines(): ReadonlyMap<string, { readonly requests: ReadonlySet<Request>; readonly items: number }> {
+    return this.#lines;
+  }
+
   /** About how many items would be served before this request. */
   itemsBefore({ space, items }: Queued): number {
     return Math.min(this.#items, this.#lines.size * ((this.#lines.get(space)?.items ?? 0) + items));

@@ -42,6 +42,7 @@ export class Lane<Request extends Ticket> {
   /** Oldest first, and without those that have stalled. */
   readonly #running = new Set<Request>();
   #runningItems = 0;
+  readonly #runningItemsBySpace = new Map<string, number>();
   #runningWeight = 0;
   /** The time without the pauses of the process. */
   #ms = 0;
@@ -54,6 +55,7 @@ export class Lane<Request extends Ticket> {
   /** The weight of the arrivals that the present overload has refused. */
   #refusedWeight = 0;
   #refusedAtNowMs = -Infinity;
+  #quietTakenMs = -Infinity;
 
   constructor(limits: LaneLimits) {
     this.#limits = limits;
@@ -122,6 +124,24 @@ export class Lane<Request extends Ticket> {
     return this.#start(this.#dequeue(this.#waiting.next()!));
   }
 
+  /**
+   * Takes the requests of quiet spaces, which run even if the lane is full or held back. A space is quiet if all that it asks for fits into
+   * its share of `requestsLeast`. Requests that arrived after the previous call stay, so that a caller who has gone is noticed first.
+   */
+  takeQuiet(nowMs: number): Request[] {
+    this.#advance(nowMs);
+    const { lines } = this.#waiting;
+    const share = this.#limits.requestsLeast / (1 + Math.max(lines.size, this.#runningItemsBySpace.size));
+    const taken: Request[] = [];
+    for (const [space, { requests, items }] of share < 1 ? [] : lines) {
+      if (items + (this.#runningItemsBySpace.get(space) ?? 0) > share) continue;
+      for (const request of requests)
+        if (request.sinceMs <= this.#quietTakenMs) taken.push(this.#start(this.#dequeue(request)));
+    }
+    this.#quietTakenMs = this.#ms;
+    return taken;
+  }
+
   /** Takes a request that has waited too long. A burst is worked off, unless many others are refused because of it. */
   nextToRefuse(nowMs: number): Request | undefined {
     this.#advance(nowMs);
@@ -157,7 +177,7 @@ export class Lane<Request extends Ticket> {
   #start(request: Request): Request {
     request.sinceMs = this.#ms;
     this.#running.add(request);
-    this.#runningItems += request.items;
+    this.#countRunning(request.space, request.items);
     this.#runningWeight += weightOf(request);
     this.#startedPerMs += request.items / averageMs;
     return request;
@@ -165,8 +185,15 @@ export class Lane<Request extends Ticket> {
 
   #release(request: Request): void {
     if (!this.#running.delete(request)) return;
-    this.#runningItems -= request.items;
+    this.#countRunning(request.space, -request.items);
     this.#runningWeight -= weightOf(request);
+  }
+
+  #countRunning(space: string, change: number): void {
+    this.#runningItems += change;
+    const items = (this.#runningItemsBySpace.get(space) ?? 0) + change;
+    if (items > 0) this.#runningItemsBySpace.set(space, items);
+    else this.#runningItemsBySpace.delete(space);
   }
 
   #dequeue(request: Request): Request {

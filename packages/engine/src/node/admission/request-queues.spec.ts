@@ -80,11 +80,11 @@ test('a retry grows older while it waits, and starts in its own context', async 
 test('requests start although connections never stop arriving', async () => {
   const { clock, engine, as, hold } = start();
   hold();
-  const stored = as().store(draft);
+  const stored = Promise.all([as().store(draft), as().store(draft)]);
   clock.advance(500);
   expect(engine.store).not.toHaveBeenCalled();
   clock.advance(500);
-  expect(await stored).toBe('stored');
+  expect(await stored).toEqual(['stored', 'stored']);
 });
 
 test('the wait of connections in the kernel counts as delay', async () => {
@@ -131,4 +131,28 @@ test('recalls get longer turns while they are overloaded, unless connections wai
   resume();
   clock.advance(2_000);
   expect(await doneInOneTurn()).toBe(1);
+});
+
+test.each(['is full', 'yields'])('a quiet space is served while a lane with a busy one %s', (state) => {
+  const clock = new ManualClock();
+  const queues = new RequestQueues(clock, { requestsLeast: 12, runMs: 10, waitMs: 1_000, stalledMs: 10_000 });
+  const [started, caller] = [[], { remainingMs: () => Infinity }];
+  const send = (space, requests, items = 1) => {
+    const run = () => new Promise(() => started.push(space));
+    for (let at = 0; at < requests; at++) void queues.admit('write', { space, items, caller, run });
+  };
+  if (state === 'yields') queues.yield();
+  send('busy', 100);
+  started.length = 0;
+  send('quiet', 3);
+  send('bulk', 1, 400);
+  clock.advance(60);
+  expect(started).toEqual(['quiet', 'quiet', 'quiet']);
+
+  // What runs counts against the share, and a surge over many spaces leaves no share.
+  send('quiet', 1);
+  clock.advance(60);
+  for (let at = 0; at < 50; at++) send(`user-${at}`, 1);
+  clock.advance(60);
+  expect(started).toHaveLength(3);
 });

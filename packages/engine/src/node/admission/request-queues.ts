@@ -184,6 +184,7 @@ export class RequestQueues {
     const mayTrickle = atMs - this.#trickledMs >= tickMs;
     if (mayTrickle) this.#trickledMs = atMs;
     for (const [name, lane] of this.#lanes) {
+      for (const request of lane.takeQuiet(atMs)) start(lane, request, atMs);
       for (let late; (late = lane.nextToRefuse(atMs)); ) late.resume!(false);
       if (this.#mayStart(atMs)) startWaiting(lane, atMs);
       else if (mayTrickle && trickles(name)) startWaiting(lane, atMs, trickle);
@@ -194,10 +195,12 @@ export class RequestQueues {
 }
 
 function startWaiting(lane: Lane<Request>, atMs: number, most = Infinity): void {
-  for (let request, left = most; left > 0 && (request = lane.nextToRun(atMs)); left--) {
-    const { caller } = request;
-    const isAwaited = !caller.isGone?.() && !caller.signal?.aborted && caller.remainingMs() > lane.neededMs;
-    if (!isAwaited) lane.end(request, atMs, false);
-    request.resume!(isAwaited);
-  }
+  for (let request, left = most; left > 0 && (request = lane.nextToRun(atMs)); left--) start(lane, request, atMs);
+}
+
+function start(lane: Lane<Request>, request: Request, atMs: number): void {
+  const { caller } = request;
+  const isAwaited = !caller.isGone?.() && !caller.signal?.aborted && caller.remainingMs() > lane.neededMs;
+  if (!isAwaited) lane.end(request, atMs, false);
+  request.resume!(isAwaited);
 }
