@@ -65,7 +65,7 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
   'patterns-restart': measurePatternsRestart,
   comparison: measureComparison,
   text: (world, parts) => measureSearch(world, 'text', parts),
-  vectors: (world, parts) => measureSearch(world, 'vectors', parts),
+  vectors: (world, parts) => measureSearch(world, 'vectors', parts, values.embeddings),
   'ram-limit': measureRamLimit,
   'ram-plan': measureRamPlan,
   scatter: measureScatter,
@@ -118,6 +118,7 @@ etcd and PostgreSQL must be on the path. A system that is absent is left out, wi
 --memories 300000    another size of the space for text, vectors, mixed, recall, start and bytes
 --json               one document for programs
 --seed TEXT          other generated memories
+--embeddings FILE    real embeddings for vectors, from tools/bench/minilm/embed.py --floats
 --corpus DIR         conversations instead of generated memories
 --stale              allows a build that is older than the sources
 
@@ -137,6 +138,7 @@ const { values, positionals } = parseArgs({
     memories: { type: 'string' },
     json: { type: 'boolean', default: false },
     corpus: { type: 'string' },
+    embeddings: { type: 'string' },
     stale: { type: 'boolean', default: false },
   },
 });

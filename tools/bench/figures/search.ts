@@ -6,11 +6,11 @@ import { median, type Aim } from '../ratio.js';
 import { inTurns, ratioOf, Series } from '../rounds.js';
 import { DIMENSION } from '../search/embeddings.js';
 import { lancedb, sqlite } from '../search/libraries.js';
-import { postgres } from '../search/postgres.js';
+import { halfvec, postgres } from '../search/postgres.js';
 import { LIMIT, type SearchKind, type SearchServer, type Settings } from '../search/search-system.js';
 import { searchLoad, startEngram, startPeer, workloadOf, type Workload } from '../search/searchers.js';
 
-const peers = [postgres, sqlite, lancedb];
+const peers = [postgres, halfvec, sqlite, lancedb];
 
 /** The parts of a figure are its peers. `engram` alone measures no peer. */
 export function searchParts(kind: SearchKind): string[] {
@@ -19,7 +19,7 @@ export function searchParts(kind: SearchKind): string[] {
 
 const WARM_SEARCHES = 15_000;
 const CLIENTS = [1, 16] as const;
-/** A peer gets the shortest candidate list with which it finds this share of the nearest vectors. */
+/** A peer gets the shortest candidate list with which it finds as many of the nearest vectors as Engram, and then with which it finds this share. */
 const PEER_RECALL = 0.95;
 const EFS = [20, 40, 60, 80, 100, 150, 200, 300, 400, 600, 1_000];
 
@@ -30,6 +30,8 @@ const aims: Readonly<Record<string, Aim>> = {
   'text, 16 clients ÷ SQLite': { atLeast: 1 },
   'vectors, 1 client ÷ PostgreSQL': { atLeast: 1.2 },
   'vectors, 16 clients ÷ PostgreSQL': { atLeast: 1.2 },
+  'vectors, 1 client ÷ halfvec': { atLeast: 1.2 },
+  'vectors, 16 clients ÷ halfvec': { atLeast: 1.2 },
   'vectors, RAM (PSS) ÷ PostgreSQL': { atMost: 0.8 },
   'vectors, recall@10 of Engram': { atLeast: 0.98 },
 };
@@ -45,16 +47,25 @@ export interface Searcher {
   readonly megabytes: number[];
 }
 
-export async function measureSearch(world: BenchContext, kind: SearchKind, parts: readonly string[]): Promise<Figure> {
-  const workload = workloadOf(world, kind);
+export async function measureSearch(
+  world: BenchContext,
+  kind: SearchKind,
+  parts: readonly string[],
+  embeddingsFile?: string,
+): Promise<Figure> {
+  const workload = workloadOf(world, kind, embeddingsFile);
   const wanted = peers.filter(({ name }) => parts.includes(name.toLowerCase()));
   const servers = [await startEngram(world, workload)];
   const searchers = [await searcherOf(world, 'Engram', servers[0]!, workload)];
   for (const peer of wanted.filter((one) => one.missing() === undefined)) {
     const server = await startPeer(world, peer, workload);
     servers.push(server);
-    const settings = kind === 'vectors' ? { ef: await lowestEf(server, workload) } : {};
+    const settings = kind === 'vectors' ? { ef: await lowestEf(server, workload, searchers[0]!.quality) } : {};
     searchers.push(await searcherOf(world, peer.name, server, workload, settings));
+    if (kind === 'vectors') {
+      const ef = await lowestEf(server, workload, PEER_RECALL);
+      searchers.push(await searcherOf(world, `${peer.name}, recall ${PEER_RECALL}`, server, workload, { ef }));
+    }
     if (kind === 'text' && peer.offersAllWords)
       searchers.push(await searcherOf(world, `${peer.name}, all words`, server, workload, { allWords: true }));
   }
@@ -69,7 +80,7 @@ export async function measureSearch(world: BenchContext, kind: SearchKind, parts
       ),
     ),
     ...others
-      .filter(({ settings }) => !settings.allWords)
+      .filter(({ name }) => peers.some((peer) => peer.name === name))
       .map(({ name, megabytes }) => ratioOf(`${kind}, RAM (PSS) ÷ ${name}`, ours.megabytes, megabytes, 'MB')),
     { label: `${kind}, RAM (PSS) of Engram`, value: median(ours.megabytes), unit: 'MB' },
     ...searchers.map(
@@ -130,8 +141,8 @@ export function searchInTurns(world: BenchContext, searchers: readonly Searcher[
   });
 }
 
-async function lowestEf(server: SearchServer, workload: Workload): Promise<number> {
-  for (const ef of EFS) if ((await workload.quality(server, { ef })) >= PEER_RECALL) return ef;
+async function lowestEf(server: SearchServer, workload: Workload, recall: number): Promise<number> {
+  for (const ef of EFS) if ((await workload.quality(server, { ef })) >= recall) return ef;
   return EFS.at(-1)!;
 }
 

@@ -5,6 +5,7 @@
 
 MODEL_FOLDER holds tokenizer.json and onnx/model_quantized.onnx. A vector is written as bytes in base64, its largest
 component as 127 or -127: a cosine needs no more than the direction. tools/bench/minilm/vectors.ts reads the result.
+With --floats after the folder, it writes only the unit vectors as 32-bit floats, for `npm run bench -- vectors --embeddings`.
 """
 import base64
 import json
@@ -45,5 +46,8 @@ def embed(texts, model_folder):
 
 texts = [json.loads(line) for line in sys.stdin]
 for text, vector in zip(texts, embed(texts, sys.argv[1])):
+    if '--floats' in sys.argv:
+        sys.stdout.buffer.write((vector / numpy.linalg.norm(vector)).tobytes())
+        continue
     components = numpy.round(vector / numpy.abs(vector).max() * 127).astype(numpy.int8)
     print(json.dumps({'text': text, 'vector': base64.b64encode(components.tobytes()).decode()}, ensure_ascii=False))

@@ -23,7 +23,9 @@ const configuration = [
   'jit=off',
 ];
 
-export const postgres: Peer = {
+type VectorType = 'vector' | 'halfvec';
+
+const postgresWith = (type: VectorType): Peer => ({
   name: 'PostgreSQL',
   kinds: ['text', 'vectors'],
   offersAllWords: true,
@@ -37,7 +39,7 @@ export const postgres: Peer = {
     const [column, value, index] =
       kind === 'text'
         ? ['tsvector', "to_tsvector('english', content)", 'gin (searched)']
-        : [`vector(${DIMENSION})`, 'vector::vector', 'hnsw (searched vector_ip_ops)'];
+        : [`${type}(${DIMENSION})`, `vector::${type}`, `hnsw (searched ${type}_ip_ops)`];
     await db.query(`create extension vector; create table memories (id int primary key, content text, searched ${column});
       alter table memories alter searched set storage plain`);
     const text = `insert into memories select id, content, ${value} from unnest($1::int[], $2::text[], $3::text[]) as batch(id, content, vector)`;
@@ -68,11 +70,11 @@ export const postgres: Peer = {
     return {
       ...server,
       async search(query, settings) {
-        const { rows } = await (await connection(0, settings)).query(statementOf(query, settings));
+        const { rows } = await (await connection(0, settings)).query(statementOf(query, settings, type));
         return rows.map(({ content }) => content);
       },
       callers(queries, settings, count, first) {
-        const statements = queries.map((query) => statementOf(query, settings));
+        const statements = queries.map((query) => statementOf(query, settings, type));
         let sent = first;
         return Promise.all(
           Array.from({ length: count }, async (_, at) => {
@@ -83,9 +85,13 @@ export const postgres: Peer = {
       },
     };
   },
-};
+});
 
-function statementOf(query: Query, { allWords }: Settings): Statement {
+export const postgres = postgresWith('vector');
+/** PostgreSQL with vectors of 16-bit floats. */
+export const halfvec: Peer = { ...postgresWith('halfvec'), name: 'halfvec', kinds: ['vectors'] };
+
+function statementOf(query: Query, { allWords }: Settings, type: VectorType): Statement {
   if ('words' in query)
     return {
       name: allWords ? 'all' : 'any',
@@ -97,7 +103,7 @@ function statementOf(query: Query, { allWords }: Settings): Statement {
   query.vector.forEach((component, at) => binary.writeFloatBE(component, 4 + 4 * at));
   return {
     name: 'vector',
-    text: `select content from memories order by searched <#> $1 limit ${LIMIT}`,
+    text: `select content from memories order by searched <#> $1::vector::${type} limit ${LIMIT}`,
     values: [binary],
   };
 }

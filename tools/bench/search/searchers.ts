@@ -6,6 +6,7 @@ import { expectMemories } from '../node-api.js';
 import { familySeconds } from '../process-facts.js';
 import type { Load } from '../rounds.js';
 import { Embeddings, vectorJson } from './embeddings.js';
+import { readEmbeddings } from './file-embeddings.js';
 import { httpSearch } from './http-search.js';
 import {
   LIMIT,
@@ -32,8 +33,12 @@ export interface Workload {
   quality(server: SearchServer, settings: Settings): Promise<number>;
 }
 
-export function workloadOf({ corpus, sizes }: BenchContext, kind: SearchKind): Workload {
-  const embeddings = kind === 'vectors' ? new Embeddings(sizes.memories, CHECKED) : undefined;
+export function workloadOf({ corpus, sizes }: BenchContext, kind: SearchKind, embeddingsFile?: string): Workload {
+  const embed = () =>
+    embeddingsFile === undefined
+      ? new Embeddings(sizes.memories, CHECKED)
+      : readEmbeddings(embeddingsFile, sizes.memories, CHECKED);
+  const embeddings = kind === 'vectors' ? embed() : undefined;
   const cues = Array.from({ length: QUERIES }, (_, index) => corpus.cue(index));
   const queries =
     embeddings?.cues.map((vector) => ({ vector })) ?? cues.map(({ text }) => ({ words: keywordsOf(text) }));
