@@ -19,8 +19,6 @@ export function changed(cart: ObservedMap, { action, item }: Change, actor: stri
 }
 
 export async function startCart({ host, name, address, peers }: Settings) {
-  // A restarted process has forgotten its counts, so it must not count on under the same name.
-  const actor = `${name}-${host.randomUUID().slice(0, 8)}`;
   const node = await createSwim({ host, cluster: 'shop', name, bind: address, seeds: peers, preset: 'fast' });
   await node.join();
   const carts = await openSharedMap(ObservedMap, { swim: node });
@@ -34,7 +32,7 @@ export async function startCart({ host, name, address, peers }: Settings) {
 
   return {
     view,
-    change: (change: Change) => void carts.update('family', (cart) => changed(cart, change, actor)),
+    change: (change: Change) => void carts.update('family', (cart) => changed(cart, change, carts.actorFor('family'))),
     async close() {
       await carts.close();
       await node.leave();

@@ -41,7 +41,8 @@ const services = [
     bug: 'a wrong merge',
     edits: {
       'openSharedMap(ObservedMap': 'openSharedMap((a, b) => (a.value.tea > b.value.tea ? a : b)',
-      'changed(cart, change, actor)': "({ value: { tea: (cart?.value.tea ?? 0) + (change.item === 'tea') } })",
+      "changed(cart, change, carts.actorFor('family'))":
+        "({ value: { tea: (cart?.value.tea ?? 0) + (change.item === 'tea') } })",
     },
     symptom: 'tea is lost',
   },
