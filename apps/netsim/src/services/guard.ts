@@ -2,6 +2,7 @@ import { createHook } from 'node:async_hooks';
 import crypto from 'node:crypto';
 import dgram from 'node:dgram';
 import net from 'node:net';
+import zlib from 'node:zlib';
 import type { RealTimeGuard } from '@engram/kernel/internal/run-world';
 
 /** Work that ends in real time, by the type of its async resource. This also finds a function that was imported earlier. */
@@ -27,6 +28,12 @@ export function guardService(guard: RealTimeGuard, log: (args: unknown[]) => voi
   guard.forbid(process.hrtime, 'bigint', 'hrtime');
   for (const name of ['hrtime', 'uptime']) guard.forbid(process, name);
   for (const name of ['randomUUID', 'getRandomValues']) guard.forbid(crypto.webcrypto, name);
+  // These end in real time, unlike their synchronous forms.
+  const pool = 'the thread pool';
+  for (const name of ['scrypt', 'pbkdf2', 'hkdf', 'generateKey', 'generateKeyPair']) guard.forbid(crypto, name, pool);
+  for (const name of Object.keys(Object.getPrototypeOf(crypto.subtle))) guard.forbid(crypto.subtle, name, pool);
+  for (const type of Object.values(zlib) as { prototype?: object }[])
+    if (type.prototype) guard.forbid(type.prototype, '_transform', pool);
 
   const construct: NonNullable<ProxyHandler<() => unknown>['construct']> = (real, args, target) => {
     if (guard.isWatching && args.length === 0) throw guard.report('the date', construct);

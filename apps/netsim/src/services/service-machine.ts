@@ -1,6 +1,7 @@
 import { SimulatedMachine } from '@engram/cluster/internal/simulation';
-import { EngramError } from '@engram/kernel';
+import type { EngramError } from '@engram/kernel';
 import type { SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
+import type { ExpectedErrors } from './expected-errors.js';
 import type { ServiceProcess, ServiceTest } from './service-test.js';
 import { simulatedHost } from './simulated-host.js';
 
@@ -8,6 +9,7 @@ import { simulatedHost } from './simulated-host.js';
 export interface Surroundings<Service> {
   readonly world: SimWorld;
   readonly test: ServiceTest<Service>;
+  readonly expected: ExpectedErrors;
   peers(): readonly string[];
   note(text: string): void;
   fail(source: 'start' | 'workload' | 'close', error: unknown): void;
@@ -19,18 +21,6 @@ interface Process<Service> extends SimProcess {
   /** Present from the end of the start to the beginning of a stop. */
   running?: { readonly service: Service } | undefined;
 }
-
-/** Not all of them are retryable. A process that has just restarted has no handlers yet. */
-const codesOfFaults: readonly string[] = [
-  'deadline_exceeded',
-  'disk_full',
-  'log_failed',
-  'shutting_down',
-  'route_not_found',
-];
-
-const isOfFault = (error: unknown): error is EngramError =>
-  error instanceof EngramError && (error.retryable || codesOfFaults.includes(error.code));
 
 /** Runs the user's code. All of it begins in an event of the process, so a pause delays it and a crash ends it. */
 export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> {
@@ -57,14 +47,14 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
         await this.#run.test.workload?.(process.running.service, process.given);
         onEnd();
       } catch (error) {
-        if (isOfFault(error)) onEnd(error);
+        if (this.#run.expected.has(error)) onEnd(error);
         else this.#run.fail('workload', error);
       }
     });
   }
 
   protected boot(env: SimEnv): Process<Service> {
-    const host = simulatedHost(this, env, this.#run.world.network);
+    const host = simulatedHost(this, env, this.#run.world.network, (error) => this.#run.expected.handlerThrew(error));
     const process: Process<Service> = {
       env,
       given: { host, name: this.id, address: this.swimAddress, peers: this.#run.peers() },
@@ -80,7 +70,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
       this.startError = undefined;
       this.#run.note('has started');
     } catch (error) {
-      if (!isOfFault(error)) return this.#run.fail('start', error);
+      if (!this.#run.expected.has(error)) return this.#run.fail('start', error);
       this.startError = error;
       this.#run.note(`cannot start: ${error.message}`);
       this.giveUp(process.env, error);
@@ -93,7 +83,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
     try {
       await service?.close?.();
     } catch (error) {
-      if (!isOfFault(error)) this.#run.fail('close', error);
+      if (!this.#run.expected.has(error)) this.#run.fail('close', error);
     }
     process.env.clock.soon(() => process.env.exit('has stopped'));
   }

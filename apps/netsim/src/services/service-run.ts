@@ -3,6 +3,7 @@ import { Nemesis, Simulation, type ClusterFault } from '@engram/cluster/internal
 import { shorten } from '@engram/kernel';
 import { runWorld, type RealTimeGuard } from '@engram/kernel/internal/run-world';
 import { SimFailure } from '@engram/kernel/sim';
+import { ExpectedErrors } from './expected-errors.js';
 import { guardService } from './guard.js';
 import type { ResolvedOptions } from './options.js';
 import { ServiceMachine, type Surroundings } from './service-machine.js';
@@ -40,6 +41,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
   readonly plan: ServicePlan;
   readonly test: ServiceTest<Service>;
   readonly nemesis: Nemesis;
+  readonly expected = new ExpectedErrors();
   readonly requests: Request[] = [];
   /** The last lines of the processes. */
   readonly notes: { readonly atMs: number; readonly text: string }[] = [];

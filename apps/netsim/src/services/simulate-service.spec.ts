@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzip, gzipSync } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
 import { createSwim } from '@engram/swim';
 import { afterAll, expect, test } from 'vitest';
@@ -48,7 +49,7 @@ test('a single process runs under the faults that it can have', async () => {
 
 const importedEarlier = setImmediate;
 test.each([
-  ['now', () => Date.now()],
+  ['Date.now', () => Date.now()],
   ['the date', () => new Date()],
   ['hrtime', () => process.hrtime.bigint()],
   ['setTimeout', () => setTimeout(() => undefined, 1)],
@@ -56,6 +57,8 @@ test.each([
   ['randomUUID', () => crypto.randomUUID()],
   ['a socket', () => createServer().listen(0, '127.0.0.1')],
   ['a socket', () => connect(join(reportDirectory, 'socket'))],
+  ['the thread pool', () => gzip('tea', () => undefined)],
+  ['the thread pool', () => crypto.subtle.digest('SHA-256', new Uint8Array(1))],
   ['fetch', () => fetch('data:,')],
   ['a file', () => stat(reportDirectory)],
 ])('%s of the real machine is an error that names the line, even if the service catches it', async (what, use) => {
@@ -73,6 +76,10 @@ test.each<[string, Partial<ServiceTest<unknown>>, SimulateServiceOptions?]>([
     { start: () => void Promise.reject(new Error('lost')), invariant: () => false },
     { nodes: 1 },
   ],
+  [
+    'a callback threw and nobody handled it: in a listener',
+    { start: () => queueMicrotask(() => expect.fail('in a listener')) },
+  ],
   ['has not started within 6000 ms: start must return', { start: never }],
   ['has not started within 6000 ms: nobody there', { start: refuse }],
   ['the invariant has not returned', { invariant: never }],
@@ -87,6 +94,29 @@ test.each<[string, Partial<ServiceTest<unknown>>, SimulateServiceOptions?]>([
   ['faults must be', {}, { faults: ['flood'] }],
 ])('a test fails with "%s"', async (message, parts, options) => {
   await expect(simulate(parts, options)).rejects.toThrow(message);
+});
+
+test('synchronous compression is allowed', async () => {
+  expect(await simulate({ start: () => gzipSync('tea') })).toHaveLength(1);
+});
+
+test('a request whose handler meets a fault counts as failed, and one whose handler has a bug fails the run', async () => {
+  const forwardsTo = (last: () => Promise<never>): Partial<ServiceTest<unknown>> => ({
+    async start({ host, name, address, peers }) {
+      const swim = await createSwim({ host, cluster: 'c', name, bind: address, seeds: peers });
+      swim.handle(() => (name === 'n1' ? swim.request('n2', '') : last()));
+      await swim.join();
+      return swim;
+    },
+    workload: (swim, { name }) => name === 'n1' && swim.request('n1', ''),
+  });
+  const options = { nodes: 2, faults: [] };
+
+  const [run] = await simulate(forwardsTo(refuse), options);
+
+  expect(run!.requests.failed).toBeGreaterThan(0);
+  const withBug = forwardsTo(() => Promise.reject(new Error('nobody there')));
+  await expect(simulate(withBug, options)).rejects.toThrow(/fails in the workload.*n2 failed: nobody there/);
 });
 
 test('concurrent simulations take turns, each in the context of its caller, and leave the process as it was', async () => {

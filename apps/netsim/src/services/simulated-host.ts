@@ -13,7 +13,12 @@ const firstFreePort = 50_051;
 const systemCodes: Record<string, string> = { refused: 'ECONNREFUSED', reset: 'ECONNRESET', timeout: 'ETIMEDOUT' };
 
 /** The host of one process on a simulated machine. */
-export function simulatedHost(machine: SimulatedMachine, env: SimEnv, network: SimNetwork): ServiceHost {
+export function simulatedHost(
+  machine: SimulatedMachine,
+  env: SimEnv,
+  network: SimNetwork,
+  onHandlerError: (error: unknown) => void,
+): ServiceHost {
   // Until the process listens, its machine refuses connections.
   let beginAccepting!: () => void;
   const listeners = new Listeners({
@@ -27,7 +32,7 @@ export function simulatedHost(machine: SimulatedMachine, env: SimEnv, network: S
   const parts = {
     ...devices,
     ...simulatedDisk(devices.files),
-    ...portsOf(machine, devices.swim!, listeners, network, beginAccepting),
+    ...portsOf(machine, { ...devices.swim!, onHandlerError }, listeners, network, beginAccepting),
     backgroundClock: clock,
     newRandom: () => libraries.fork(String(streams++)),
     nextTurn: () => new Promise<void>((resolve) => clock.soon(resolve)),

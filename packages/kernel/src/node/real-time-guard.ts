@@ -9,14 +9,14 @@ type AnyFunction = (...args: unknown[]) => unknown;
  * The functions that give code the time and the random numbers of the machine. The module `node:timers` is not
  * replaced, because Node itself uses it.
  */
-const forbidden: readonly (readonly [owner: object, name: string])[] = [
+const forbidden: readonly (readonly [owner: object, name: string, what?: string])[] = [
   ...[globalThis, timers].flatMap((owner) =>
     ['setTimeout', 'setInterval', 'setImmediate'].map((name) => [owner, name] as const),
   ),
-  [Date, 'now'],
-  [performance, 'now'],
-  [AbortSignal, 'timeout'],
-  [Math, 'random'],
+  [Date, 'now', 'Date.now'],
+  [performance, 'now', 'performance.now'],
+  [AbortSignal, 'timeout', 'AbortSignal.timeout'],
+  [Math, 'random', 'Math.random'],
   ...['randomBytes', 'randomInt', 'randomUUID'].map((name) => [crypto, name] as const),
 ];
 
@@ -39,7 +39,7 @@ export class RealTimeGuard {
       });
     extend?.(this);
     isForbidden = true;
-    for (const [owner, name] of forbidden) this.forbid(owner, name);
+    for (const [owner, name, what] of forbidden) this.forbid(owner, name, what);
     // Jest maps the stack of each error with a library that sorts around random pivots.
     this.intercept(Error, 'prepareStackTrace', {
       apply: (real, self, args) => {

@@ -67,10 +67,10 @@ describe('a node that uses the time or the random numbers of the machine fails t
     ['setInterval', () => void setInterval(() => undefined, 1)],
     ['setImmediate', () => void setImmediate(() => undefined)],
     ['setTimeout', () => void pause(1)],
-    ['now', () => void Date.now()],
-    ['now', () => void performance.now()],
-    ['random', () => void Math.random()],
-    ['timeout', () => void AbortSignal.timeout(1)],
+    ['Date.now', () => void Date.now()],
+    ['performance.now', () => void performance.now()],
+    ['Math.random', () => void Math.random()],
+    ['AbortSignal.timeout', () => void AbortSignal.timeout(1)],
     ['randomUUID', () => void randomUUID()],
   ])('%s', async (name, use) => {
     const world = worldOf(async (clock) => {

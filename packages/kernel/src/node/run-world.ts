@@ -27,7 +27,13 @@ export async function runWorld(
   guard.onLift(
     takeOver('unhandledRejection', (cause) => unhandled.push(unhandledError('a promise was rejected', cause))),
   );
-  guard.onLift(takeOver('uncaughtException', (cause) => unhandled.push(unhandledError('a callback threw', cause))));
+  guard.onLift(
+    takeOver('uncaughtException', (cause) => {
+      // Node sets a timer of its own after this event, which must not be blamed for the failure.
+      guard.isWatching = false;
+      unhandled.push(unhandledError('a callback threw', cause));
+    }),
+  );
   /** Gives the real event loop a turn, because Node reports unhandled rejections only between turns. */
   const takeTurn = async (): Promise<void> => {
     guard.isWatching = false;
@@ -41,6 +47,7 @@ export async function runWorld(
       const step = steps.next();
       if (step.done !== true) await settled();
       if (guard.used !== undefined) throw world.failure(guard.used);
+      if (unhandled.length > 0) throw world.failure(unhandled[0]);
       if (step.done === true) {
         await takeTurn();
         return step.value;

@@ -23,6 +23,7 @@ export interface CallParts {
   readonly sendAlone: (to: NodeId, bytes: Uint8Array, signal: AbortSignal | undefined) => Promise<void>;
   readonly onMessage: (from: NodeId, bytes: Uint8Array) => void;
   readonly onRejected: (reason: Rejection, from: Address) => void;
+  readonly onHandlerError?: ((error: unknown) => void) | undefined;
   /** The core has violated an invariant. */
   readonly onError: (error: unknown) => void;
 }
@@ -53,7 +54,7 @@ export class CallDriver {
 
   constructor(parts: CallParts) {
     this.#parts = parts;
-    this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome));
+    this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome), parts.onHandlerError);
     this.#core = new CallCore(parts.cluster, parts.membership);
     this.#driver = new Driver(this.#core, parts.clock, (effect) => {
       this.#perform(effect);

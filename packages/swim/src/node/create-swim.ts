@@ -124,6 +124,8 @@ export interface SwimMachine {
   readonly generationFile: Pick<GenerationFile, 'next' | 'raise'>;
   /** How stalls of the event loop are measured. @internal */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
+  /** Gets what a handler has thrown, of which its caller gets only the message. @internal */
+  readonly onHandlerError?: (error: unknown) => void;
 }
 
 /** What `createSwim` returns. Later releases may add members, so do not implement it. */
@@ -251,6 +253,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
       options: protocol,
       random: (machine?.random ?? systemRandom()).fork('swim'),
       stalls: machine?.stalls ?? {},
+      onHandlerError: machine?.onHandlerError,
       datagrams: guards.datagrams,
       changesBufferMax: options.changesBufferMax,
       signal,

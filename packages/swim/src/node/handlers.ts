@@ -44,10 +44,12 @@ export class Handlers {
   readonly #waiting = new Map<RunId, Request>();
   readonly #clock: Clock;
   readonly #report: (outcome: Outcome) => void;
+  readonly #onError: ((error: unknown) => void) | undefined;
   #isScheduled = false;
   #spentMs = 0;
 
-  constructor(clock: Clock, report: (outcome: Outcome) => void) {
+  constructor(clock: Clock, report: (outcome: Outcome) => void, onError?: (error: unknown) => void) {
+    this.#onError = onError;
     this.#clock = clock;
     this.#report = report;
   }
@@ -123,6 +125,7 @@ export class Handlers {
       const answer = ArrayBuffer.isView(result) ? result : await result;
       return { kind: 'handler-returned', run, bytes: bytesOf(answer ?? '') };
     } catch (error) {
+      this.#onError?.(error);
       const text = isError(error) && typeof error.message === 'string' ? error.message : describeValue(error);
       return { kind: 'handler-failed', run, failure: 'handler-failed', text };
     }

@@ -88,6 +88,7 @@ export interface SwimParts<M> {
   readonly generationFile: Pick<GenerationFile, 'raise'> | undefined;
   /** How stalls of the event loop are measured. */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
+  readonly onHandlerError?: ((error: unknown) => void) | undefined;
   readonly changesBufferMax: number | undefined;
   /** Closes the node when aborted. */
   readonly signal: AbortSignal | undefined;
@@ -177,6 +178,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),
       onMessage: (from, bytes) => this.#outbox.put('message', { from, bytes, reliable: true }),
       onRejected: (reason, from) => this.reject(reason, from),
+      onHandlerError: parts.onHandlerError,
       onError: (error) => this.#fail(error),
     });
     this.#outgoing = new OutgoingMessages({
