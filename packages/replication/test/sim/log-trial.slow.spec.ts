@@ -3,7 +3,7 @@ import { seeds } from '../../../../test-tier.js';
 import { runLogTrial } from './log-trial.js';
 import { plantedBugs } from './planted-bugs.js';
 
-test.for(seeds(1, 2, 3, 4, 5, 7, 9, 27))('all readers agree through faults and promotions: seed %i', async (seed) => {
+test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31))('all readers agree through faults and promotions: seed %i', async (seed) => {
   expect((await runLogTrial(seed)).violations).toEqual([]);
 });
 
@@ -12,12 +12,15 @@ test('a seed replays', async () => {
 });
 
 test.for([
-  ['reads-uncommitted', 4],
-  ['reads-diverged', 4],
-  ['promotes-behind', 5],
-  ['minority-elects', 7],
+  ['reads-uncommitted', 3],
+  ['reads-diverged', 2],
+  ['promotes-behind', 8],
+  ['minority-elects', 12],
   ['empty-disk-votes', 27],
-  ['no-fence', 3],
+  ['no-fence', 31],
+  ['continues-epoch', 3],
+  ['follower-commits', 3],
+  ['denies-sent-entries', 3],
 ] as const)('the trial finds the planted bug %s', async ([bug, from]) => {
   onTestFinished(plantedBugs[bug]!());
   let violations: readonly string[] = [];

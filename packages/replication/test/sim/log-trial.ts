@@ -76,6 +76,23 @@ function scheduleFaults(world: SimWorld, model: LogModel, machines: readonly Rep
     },
   ];
   const restart = (one: ReplicaMachine): void => (one.kill('process'), one.start());
+  // The followers get entries that the primary's disk then loses or refuses.
+  const outrun = world.random('outrun');
+  for (let atMs = 500; atMs < faultsMs - 2_000; atMs += outrun.below(6_000))
+    world.at(atMs + outrun.below(1_000), () => {
+      const one = machines.find(({ log }) => log?.status().role === 'primary');
+      if (!one) return;
+      const isCut = outrun.chance(0.6);
+      one.syncMs = 150;
+      one.files.isFull ||= !isCut;
+      one.burst(20);
+      world.at(world.nowMs + 60, () => {
+        [one.syncMs, one.files.isFull] = [1, false];
+        if (!isCut) return;
+        one.kill('power');
+        one.start();
+      });
+    });
   for (let atMs = random.below(1_000); atMs < faultsMs - 1_000; atMs += random.below(random.pick([100, 2_000])))
     world.at(atMs, () => {
       const primary = machines.find(({ log }) => log?.status().role === 'primary');

@@ -7,11 +7,25 @@ const set = new ReplicaSet([c, a, b]);
 const empty = { founder: a, promised: 0, position: { epoch: 0, seq: 0 }, committed: 0, isPrimary: false };
 const report = (id: NodeId, more?: Partial<ReplicaReport>): ReplicaReport => ({ ...empty, id, isVoter: true, ...more });
 
-test('rival candidates get different epochs, above every promise', () => {
-  const reports = [report(a, { promised: 2 }), report(b, { promised: 7 })];
+test('rival candidates get different terms, above every promise', () => {
+  const reports = [report(a, { promised: 2 }), report(b, { promised: 64 * 1_207 + 5 })];
   const epochs = (isInterim: boolean) => [a, b, c].map((id) => set.nextEpoch(id, reports, isInterim));
 
-  expect([...epochs(false), ...epochs(true)]).toEqual([13, 8, 9, 10, 11, 12]);
+  expect([...epochs(false), ...epochs(true)]).toEqual(
+    [1_213, 1_208, 1_209, 1_210, 1_211, 1_212].map((term) => 64 * term),
+  );
+});
+
+test('a primary renews its epoch only within its own term', () => {
+  const first = set.nextEpoch(b, [report(a)], false);
+
+  expect([0, 62, 63].map((step) => set.canRenew(first + step))).toEqual([true, true, false]);
+  expect([0, 63, 64].map((step) => set.ownerOf(first + step))).toEqual([b, b, c]);
+});
+
+test('the epochs of format 1 keep their owners, and are not renewed', () => {
+  expect([1, 2, 9].map((epoch) => set.ownerOf(epoch))).toEqual([a, b, c]);
+  expect(set.canRenew(1)).toBe(false);
 });
 
 test('a replica that has lost its disk counts only if all replicas report', () => {

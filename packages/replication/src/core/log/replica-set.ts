@@ -23,11 +23,17 @@ export type Admission = Pick<ReplicaReport, 'logId' | 'promised' | 'isVoter'>;
 /** All disks have this id. A new disk is recognised by being empty, and then asks for an `Admission`. */
 export const storageId = 'log';
 
+const epochsPerTerm = 64;
+/** Each epoch below this one is a whole term. Logs without replicas and directories of format 1 have those. */
+const firstSharedEpoch = 65_536;
+const termOf = (epoch: number): number => (epoch < firstSharedEpoch ? epoch : Math.floor(epoch / epochsPerTerm));
+
 /**
  * The fixed replicas of a log, and the rules by which one of them becomes the primary without a coordinator.
  *
- * Each epoch belongs to one replica, so two promotions never open the same one. A replica's epochs are in turn regular and
- * interim. The primary of an interim epoch accepts no appends, and only ships its log to a candidate that is behind.
+ * A promotion wins a term, which is a run of consecutive epochs. Each term belongs to one replica, so two promotions never open the
+ * same epoch. A replica's terms are in turn regular and interim. The primary of an interim term accepts no appends, and only ships
+ * its log to a candidate that is behind.
  */
 export class ReplicaSet {
   readonly ids: readonly NodeId[];
@@ -37,17 +43,22 @@ export class ReplicaSet {
   }
 
   ownerOf(epoch: number): NodeId | undefined {
-    return epoch > 0 ? this.ids[(epoch - 1) % this.ids.length] : undefined;
+    return epoch > 0 ? this.ids[(termOf(epoch) - 1) % this.ids.length] : undefined;
   }
 
   isInterim(epoch: number): boolean {
-    return Math.floor((epoch - 1) / this.ids.length) % 2 === 1;
+    return Math.floor((termOf(epoch) - 1) / this.ids.length) % 2 === 1;
   }
 
-  /** The first epoch of this replica and kind above all that are promised. */
+  /** Whether its primary may open the next epoch unasked. It has every committed entry, and no other replica's epoch lies between. */
+  canRenew(epoch: number): boolean {
+    return termOf(epoch + 1) === termOf(epoch);
+  }
+
+  /** The epoch that begins the first term of this replica and kind above all that are promised. */
   nextEpoch(id: NodeId, reports: readonly ReplicaReport[], isInterim: boolean): number {
-    let epoch = highestPromise(reports) + 1;
-    while (this.ownerOf(epoch) !== id || this.isInterim(epoch) !== isInterim) epoch++;
+    let epoch = Math.max(firstSharedEpoch, (Math.floor(highestPromise(reports) / epochsPerTerm) + 1) * epochsPerTerm);
+    while (this.ownerOf(epoch) !== id || this.isInterim(epoch) !== isInterim) epoch += epochsPerTerm;
     return epoch;
   }
 

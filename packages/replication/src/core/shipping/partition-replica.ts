@@ -87,6 +87,8 @@ export class PartitionReplica {
   hadDiverged = false;
   /** False if the log is all there is. A snapshot is then empty, and only skips the entries that the log has released. */
   hasStore = true;
+  /** Whether its primary sends entries before they are on its own disk. */
+  mayBeAhead = false;
   /** The last `seq` that was read from the log during the start. */
   #replayed = 0;
   /** Steps that wait, run in order. */

@@ -57,6 +57,7 @@ function seqOf({ lineage, diverged, reappended }: PartitionReplica, position: Po
  * epoch knows that a quorum has it, and need not wait to be told.
  */
 export function confirmAsFollower(copy: PartitionReplica, self: Identity): void {
+  if (copy.mayBeAhead) return;
   const { entry, following, durable } = copy;
   if (entry === undefined || following?.epoch !== entry.epoch || copy.lineage.epochAt(durable) !== entry.epoch) return;
   const quorum = reachedSeq(entry, 'quorum', ({ node, storageId }) =>

@@ -392,6 +392,11 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return acked + (snapshot?.partition === partition ? snapshot.chunks : 0);
   }
 
+  /** The open stream to a node. @internal */
+  streamTo(node: NodeId): number | undefined {
+    return this.#peers.get(node)?.stream;
+  }
+
   /** True if the last stream to the node has ended and no new one is open. */
   hasLost(node: NodeId): boolean {
     return this.#peers.get(node)?.lost === true;

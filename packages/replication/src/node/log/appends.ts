@@ -1,10 +1,14 @@
 import { EngramError, hlcZero } from '@engram/kernel';
-import type { AckLevel, ReplicationEffect } from '../../core/index.js';
+import type { AckLevel } from '../../core/index.js';
+import type { ShippingEffect } from '../../core/log/early-shipping.js';
 import { entryOverheadBytes } from '../../core/shipping/log-writer.js';
 import type { AppendEvent } from '../../core/shipping/messages.js';
 import { positionOf } from './log-storage.js';
 
-type Outcome = Extract<ReplicationEffect, { kind: 'acknowledged' | 'indeterminate' | 'refused' }>;
+type Outcome = Extract<
+  ShippingEffect,
+  { kind: 'acknowledged' | 'indeterminate' | 'refused' | 'refused-after-sending' }
+>;
 
 const gatheredBytesMax = 16 * 1024 * 1024;
 
@@ -64,6 +68,12 @@ export class Appends {
       if (outcome.refusal.reason !== 'log') return notPrimary(undefined);
       return new EngramError(this.diskError!.code, this.diskError!.message, { cause: this.diskError });
     }
+    if (outcome.kind === 'refused-after-sending')
+      return new EngramError(this.diskError!.code, this.diskError!.message, {
+        cause: this.diskError,
+        hint: 'Make room on the disk. A follower may have the entry, so a retry can append it twice.',
+        details: { indeterminate: true },
+      });
     const { requested, copies } = outcome.durability;
     const why = outcome.reason === 'deposed' ? 'before another replica was promoted' : 'in time';
     const message = `the entry did not reach the level ${requested} ${why}; replicas that have it: ${copies}`;

@@ -58,6 +58,7 @@ export class LogHandle implements DurableLog {
     this.#promotions = new Promotions(settings, storage, this.#links, driver);
     stack.defer(async () => {
       await driver.changes.until(() => driver.appends.size === 0);
+      driver.dispatch({ kind: 'closing' });
       driver.stop(closedError());
     });
   }
@@ -123,6 +124,7 @@ export class LogHandle implements DurableLog {
   async trim(position: number): Promise<number> {
     this.#checkOpen();
     checkPosition('trim', position);
+    this.#driver.dispatch({ kind: 'announce' });
     const reports = await this.#links.askEach({ kind: 'report' });
     this.#checkOpen();
     if (!this.#settings.replicas.areAll(reports)) throw this.#needsAll('trim');
@@ -182,10 +184,14 @@ export class LogHandle implements DurableLog {
     const { appends, changes } = driver;
     const isFounded = (): boolean => !this.#promotions.isFounding;
     if (!isFounded()) await changes.until(isFounded, foundingWaitMs);
-    if (driver.primary === this.#settings.id)
+    const isPrimary = driver.primary === this.#settings.id;
+    if (isPrimary && this.#storage.replica.reign)
       return driver.dispatch({ kind: 'appends', appends: appends.takeGathered() });
     const { state, reason } = this.#storage.wal.status();
-    if (state === 'full' && driver.primary === undefined) appends.refuseGathered(new EngramError('disk_full', reason!));
+    // A primary without a reign waits for its disk to take the first entry of an epoch.
+    if (isPrimary) appends.refuseGathered(appends.diskError!);
+    else if (state === 'full' && driver.primary === undefined)
+      appends.refuseGathered(new EngramError('disk_full', reason!));
     else appends.refuseGathered(isFounded() ? notPrimary(driver.primary) : this.#needsAll('a new log'));
     changes.notify();
   }

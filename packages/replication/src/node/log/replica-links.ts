@@ -24,7 +24,7 @@ export interface Responder {
   acceptStream(connection: Connection): void;
 }
 
-const version = 1;
+const version = 2;
 const timeoutsMs = { report: 2_000, stream: 2_000, fence: 10_000, ship: 20_000 };
 
 /** The connections between this replica and the others. */

@@ -1,5 +1,6 @@
 import { Driver, EngramError, parseClusterId, type Instant, type NodeId } from '@engram/kernel';
-import { ReplicationCore, type ReplicationEffect, type ReplicationEvent } from '../../core/index.js';
+import { ReplicationCore } from '../../core/index.js';
+import { EarlyShipping, type ShippingEffect, type ShippingEvent } from '../../core/log/early-shipping.js';
 import { storageId, type ReplicaReport } from '../../core/log/replica-set.js';
 import { checksum } from '../log-directory.js';
 import { Appends } from './appends.js';
@@ -10,7 +11,7 @@ import type { LogStorage } from './log-storage.js';
 import type { ReplicaLinks } from './replica-links.js';
 import type { LogSettings } from './settings.js';
 
-type EffectOf<Kind> = Extract<ReplicationEffect, { kind: Kind }>;
+type EffectOf<Kind> = Extract<ShippingEffect, { kind: Kind }>;
 
 const fenceTimeoutMs = 10_000;
 const saveAgainMs = 500;
@@ -29,7 +30,7 @@ export class ShippingDriver {
   readonly #streams = new Map<number, Connection>();
   /** Open snapshots that skip only trimmed entries. The core also asks for one if it cannot read the log. */
   readonly #soundSnapshots = new Set<number>();
-  #driver: Driver<ReplicationEvent, ReplicationEffect> | undefined;
+  #driver: Driver<ShippingEvent, ShippingEffect> | undefined;
   #lastStream = 0;
   #lastGrant: EffectOf<'replica-fenced'> | undefined;
   /** The end of a primary's log when this replica, not a voter, began to follow it. */
@@ -48,16 +49,25 @@ export class ShippingDriver {
     const self = { clusterId: parseClusterId(logId!), nodeId: id, storageId };
     const start = { records: [], entries: [], nextLsn: wal.recovery.nextLsn, replayed: replica };
     this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
-    this.#driver = new Driver(this.core, clock, (effect) => this.#perform(effect));
+    const shipping = new EarlyShipping(this.core, replica, replicas, checksum);
+    this.#driver = new Driver(shipping, clock, (effect) => this.#perform(effect));
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
     this.dispatch({ kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant });
     const { epoch } = replica.lineage;
-    if (epoch === replica.promisedEpoch && replicas.ownerOf(epoch) === id) this.assign(epoch);
+    if (this.#mustRenew) this.assign(epoch + 1);
+    else if (epoch === replica.promisedEpoch && replicas.ownerOf(epoch) === id) this.assign(epoch);
+  }
+
+  /** Whether this replica is the primary, and its log ends in an epoch that it cannot take up again. */
+  get #mustRenew(): boolean {
+    const { reign, lineage, promisedEpoch } = this.#storage.replica;
+    return !reign && lineage.epoch === this.#storage.earlyEpoch && promisedEpoch <= lineage.epoch + 1;
   }
 
   /** The replica that accepts appends, if it is this one or is connected. */
   get primary(): NodeId | undefined {
-    const { replicas } = this.#settings;
+    const { id, replicas } = this.#settings;
+    if (this.#mustRenew) return id;
     const { reign, following } = this.#storage.replica;
     const epoch = (reign ?? following)?.epoch;
     return epoch === undefined || replicas.isInterim(epoch) ? undefined : replicas.ownerOf(epoch);
@@ -100,7 +110,7 @@ export class ShippingDriver {
     this.dispatch(peer ? { kind: 'stream-opened', peer, stream } : { kind: 'stream-accepted', stream });
   }
 
-  dispatch(event: ReplicationEvent): void {
+  dispatch(event: ShippingEvent): void {
     if (!this.#driver || this.changes.ended) return;
     try {
       this.#driver.dispatch(event);
@@ -148,18 +158,22 @@ export class ShippingDriver {
     void this.#save();
   }
 
-  #perform(effect: ReplicationEffect): void {
+  #perform(effect: ShippingEffect): void {
     switch (effect.kind) {
       case 'append-log':
         return this.#append(effect);
       case 'acknowledged':
       case 'indeterminate':
       case 'refused':
+      case 'refused-after-sending':
         this.appends.conclude(effect);
         if (this.appends.size === 0) this.changes.notify();
         return;
       case 'persist-replica':
         return void this.#save().then(() => this.dispatch({ kind: 'replica-persisted', id: effect.id }));
+      case 'save-mark':
+        this.#storage.earlyEpoch = effect.epoch;
+        return void this.#save().then(() => this.dispatch({ kind: 'mark-saved', id: effect.id }));
       case 'read-log':
         return void this.#storage.read(effect.from, effect.entriesMax).then(
           (read) => this.dispatch({ kind: 'log-read', id: effect.id, ...read }),

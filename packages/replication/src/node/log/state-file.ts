@@ -14,13 +14,14 @@ export interface StoredState {
   readonly replicas: readonly string[];
   readonly logId: string | undefined;
   readonly isVoter: boolean;
+  readonly earlyEpoch?: number | undefined;
   readonly record: ReplicaRecord;
   readonly committed: number;
   readonly first: EntryPlace;
   readonly cursors: readonly (readonly [name: string, position: number])[];
 }
 
-const format = 1;
+const format = 2;
 const spareBytes = 8_192;
 
 /**
