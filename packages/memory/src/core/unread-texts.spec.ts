@@ -35,3 +35,27 @@ test('an index that is released keeps no place among those that have texts to re
   }
   expect(indexes.filter(({ terms }) => terms > 0)).toEqual([indexes[1]]);
 });
+
+test.each([16, 48, 400])('%i spaces that grow at the same rate read in turns, and keep a bounded amount', (count) => {
+  const unread = new UnreadTexts();
+  const readers = Array.from({ length: count }, () => ({ texts: 0, readTexts: () => expect.unreachable() }));
+  const steps: number[] = [];
+  const [readByRound, waitingByRound]: number[][] = [[], []];
+  for (let round = 0; round < 1_500; round++) {
+    let read = 0;
+    for (const reader of readers) {
+      reader.texts++;
+      if (!unread.added(reader, 256)) continue;
+      unread.done(reader);
+      steps.push(reader.texts);
+      read += reader.texts;
+      reader.texts = 0;
+    }
+    readByRound.push(read);
+    waitingByRound.push(readers.reduce((sum, { texts }) => sum + texts, 0));
+  }
+  expect(Math.min(...steps)).toBeGreaterThanOrEqual(count <= 48 ? 200 : 64);
+  expect(Math.max(...steps)).toBeLessThanOrEqual(512);
+  expect(Math.max(...readByRound)).toBeLessThanOrEqual(1_024);
+  expect(Math.max(...waitingByRound)).toBeLessThanOrEqual(Math.max(16_384, 65 * count));
+});

@@ -6,23 +6,52 @@ export interface TextReader {
 
 /** The most spaces that may have such texts. Together with the limits of a space, this bounds what they keep in RAM. */
 const readersMax = 1_024;
+/** Sizes are in characters, and a short text counts as this many. */
+const textMin = 256;
+/** A longer text gains little from waiting for others. */
+const shortTextMax = 2_048;
+/** What one space reads at once. A recall reads it first, which takes about a millisecond for each 32 768. */
+const [stepMin, stepWanted, stepMax] = [16_384, 76_800, 131_072];
+/** Many spaces take smaller steps, which add up to this. */
+const stepsTogether = 4 * 2 ** 20;
 
 /**
  * The spaces with texts that are not indexed yet. Spaces that share this object take turns: if there are too many, the
  * one that has waited longest reads its texts.
  *
  * Texts of one space are indexed together, because their words and postings are then still in the caches of the
- * processor. That takes a third of the time of texts that arrive for many spaces in turn.
+ * processor. That takes a third of the time of texts that arrive for many spaces in turn. So spaces that are written at
+ * the same time take larger steps than one alone.
  */
 export class UnreadTexts {
-  /** In the order in which they began to wait. */
-  readonly #readers = new Set<TextReader>();
+  /** In the order in which they began to wait, with the size of their texts. */
+  readonly #readers = new Map<TextReader, number>();
+  #addedSinceStep = 0;
 
   /** A space has its first text to read. */
   begun(reader: TextReader): void {
-    this.#readers.add(reader);
-    const [longest] = this.#readers;
+    this.#readers.set(reader, this.#readers.get(reader) ?? 0);
+    const [longest] = this.#readers.keys();
     if (this.#readers.size > readersMax) longest!.readTexts();
+  }
+
+  /** A space has got a text. Returns whether it is to read its texts now. @internal */
+  added(reader: TextReader, characters: number): boolean {
+    const before = this.#readers.get(reader);
+    if (before === undefined) this.begun(reader);
+    const size = Math.max(characters, textMin);
+    const own = (before ?? 0) + size;
+    this.#readers.set(reader, own);
+    this.#addedSinceStep += size;
+    const isDue = own >= stepMax || (own >= stepMin && (size > shortTextMax || this.#hasTurn(own)));
+    if (isDue) this.#addedSinceStep = 0;
+    return isDue;
+  }
+
+  /** Spaces that grow at the same rate would otherwise all read in one turn of the event loop. */
+  #hasTurn(own: number): boolean {
+    const readers = this.#readers.size;
+    return readers === 1 || (own >= Math.min(stepWanted, stepsTogether / readers) && 2 * this.#addedSinceStep >= own);
   }
 
   /** A space has read all of its texts. */

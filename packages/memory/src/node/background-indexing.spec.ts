@@ -40,3 +40,10 @@ test('it begins again after a rest, and ends when it is closed', () => {
   clock.advance(1_000);
   expect(read).toEqual([0, 1]);
 });
+
+test('once the writes have stopped, all spaces index their texts without long pauses', () => {
+  const { clock, indexing, read, spaces } = begin(48);
+  for (const space of spaces) indexing.add(space);
+  clock.advance(150);
+  expect(read).toHaveLength(48);
+});

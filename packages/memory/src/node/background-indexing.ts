@@ -2,6 +2,8 @@ import { after, type Clock } from '@engram/kernel';
 import type { TextReader } from '../core/index.js';
 
 const stepMs = 50;
+/** Once the writes have stopped, nothing is gained by waiting, and the next recalls would have to do the work. */
+const stepAtRestMs = 1;
 /** All spaces have had their turn after about this many steps. More texts of one space at a time cost less CPU time each. */
 const stepsPerRound = 40;
 
@@ -14,6 +16,7 @@ export class BackgroundIndexing {
   /** In the order in which they began to wait. */
   readonly #waiting = new Set<TextReader>();
   #cancelStep: (() => void) | undefined;
+  #hasNewText = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -22,7 +25,8 @@ export class BackgroundIndexing {
   /** The space has got a text. */
   add(space: TextReader): void {
     this.#waiting.add(space);
-    this.#scheduleStep();
+    this.#hasNewText = true;
+    this.#scheduleStep(stepMs);
   }
 
   close(): void {
@@ -30,15 +34,17 @@ export class BackgroundIndexing {
     this.#waiting.clear();
   }
 
-  #scheduleStep(): void {
-    this.#cancelStep ??= after(this.#clock, stepMs, () => this.#step());
+  #scheduleStep(inMs: number): void {
+    this.#cancelStep ??= after(this.#clock, inMs, () => this.#step());
   }
 
   #step(): void {
     this.#cancelStep = undefined;
+    const nextInMs = this.#hasNewText ? stepMs : stepAtRestMs;
+    this.#hasNewText = false;
     let left = Math.max(1, Math.round(this.#waiting.size / stepsPerRound));
     for (const space of this.#waiting) {
-      if (left-- === 0) return this.#scheduleStep();
+      if (left-- === 0) return this.#scheduleStep(nextInMs);
       this.#waiting.delete(space);
       space.readTexts();
     }

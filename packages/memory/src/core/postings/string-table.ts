@@ -16,6 +16,10 @@ class StoredLetters implements Letters {
   }
 }
 
+/** For `findMost`: its result, and by how much each string is longer than the one with its hash. */
+let foundNumbers = new Int32Array(64);
+let lengthGaps = new Int32Array(64);
+
 let seedOfNewTables = 0;
 
 /** With a random seed, nobody who supplies the strings can choose many with one hash. No result depends on it. */
@@ -56,6 +60,25 @@ export class StringTable implements ImagePart {
     for (let number = byHash.first(this.#hashOf(kind, text)); number !== noTerm; number = byHash.next(number))
       if (this.#is(number, kind, text)) return number;
     return undefined;
+  }
+
+  /**
+   * The numbers of several strings, or `noTerm` where `find` has to decide. Valid until the next call. A search misses the CPU's
+   * caches four times in a row, and taking each step for all strings lets those misses overlap.
+   */
+  findMost(kind: number, texts: readonly string[]): Int32Array {
+    const [count, characters, starts] = [texts.length, this.#characters, this.#starts];
+    if (count > foundNumbers.length)
+      [foundNumbers, lengthGaps] = [grown(foundNumbers, count), grown(lengthGaps, count)];
+    const numbers = foundNumbers;
+    const gaps = lengthGaps;
+    for (let i = 0; i < count; i++) gaps[i] = texts[i]!.length;
+    for (let i = 0; i < count; i++) numbers[i] = this.#hashOf(kind, texts[i]!);
+    for (let i = 0; i < count; i++) numbers[i] = this.#byHash.first(numbers[i]!);
+    for (let i = 0; i < count; i++) if (numbers[i] !== noTerm) gaps[i]! -= characters[starts[numbers[i]!]! - 1]!;
+    for (let i = 0; i < count; i++)
+      if (numbers[i] !== noTerm && (gaps[i] !== 0 || !this.#is(numbers[i]!, kind, texts[i]!))) numbers[i] = noTerm;
+    return numbers;
   }
 
   /** Adds a string that the table does not have, and returns its number. */

@@ -42,6 +42,11 @@ export class Vocabulary implements ImagePart {
     return this.#terms.find(codes[kind], text);
   }
 
+  /** See `StringTable.findMost`. */
+  findMostWords(terms: readonly string[]): Int32Array {
+    return this.#terms.findMost(codes.word, terms);
+  }
+
   /** The number of a term, which may be new. Undefined for a new one once there are `vocabularyMax`. */
   number(kind: TermKind, text: string): number | undefined {
     const known = this.find(kind, text);

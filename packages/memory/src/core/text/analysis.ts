@@ -1,3 +1,4 @@
+import type { Vocabulary } from '../postings/vocabulary.js';
 import { connectors } from './compounds.js';
 import { folded } from './folding.js';
 import { KnownWords } from './known-words.js';
@@ -68,17 +69,20 @@ export interface WordCounter {
   readonly add: VisitWord;
 }
 
-/**
- * Reads the same words as `readText`, several times as fast if most were read before.
- *
- * @param vocabulary As for `Word.numberIn`.
- */
-export function countWords(text: string, vocabulary: number, counter: WordCounter): boolean {
-  if (!known.find(text, vocabulary)) return readText(text, counter.add);
+/** Reads the same words as `readText`, several times as fast if most were read before. */
+export function countWords(text: string, vocabulary: Vocabulary, counter: WordCounter): boolean {
+  if (!known.find(text, vocabulary.edition)) return readText(text, counter.add);
   counter.addKnown(known);
   const { unnumbered, unnumberedEnd, unknown, unknownEnd } = known;
   // Before the unknown words, which may take their slots.
-  for (let i = 0; i < unnumberedEnd; i++) counter.add(words.readSlot(unnumbered[i]!));
+  const terms = new Array<string>(unnumberedEnd);
+  for (let i = 0; i < unnumberedEnd; i++) terms[i] = words.readSlot(unnumbered[i]!).term;
+  const numbers = vocabulary.findMostWords(terms);
+  for (let i = 0; i < unnumberedEnd; i++) {
+    const word = words.readSlot(unnumbered[i]!);
+    if (numbers[i]! >= 0) word.noteNumber(vocabulary.edition, numbers[i]!);
+    counter.add(word);
+  }
   if (unknownEnd > 0) {
     const reading = new Reading(counter.add);
     for (let i = 0; i < unknownEnd; i += 2) reading.read(text, unknown[i]!, unknown[i + 1]!);

@@ -34,7 +34,7 @@ export class MemoryTerms implements WordCounter {
     this.words = 0;
     this.tellsWhen = false;
     for (let i = 0; i < stopWordSetWords; i++) this.stopWords[i] = 0;
-    this.asks = countWords(content, vocabulary.edition, this);
+    this.asks = countWords(content, vocabulary, this);
     for (const tag of tags) if (this.counts.size < termsOfMemoryMax) this.#addTag(tag);
     for (const field of fields) {
       const term = this.counts.size < termsOfMemoryMax ? vocabulary.number('field', field) : undefined;
