@@ -591,12 +591,13 @@ export class Database {
 
   #write(overlay: Overlay, keys: KeyLedger | undefined): void {
     const to = <Of extends AnyKey>(table: Table<Uint8Array, Of>): TableWriter<Of> => keys?.writerOf(table) ?? table;
-    const [memories, tombstones, conflicts] = [to(this.#memories), to(this.#tombstones), to(this.#conflicts)];
+    const [tombstones, conflicts] = [to(this.#tombstones), to(this.#conflicts)];
     const [spaces, state] = [to(this.#spaces), to(this.#state)];
     const [idempotency, partitions] = [to(this.#idempotency), to(this.#partitions)];
     for (const [space, record] of overlay.spaces)
       if (record === undefined || overlay.cleared.has(space)) keys?.doubt('deleted', space);
     for (const [space, records] of overlay.memories) {
+      const memories = keys?.writerOfIds(this.#memories, space, [...records.keys()]) ?? this.#memories;
       for (const [id, record] of records) {
         const key: Key = [space, id];
         void (record.kind === 'memory' ? memories.put(key, record.bytes) : memories.remove(key));

@@ -125,6 +125,8 @@ export interface LoggedOperation {
   readonly seq: number;
   /** Undefined for an internal entry of the log, which only advances the position. */
   readonly operation: Operation | undefined;
+  /** The bytes of `encodeOperation`, if they are at hand. @internal */
+  readonly encoded?: Uint8Array | undefined;
 }
 
 /** Throws EngramError `invalid_argument` for an operation that could be applied but not decoded again. */

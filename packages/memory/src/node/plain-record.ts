@@ -1,4 +1,6 @@
+import { isMemoryId, isSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import { memoryLimits, type Memory } from '../core/index.js';
+import type { StoreOperation } from './operation.js';
 
 /**
  * Decodes the msgpack array of the usual stored memory: one without metadata. A start reads each record, and
@@ -12,24 +14,56 @@ export function plainMemory(
   { space, id }: Pick<Memory, 'space' | 'id'>,
 ): Memory | undefined {
   if (bytes[from] !== shortArray + 8 || bytes[from + 1] !== version) return undefined;
-  if (bytes[bytes.length - 1] !== nil) return undefined;
   at = from + 2;
+  return readMemory(bytes, bytes.length, space, id);
+}
+
+/** The same for the usual logged operation, which each follower decodes: a store in format 1 without an idempotency key. */
+export function plainLoggedMemory(bytes: Buffer): Memory | undefined {
+  if (!isLoggedStore(bytes) || bytes[bytes.length - 1] !== nil || bytes[bytes.length - 2] !== nil) return undefined;
+  at = 3;
+  const space = readSpace(bytes);
+  const id = readText(bytes);
+  return space !== undefined && isMemoryId(id) ? readMemory(bytes, bytes.length - 1, space, id) : undefined;
+}
+
+/**
+ * The encoded fields of the memory within the valid bytes of a logged store. Undefined for one with a generation or an
+ * idempotency key.
+ */
+export function loggedFields({ idempotency }: StoreOperation, bytes: Uint8Array): Uint8Array | undefined {
+  if (idempotency !== undefined || !isLoggedStore(bytes)) return undefined;
+  const from = afterName(bytes, afterName(bytes, 3));
+  return from > 0 ? new Uint8Array(bytes.buffer, bytes.byteOffset + from, bytes.length - 1 - from) : undefined;
+}
+
+const isLoggedStore = (bytes: Uint8Array): boolean => bytes[0] === shortArray + 12 && bytes[1] === 1 && bytes[2] === 0;
+
+/** Where a text of up to 255 bytes ends. NaN for anything else. */
+function afterName(bytes: Uint8Array, from: number): number {
+  const kind = bytes[from] ?? nil;
+  if (kind === text8) return from + 2 + bytes[from + 1]!;
+  return kind >= shortText && kind < nil ? from + 1 + kind - shortText : NaN;
+}
+
+function readMemory(bytes: Buffer, end: number, space: SpaceId, id: MemoryId): Memory | undefined {
+  if (bytes[end - 1] !== nil) return undefined;
   const content = readText(bytes);
   const tagCount = (bytes[at++] ?? 0) - shortArray;
   if (content === undefined || tagCount < 0 || tagCount > 15) return undefined;
-  const tags: string[] = [];
-  while (tags.length < tagCount) {
+  const tags = new Array<string>(tagCount);
+  for (let index = 0; index < tagCount; index++) {
     const tag = readText(bytes);
     if (tag === undefined) return undefined;
-    tags.push(tag);
+    tags[index] = tag;
   }
   const confidence = readNumber(bytes);
   const whenMs = readNumber(bytes);
   const storedAtMs = readNumber(bytes);
   if (!Number.isFinite(confidence) || !isTime(whenMs) || !isTime(storedAtMs)) return undefined;
-  if (bytes[at] === nil && at + 2 === bytes.length) return { id, space, content, tags, confidence, whenMs, storedAtMs };
+  if (bytes[at] === nil && at + 2 === end) return { id, space, content, tags, confidence, whenMs, storedAtMs };
   const embedding = readFloats(bytes);
-  if (embedding === undefined || at + 1 !== bytes.length) return undefined;
+  if (embedding === undefined || at + 1 !== end) return undefined;
   return { id, space, content, tags, confidence, whenMs, storedAtMs, embedding };
 }
 
@@ -44,6 +78,23 @@ const text16 = 0xda;
 
 /** The next byte to read. */
 let at = 0;
+
+/** Entries come in runs of one space. They share its name, which is then checked and hashed once. */
+let lastSpace: SpaceId | undefined;
+
+function readSpace(bytes: Buffer): SpaceId | undefined {
+  if (lastSpace !== undefined && skips(bytes, lastSpace)) return lastSpace;
+  const space = readText(bytes);
+  return (lastSpace = isSpaceId(space) ? space : undefined);
+}
+
+/** Moves past a short ASCII text, if that comes next. */
+function skips(bytes: Buffer, text: string): boolean {
+  if (shortText + text.length >= nil || bytes[at] !== shortText + text.length) return false;
+  for (let index = 0; index < text.length; index++) if (bytes[at + 1 + index] !== text.charCodeAt(index)) return false;
+  at += 1 + text.length;
+  return true;
+}
 
 function readText(bytes: Buffer): string | undefined {
   const kind = bytes[at++] ?? nil;

@@ -54,8 +54,20 @@ export interface AppliedRecord {
   readonly hlc: bigint;
 }
 
+/** The length of the msgpack array, and the version. */
+const memoryHead = Uint8Array.of(0x90 + 1 + memoryFieldsLength, recordVersion);
+const memoryHeadChecksum = crc32(memoryHead);
+
 export const memoryRecord = {
   encode: (memory: Memory): Uint8Array => seal([recordVersion, ...toMemoryFields(memory)]),
+  /** The same bytes, from fields that are encoded already. */
+  ofFields(fields: Uint8Array): Uint8Array {
+    const bytes = Buffer.allocUnsafe(checksumBytes + memoryHead.length + fields.length);
+    bytes.writeUInt32LE(crc32(fields, memoryHeadChecksum), 0);
+    bytes.set(memoryHead, checksumBytes);
+    bytes.set(fields, checksumBytes + memoryHead.length);
+    return bytes;
+  },
   decode(bytes: Uint8Array, key: Pick<Memory, 'space' | 'id'>): Memory {
     const plain = Buffer.isBuffer(bytes) ? plainMemory(bytes, checksumBytes, recordVersion, key) : undefined;
     if (plain !== undefined && matchesChecksum(bytes)) return plain;

@@ -246,3 +246,12 @@ test('sums name the keys in which they differ', () => {
   const { missing, extra } = KeySums.unpack(written.pack()).differences(found)!;
   expect([new Set(missing), new Set(extra)]).toEqual([new Set(keys('spaces')), new Set(keys('tombstones'))]);
 });
+
+test.each(['a0', 'a5', 'a9'])('a commit of new ids that also overwrites %s counts each key once', async (name) => {
+  const story = await filled();
+  await story.apply({ kind: 'store', memory: memoryOf(name, 'an earlier text') });
+  await story.apply(...Array.from({ length: 10 }, (_, at) => storing(`a${at}`)));
+  await story.restart();
+  expect(story.repairs).toEqual([]);
+  expect(story.store.lookup(space, name as MemoryId)).toEqual({ kind: 'memory', memory: memoryOf(name) });
+});

@@ -2,6 +2,7 @@
  * The checksum of a record does not cover its key, and earlier releases read no other layout of records. So each commit also stores
  * sums over all keys, under a key of `state` that those releases ignore.
  */
+import type { MemoryId, SpaceId } from '@engram/kernel';
 import * as lmdb from 'lmdb';
 import { open, seal } from '../record-codec.js';
 import { KeySums, type RawKey, type TableName } from './key-sums.js';
@@ -18,6 +19,11 @@ export type TableWriter<Key extends lmdb.Key> = Pick<lmdb.Database<Uint8Array, K
 
 /** What was done since the keys were last found intact, and would have gone wrong if one was damaged by then. */
 type Doubt = 'overwritten' | 'withdrawn' | 'deleted';
+
+type IdKey = [SpaceId, MemoryId];
+
+/** A search for a range costs about as much as this many for one key. */
+const searchedTogetherMin = 8;
 
 /** Older ones are dropped. */
 const doubtsMax = 64;
@@ -73,6 +79,22 @@ export class KeyLedger {
     };
   }
 
+  /** Like `writerOf`, for memories of one space. Generated ids ascend, so one search usually shows that all of them are new. */
+  writerOfIds(table: lmdb.Database<Uint8Array, IdKey>, space: SpaceId, ids: readonly MemoryId[]): TableWriter<IdKey> {
+    const writer = this.writerOf(table);
+    if (ids.length < searchedTogetherMin) return writer;
+    const start: IdKey = [space, ids.reduce((a, b) => (a < b ? a : b))];
+    const end: IdKey = [space, ids.reduce((a, b) => (a > b ? a : b))];
+    if (mayHaveKey(table, start, end)) return writer;
+    return {
+      put: (key: IdKey, value: Uint8Array) => {
+        this.sums.add('memories', rawOf(key));
+        return table.put(key, value);
+      },
+      remove: writer.remove,
+    };
+  }
+
   /** @param what A raw key, or the name of a deleted space. */
   doubt(kind: Doubt, what: string): void {
     if (!this.has(kind, what)) this.#doubts = [...this.#doubts.slice(1 - doubtsMax), `${kind} ${what}`];
@@ -85,6 +107,15 @@ export class KeyLedger {
   /** Must be called when the file had exactly the keys of an earlier ledger. */
   verified(earlier: KeyLedger): void {
     if (this.#doubts === earlier.#doubts) this.#doubts = [];
+  }
+}
+
+function mayHaveKey(table: lmdb.Database<Uint8Array, IdKey>, start: IdKey, end: IdKey): boolean {
+  try {
+    return [...table.getKeys({ start, end, inclusiveEnd: true, limit: 1 })].length > 0;
+  } catch {
+    // A damaged key that cannot be decoded must not fail the commit.
+    return true;
   }
 }
 

@@ -83,7 +83,7 @@ export class KeySums {
     const length = Math.min(key.length, 4 * keyWordsMax);
     const count = (length + 3) >> 2;
     entry[headWords + count - 1] = 0;
-    for (let at = 0; at < length; at++) entryBytes[at] = key.charCodeAt(at);
+    entryBytes.write(key, 0, length, 'latin1');
     this.#addEntry((tableNames.indexOf(table) << 16) | key.length, count, sign);
   }
 
