@@ -48,9 +48,11 @@ interface Results {
 
 /**
  * Maximum number and size of array items that are stored together. Applying them to the store blocks other requests.
+ * Each group costs a round of replication for each of its spaces, so short items count with a part of their size.
  */
-const groupItemsMax = 256;
+const groupItemsMax = 512;
 const groupBytesMax = 32_768;
+const weightOf = (bytes: number): number => (bytes <= 1_024 ? bytes / 5 : bytes);
 
 export const permissions: RoutePermissions = { storeBatch: 'write' };
 
@@ -260,7 +262,7 @@ function groupEnd(items: readonly ArrayItem<Checked>[], start: number): number {
   const endMax = Math.min(items.length, start + groupItemsMax);
   let bytes = 0;
   for (let end = start; end < endMax; end++) {
-    bytes += items[end]!.bytes;
+    bytes += weightOf(items[end]!.bytes);
     if (end > start && bytes > groupBytesMax) return end;
   }
   return endMax;

@@ -1,28 +1,52 @@
 import type { SpaceId } from '@engram/kernel';
+import type { KeyLocks, LockSet } from './key-locks.js';
 import type { Write } from './store-planner.js';
 
 /** A batch is appended in parts of at most this many bytes and entries. Any configured group size can hold one part. */
 const partBytesMax = 2 * 1024 * 1024;
 const partEntriesMax = 4_096;
 
-/** Splits a batch into parts that the log can append at once. Each part has one space and keeps the order. */
-export function splitBatches<Item extends { readonly write: Write }>(items: readonly Item[]): Item[][] {
-  const parts: Item[][] = [];
-  const open = new Map<SpaceId, { readonly part: Item[]; room: number }>();
-  for (const item of items) {
-    const {
-      space,
-      payload: { byteLength },
-    } = item.write;
-    const last = open.get(space);
-    if (!last || last.part.length === partEntriesMax || byteLength > last.room) {
-      const part = [item];
-      parts.push(part);
-      open.set(space, { part, room: partBytesMax - byteLength });
-    } else {
-      last.part.push(item);
-      last.room -= byteLength;
-    }
+/** Writes of one space that the log appends at once. They share their locks and their response. */
+interface BatchPart<Item> {
+  readonly writes: Write[];
+  /** One for each write. */
+  readonly items: Item[];
+  readonly locks: LockSet;
+  bytes: number;
+}
+
+/** Collects the writes of a batch in parts, each of which keeps their order. */
+export class BatchParts<Item> {
+  readonly all: BatchPart<Item>[] = [];
+  readonly #open = new Map<SpaceId, BatchPart<Item>>();
+  readonly #locks: KeyLocks;
+
+  constructor(locks: KeyLocks) {
+    this.#locks = locks;
   }
-  return parts;
+
+  /** Takes the locks of the write, which must be free. */
+  add(write: Write, item: Item): void {
+    const bytes = write.payload.byteLength;
+    let part = this.#open.get(write.space);
+    if (!part || part.writes.length === partEntriesMax || part.bytes + bytes > partBytesMax) {
+      part = { writes: [], items: [], locks: this.#locks.newSet(), bytes: 0 };
+      this.all.push(part);
+      this.#open.set(write.space, part);
+    }
+    part.writes.push(write);
+    part.items.push(item);
+    part.locks.acquire(write.locks);
+    part.bytes += bytes;
+  }
+}
+
+/** Keeps the result for each space, while the items of one batch are handled. An error is not kept. */
+export function oncePerSpace<Result>(compute: (space: SpaceId) => Result): (space: SpaceId) => Result {
+  const known = new Map<SpaceId, Result>();
+  return (space) => {
+    let result = known.get(space);
+    if (result === undefined) known.set(space, (result = compute(space)));
+    return result;
+  };
 }

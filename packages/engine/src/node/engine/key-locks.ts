@@ -1,18 +1,34 @@
 import type { Operation } from '@engram/memory';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 
-/** A write in flight. Other writes rarely wait for it, so the promise is created only when the first one does. */
-class PendingWrite {
+/** The locks of writes that succeed or fail together. Others rarely wait for them, so the promise is created only then. */
+export class LockSet {
+  readonly #held: Map<string, LockSet>;
+  readonly #claims: string[] = [];
   #landed: Promise<void> | undefined;
-  #settle: () => void = () => undefined;
+  #settle: (() => void) | undefined;
+
+  constructor(held: Map<string, LockSet>) {
+    this.#held = held;
+  }
 
   get landed(): Promise<void> {
     return (this.#landed ??= new Promise((resolve) => (this.#settle = resolve)));
   }
 
-  settle(): void {
-    this.#settle();
+  /** Takes locks on keys that are free. */
+  acquire(claims: readonly string[]): this {
+    for (const claim of claims) {
+      this.#claims.push(claim);
+      this.#held.set(claim, this);
+    }
+    return this;
   }
+
+  readonly release = (): void => {
+    for (const claim of this.#claims) this.#held.delete(claim);
+    this.#settle?.();
+  };
 }
 
 /**
@@ -20,7 +36,7 @@ class PendingWrite {
  * the first one has succeeded or failed. The queue of the log bounds the number of locks.
  */
 export class KeyLocks {
-  readonly #held = new Map<string, PendingWrite>();
+  readonly #held = new Map<string, LockSet>();
 
   /** Resolves when the write that holds the key has succeeded or failed. Undefined when the key is free. */
   whenReleased(claim: string): Promise<void> | undefined {
@@ -35,12 +51,12 @@ export class KeyLocks {
 
   /** Takes locks on keys that are free. The returned function releases them. */
   acquire(claims: readonly string[]): () => void {
-    const landing = new PendingWrite();
-    for (const claim of claims) this.#held.set(claim, landing);
-    return () => {
-      for (const claim of claims) this.#held.delete(claim);
-      landing.settle();
-    };
+    return this.newSet().acquire(claims).release;
+  }
+
+  /** A set without locks. @internal */
+  newSet(): LockSet {
+    return new LockSet(this.#held);
   }
 
   /** Resolves when every lock that is held now has been released. */

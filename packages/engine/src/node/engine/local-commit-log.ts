@@ -47,7 +47,9 @@ export class LocalCommitLog implements CommitLog {
     this.#appending = appending;
     const { first } = await appending;
     this.#sequences.accepted(entries);
-    state.applyOperations(entries.map((entry, index) => appliedEntry(first + index, entry, writes[index]!.operation)));
+    state.applyOperations(
+      entries.map((entry, index) => appliedEntry(first + index, entry, writes[index]!.operation, entry.payload)),
+    );
     return reached(level);
   }
 

@@ -214,10 +214,11 @@ describe('applying', () => {
   });
 
   test('operations reach the store in order; entries of the protocol are applied without an operation', () => {
-    performer.perform({ kind: 'apply', entries: [at(1), at(2, here, encodeOperation(storing('m1')))] });
+    const encoded = encodeOperation(storing('m1'));
+    performer.perform({ kind: 'apply', entries: [at(1), at(2, here, encoded)] });
     expect(applied).toEqual([
       { lsn: 1, partition: 7, epoch: 1, seq: 1, hlc: hlcOf(1, 0), operation: undefined },
-      { lsn: 2, partition: 7, epoch: 1, seq: 2, hlc: hlcOf(2, 0), operation: storing('m1') },
+      { lsn: 2, partition: 7, epoch: 1, seq: 2, hlc: hlcOf(2, 0), operation: storing('m1'), encoded },
     ]);
   });
 
@@ -232,6 +233,11 @@ describe('applying', () => {
   test('timestamps of other nodes advance the local clock', () => {
     performer.perform({ kind: 'apply', entries: [at(1), at(2, there), at(3)] });
     expect(observed).toEqual([hlcOf(2, 0)]);
+  });
+
+  test('of a run of rising timestamps, only the last is observed', () => {
+    performer.perform({ kind: 'apply', entries: [at(1, there), at(5, there), at(2, there), at(3, there)] });
+    expect(observed).toEqual([hlcOf(5, 0), hlcOf(3, 0)]);
   });
 
   test('a store that refuses an operation stops the node: no further effect is performed, and pending requests are rejected', async () => {

@@ -123,7 +123,11 @@ export class MemoryState implements ReplicatedState {
   }
 
   apply(entries: readonly AppliedEntry[]): void {
-    for (const { origin, hlc } of entries) if (origin !== this.#parts.nodeId) this.#parts.observe(hlc);
+    entries.forEach(({ origin, hlc }, index) => {
+      const next = entries.at(index + 1);
+      const endsRun = next?.origin !== origin || next.hlc < hlc;
+      if (endsRun && origin !== this.#parts.nodeId) this.#parts.observe(hlc);
+    });
     this.#parts.apply(entries.map((entry) => this.#logged(entry)));
   }
 
@@ -175,7 +179,7 @@ export class MemoryState implements ReplicatedState {
     const operation = bytes && (this.#decoded.get(bytes) ?? decodeOperation(bytes));
     // Replicas that are a little behind keep the bytes in memory for long; the decoded operation can go.
     if (bytes) this.#decoded.delete(bytes);
-    return { lsn, hlc, partition, epoch, seq, operation };
+    return { lsn, hlc, partition, epoch, seq, operation, encoded: bytes };
   }
 
   #confirmedAt(partition: number, seq: number): ConfirmedSnapshot {

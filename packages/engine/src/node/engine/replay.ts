@@ -60,6 +60,11 @@ export function operationOf({ payload }: LogEntry): Operation | undefined {
   return read.kind === 'epoch-open' ? undefined : decodeOperation(read.operation);
 }
 
-export function appliedEntry(lsn: number, entry: LogEntry, operation: Operation | undefined): LoggedOperation {
-  return { lsn, hlc: entry.hlc, partition: entry.partition, epoch: entry.epoch, seq: entry.seq, operation };
+export function appliedEntry(
+  lsn: number,
+  entry: LogEntry,
+  operation: Operation | undefined,
+  encoded?: Uint8Array,
+): LoggedOperation {
+  return { lsn, hlc: entry.hlc, partition: entry.partition, epoch: entry.epoch, seq: entry.seq, operation, encoded };
 }

@@ -183,9 +183,11 @@ export class UnconfirmedWrites {
   }
 
   /** The writes to the same id, in the same generation of the same space. */
-  #writesOf({ space, id, operation: { generation = 0 } }: Target): readonly UnconfirmedWrite[] {
-    const writes = this.#byId.get(id);
+  #writesOf(of: Target): readonly UnconfirmedWrite[] {
+    const writes = this.#byId.get(of.id);
     if (writes === undefined) return none;
+    if (writes.length === 1 && writes[0]!.target === of) return writes;
+    const [space, generation] = [of.space, of.operation.generation ?? 0];
     return writes.filter(({ target }) => target!.space === space && (target!.operation.generation ?? 0) === generation);
   }
 

@@ -8,7 +8,7 @@ import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { deletionFormat, notFinalized } from '../erasure/erasure.js';
 import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
-import { splitBatches } from './batch-parts.js';
+import { BatchParts, oncePerSpace } from './batch-parts.js';
 import type { CommitLog, LogWrite } from './commit-log.js';
 import { noConflict, operationsOf, type Resolution } from './conflict-resolution.js';
 import type { AckLevel, BatchResult, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
@@ -55,9 +55,7 @@ interface AcceptedItem {
   readonly index: number;
   /** The same for all items of a space. */
   readonly level: AckLevel;
-  readonly write: Write;
   readonly outcome: 'stored' | 'already-stored';
-  readonly release: () => void;
 }
 
 /** Takes each write of an `Engine` from its checks and locks to the commit log, and waits for its ack level. */
@@ -122,12 +120,13 @@ export class WritePath {
     const { firstItem = 0 } = options;
     if (options.ack !== undefined) this.#commitLog.checkLevel(options.ack);
     const results = new Array<BatchResult>(drafts.length);
-    const accepted: AcceptedItem[] = [];
+    const accepted = new BatchParts<AcceptedItem>(this.#locks);
     const later: (readonly [index: number, generation: number])[] = [];
+    const levelOf = oncePerSpace((space) => this.levelOf(space, options.ack));
     for (const [index, draft] of drafts.entries()) {
       try {
         if (generations && generations[index] !== this.#generationOf(draft.space)) throw deletedMeanwhile(draft.space);
-        const level = this.levelOf(draft.space, options.ack);
+        const level = levelOf(draft.space);
         const prepared = this.plan(
           draft,
           itemKey(options.idempotencyKey, firstItem + index),
@@ -137,27 +136,18 @@ export class WritePath {
         // Items that are stored already, and items that must wait, are handled one by one below.
         if (prepared.kind === 'settled' || prepared.kind === 'wait')
           later.push([index, this.#generationOf(draft.space)]);
-        else
-          accepted.push({
-            index,
-            level,
-            write: prepared.write,
-            outcome: prepared.outcome,
-            release: this.#locks.acquire(prepared.write.locks),
-          });
+        else accepted.add(prepared.write, { index, level, outcome: prepared.outcome });
       } catch (error) {
         results[index] = refusal(error);
       }
     }
     let done: Promise<unknown> = Promise.all(
-      splitBatches(accepted).map(async (part) => {
-        const settled = await this.commit(
-          part.map(({ write }) => write),
-          part[0]!.level,
-          () => part.forEach(({ release }) => release()),
-        ).catch(refusal);
-        for (const { index, write, outcome } of part)
-          results[index] = 'outcome' in settled ? settled : { outcome, memory: storedBy(write), durability: settled };
+      accepted.all.map(async ({ writes, items, locks }) => {
+        const settled = await this.commit(writes, items[0]!.level, locks.release).catch(refusal);
+        items.forEach(({ index, outcome }, at) => {
+          results[index] =
+            'outcome' in settled ? settled : { outcome, memory: storedBy(writes[at]!), durability: settled };
+        });
       }),
     );
     // An item whose id or key is being written, by this batch or another request, is decided after that write.
@@ -318,10 +308,7 @@ export class WritePath {
     try {
       if (this.#commitLog.isReplicated) this.#parts.deletions.check(writes);
       if (this.#parts.hidesWrites()) this.#parts.unconfirmed.sending(writes, level);
-      const durability = await this.#commitLog.write(
-        writes.map((write) => this.#logWriteOf(write)),
-        level,
-      );
+      const durability = await this.#commitLog.write(this.#logWritesOf(writes), level);
       this.#parts.unconfirmed.refresh(writes[0]!.space);
       while (this.#parts.acknowledgements.opened) await this.#parts.acknowledgements.opened;
       return durability;
@@ -396,15 +383,15 @@ export class WritePath {
     return this.#store.generationOf(space);
   }
 
-  #logWriteOf({ space, operation, payload, isAccepted }: Write): LogWrite {
-    if (this.#commitLog.isReplicated) this.#parts.state.remember(payload, operation);
-    return {
-      partition: this.#partitions.of(space),
-      hlc: this.#parts.clock.tick(this.#parts.wallClockMs()),
-      payload,
-      operation,
-      addsData: operation.kind === 'store' && isAccepted !== true,
-    };
+  #logWritesOf(writes: readonly Write[]): LogWrite[] {
+    const { state, clock } = this.#parts;
+    const { isReplicated } = this.#commitLog;
+    const wallMs = this.#parts.wallClockMs();
+    return writes.map(({ space, operation, payload, isAccepted }) => {
+      if (isReplicated) state.remember(payload, operation);
+      const addsData = operation.kind === 'store' && isAccepted !== true;
+      return { partition: this.#partitions.of(space), hlc: clock.tick(wallMs), payload, operation, addsData };
+    });
   }
 }
 

@@ -2,8 +2,9 @@
 import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { MemoryDraft } from '@engram/memory';
 import { completeDraft } from '@engram/memory/internal/node';
+import { oncePerSpace } from '../engine/batch-parts.js';
 import { itemKey } from '../engine/idempotency-key.js';
-import type { BatchResult, StoreResult, WriteOptions } from '../engine/index.js';
+import type { BatchResult, Durability, StoreResult, WriteOptions } from '../engine/index.js';
 import { isIndeterminate, refusal } from '../engine/refusals.js';
 import type { WithoutPrimary } from '../engine/without-primary.js';
 import { ackMessage } from '../messages/ack-levels.js';
@@ -186,16 +187,14 @@ export async function storeBatch(
   const results = new Array<BatchResult>(drafts.length);
   const ours: number[] = [];
   const theirs = new Map<NodeId | undefined, number[]>();
-  for (const [index, { space }] of drafts.entries()) {
+  const listOf = oncePerSpace((space): number[] => {
     const route = router.chooseRoute(router.partitionOf(space), 'write', 'primary');
-    if (route.kind === 'local' && !goesWithoutPrimary(engine, space, options)) ours.push(index);
-    else {
-      const node = route.kind === 'remote' ? route.node : undefined;
-      const indexes = theirs.get(node);
-      if (indexes) indexes.push(index);
-      else theirs.set(node, [index]);
-    }
-  }
+    if (route.kind === 'local' && !goesWithoutPrimary(engine, space, options)) return ours;
+    const node = route.kind === 'remote' ? route.node : undefined;
+    if (!theirs.has(node)) theirs.set(node, []);
+    return theirs.get(node)!;
+  });
+  drafts.forEach(({ space }, index) => listOf(space).push(index));
   const alone = async (index: number): Promise<void> => {
     const key = itemKey(options.idempotencyKey, (options.firstItem ?? 0) + index);
     const earlier = results[index];
@@ -225,8 +224,13 @@ export async function storeBatch(
         if (theirs.size === 0) throw error;
         return ours.map(() => refusal(error));
       });
-    for (const [place, index] of ours.entries()) results[index] = stored[place]!;
-    for (const result of stored) if (result.outcome !== 'refused') context.wrote(result);
+    // Items that were appended together share their durability.
+    const durabilities = new Set<Durability>();
+    stored.forEach((result, place) => {
+      results[ours[place]!] = result;
+      if (result.outcome !== 'refused') durabilities.add(result.durability);
+    });
+    for (const durability of durabilities) context.wrote({ durability });
     // The primary may have changed before the items were acknowledged. They are held, forwarded, or accepted provisionally.
     // A linearizable item that was refused goes the way of a single write too, on which a quorum confirms the refusal.
     const again = ours.filter((index) => {
