@@ -29,6 +29,8 @@ export class MapWorld {
   readonly processes: readonly MapProcess[];
   /** Whether a message is lost. */
   loses: (from: number, to: number) => boolean = () => false;
+  /** How long a message of a comparison waits before it leaves. */
+  delayMsOf: (bytes: Uint8Array) => number = () => 0;
   /** A confirmation is the response to its push, and is not counted. */
   pushes = 0;
   pushBytesMax = 0;
@@ -67,7 +69,11 @@ export class MapWorld {
     };
     const driver: Driver<MapEvent, MapEffect> = new Driver(core, env.clock, (effect) => {
       if (effect.kind === 'await-turn') env.clock.soon(() => driver.dispatch({ kind: 'turn-ended' }));
-      if (effect.kind === 'send') send(effect.to, comparison, 0, effect.bytes);
+      if (effect.kind === 'send') {
+        const [delayMs, leave] = [this.delayMsOf(effect.bytes), () => send(effect.to, comparison, 0, effect.bytes)];
+        if (delayMs > 0) after(env.clock, delayMs, leave);
+        else leave();
+      }
       if (effect.kind === 'equal') this.equal.add(`${env.id} ${effect.peer}`);
       if (effect.kind !== 'push') return;
       const number = sent++ % 256;

@@ -9,6 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Counter, ObservedMap, ObservedSet, Register } from '@engram/conflict';
 import { openSharedMap, type DataType, type Mergeable } from '@engram/gossip';
+import { Random } from '@engram/kernel';
 import { installPackages, missingPackage, requirePackage } from '../search/peer-packages.js';
 
 const { quick } = parseArgs({ options: { quick: { type: 'boolean' } } }).values;
@@ -136,23 +137,25 @@ async function bytesSaved(saveDeltas: boolean): Promise<number> {
 console.log('Bytes that one change among 5000 entries adds to the file.');
 console.table({ 'with saveDeltas': await bytesSaved(true), without: await bytesSaved(false) });
 
-type Fate = 'never set' | 'deleted' | 'expired';
+const fates = ['deleted, with collectDeletes', 'expired', 'deleted or expired, at random'] as const;
+type Fate = (typeof fates)[number];
 
 function fill(
   map: { set(key: string, value: number, options?: object): unknown; delete(key: string): unknown },
   fate: Fate,
+  hasHistory: boolean,
 ): void {
-  for (let at = 0; at < KEYS; at++) {
+  const random = Random.fromSeed(1);
+  for (let at = 0; at < KEYS; at += hasHistory ? 1 : 100) {
     const stays = at % 100 === 0;
-    if (stays || fate !== 'never set')
-      map.set(`session-${at}`, at, fate === 'expired' ? { ttlMs: stays ? 3_600_000 : 100 } : {});
-    if (!stays && fate === 'deleted') map.delete(`session-${at}`);
+    map.set(`session-${at}`, at, fate === fates[0] ? {} : { ttlMs: stays ? 3_600_000 : 100 });
+    if (!stays && (fate === fates[0] || (fate === fates[2] && random.chance(0.5)))) map.delete(`session-${at}`);
   }
 }
 
-async function loadOfOurs(fate: Fate, collectDeletes: boolean): Promise<number> {
+async function loadOfOurs(fate: Fate, hasHistory: boolean, collectDeletes = true): Promise<number> {
   const full = await openSharedMap(Math.max, { collectDeletes });
-  fill(full, fate);
+  fill(full, fate, hasHistory);
   await pause(200);
   const { bytes } = await costOf(1, async () => {
     const fresh = await openSharedMap(Math.max, { peers: [full.address] });
@@ -163,23 +166,22 @@ async function loadOfOurs(fate: Fate, collectDeletes: boolean): Promise<number> 
   return bytes;
 }
 
-function loadOfYjs(fate: Fate): number {
+function loadOfYjs(hasHistory: boolean): number {
   const doc = new Y.Doc();
-  fill(doc.getMap(), fate);
+  fill(doc.getMap(), fates[0], hasHistory);
   return Y.encodeStateAsUpdate(doc).length;
 }
 
-const [ours, theirs] = [await loadOfOurs('never set', false), loadOfYjs('never set')];
-const row = (way: string, bytes: number, alone: number) => ({
-  way,
+const row = (others: string, bytes: number, alone: number) => ({
+  others,
   bytes,
-  '÷ those keys alone': Number((bytes / alone).toFixed(1)),
+  'those keys alone': alone,
+  ratio: Number((bytes / alone).toFixed(1)),
 });
+const loads = [];
+for (const fate of fates) loads.push(row(fate, await loadOfOurs(fate, true), await loadOfOurs(fate, false)));
 console.log(`A new process loads the ${KEYS / 100} keys that remain of ${KEYS}. Aim: 3 times what those need.`);
-console.table([
-  row('those keys alone', ours, ours),
-  row('deleted, with collectDeletes', await loadOfOurs('deleted', true), ours),
-  row('expired', await loadOfOurs('expired', false), ours),
-  row('Yjs, those keys alone', theirs, theirs),
-  row('Yjs, deleted', loadOfYjs('deleted'), theirs),
-]);
+console.table([...loads, row('Yjs, deleted', loadOfYjs(true), loadOfYjs(false))]);
+console.log(
+  `Without collectDeletes or ttlMs, those keys alone take ${await loadOfOurs(fates[0], false, false)} bytes.`,
+);

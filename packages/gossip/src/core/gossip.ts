@@ -79,6 +79,8 @@ interface Peer {
   fruitless: { readonly root: string; readonly times: number } | undefined;
   /** Whether records went either way since the last root. */
   hasMoved: boolean;
+  /** Whether the last root of a shared map has no answer yet. Records that arrive meanwhile belong to an earlier exchange. */
+  awaitsTop: boolean;
   /** Whether it is left alone for a while. */
   isReported: boolean;
 }
@@ -191,6 +193,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
           quietMs: this.#options.intervalMs,
           fruitless: undefined,
           hasMoved: false,
+          awaitsTop: false,
           isReported: false,
         });
   }
@@ -214,6 +217,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     const tries = (peer.waiting?.tries ?? 0) + 1;
     if (tries > triesMax) return this.#rest(peer, now);
     peer.hasMoved = false;
+    peer.awaitsTop = this.hooks !== undefined;
     peer.isReported = false;
     peer.waiting = { since: now, tries };
     peer.nextAt = plusMs(now, answerMs * tries);
@@ -239,6 +243,11 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     if (peer?.waiting) {
       peer.waiting = { since: now, tries: 1 };
       peer.nextAt = plusMs(now, this.#options.answerMs);
+      if (peer.awaitsTop && decoded.parts.some((part) => 'node' in part && part.node.level === 0)) {
+        peer.awaitsTop = false;
+        // More records may be on their way, and would be fetched twice.
+        if (peer.hasMoved) return void (peer.nextAt = plusMs(now, continuesMs));
+      }
     }
     const answers: Part[] = [];
     const before = [...this.#trees.values()].map(({ sum }) => sum);
@@ -249,7 +258,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     // One equal tree does not end the exchange while another one differs.
     if (decoded.parts.every(({ kind }) => kind === 'equal') && this.#effects.some(({ kind }) => kind === 'equal'))
       this.#equal(from, now);
-    if (peer?.waiting && decoded.parts.some(({ kind }) => kind === 'records')) {
+    if (peer?.waiting && !peer.awaitsTop && decoded.parts.some(({ kind }) => kind === 'records')) {
       const hasChanged = [...this.#trees.values()].some(({ sum }, at) => sum !== before[at]);
       if (hasChanged || answers.length > 0) peer.nextAt = plusMs(now, continuesMs);
       // Records that change nothing would come again and again.

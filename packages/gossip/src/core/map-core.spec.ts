@@ -104,3 +104,25 @@ test('a comparison during a burst does not fetch what the pushes bring', () => {
   expect(world.msUntilAllHave('key 5000', 1)).toBeLessThan(1_000);
   expect(sent - (world.pushes - pushes)).toBe(1);
 });
+
+test('a new process that is slow to merge what it loads fetches each record once', () => {
+  const largeMessagesAt = (msEach: number): number => {
+    const world = new MapWorld({ seed: 1, nodes: 2, peersOf: () => [] });
+    const [full, fresh] = world.processes;
+    for (let key = 0; key < 2_000; key++) full!.set(`key ${key}`, 1);
+    world.world.runFor(2_000);
+    let [large, busyUntilMs] = [0, 0];
+    // Records queue up, and a small message waits for one turn.
+    world.delayMsOf = (bytes) => {
+      if (!Buffer.from(bytes).includes('key ')) return msEach;
+      large += 1;
+      busyUntilMs = Math.max(busyUntilMs, world.world.nowMs) + msEach;
+      return busyUntilMs - world.world.nowMs;
+    };
+    fresh!.driver.dispatch({ kind: 'peers', peers: ['n0'], compared: ['n0'] });
+    world.world.runFor(2_000);
+    expect([fresh!.records.size, [...world.equal]]).toEqual([2_000, ['n1 n0']]);
+    return large;
+  };
+  expect(largeMessagesAt(40)).toBe(largeMessagesAt(0));
+});
