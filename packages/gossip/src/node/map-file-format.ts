@@ -37,31 +37,33 @@ export function lineOf(record: StoredRecord): string {
  * @throws EngramError `store_damaged` for any other damage, and for a file that is not that of this map
  */
 export function recordsOf(content: Buffer, name: string, path: string): Iterable<StoredRecord> {
-  const header = ([1, 2] as const)
-    .map((used) => Buffer.from(headerOf(name, used)))
-    .find((one) => content.subarray(0, one.length).equals(one));
-  if (!header) throw foreign(content, name, path);
+  const first = content.subarray(0, content.indexOf('\n') + 1);
+  const header = `${first.toString().trim()}\n`;
+  if (header !== headerOf(name, 1) && header !== headerOf(name, 2)) throw foreign(content, name, path);
   const records = new Map<string, StoredRecord[]>();
-  for (let at = header.length, line = 2; at < content.length; line++) {
+  for (let at = first.length, line = 2; at < content.length; line++) {
     const end = content.indexOf('\n', at);
+    const text = trimEnd(content.subarray(at, end < 0 ? undefined : end));
     // Without its end, a line may still be whole, or have a damaged byte in the place of the line break.
-    const record =
-      end < 0
-        ? (recordOf(content.subarray(at)) ?? recordOf(content.subarray(at, -1)))
-        : recordOf(content.subarray(at, end));
+    const record = recordOf(text) ?? (end < 0 ? recordOf(content.subarray(at, -1)) : undefined);
     if (record) {
       const { tree = actorLine, isDelta } = readTree(record[0]) ?? {};
       if (isDelta) records.get(`${tree} ${record[1]}`)?.push(record);
       else records.set(`${tree} ${record[1]}`, [record]);
     }
     if (end < 0) break;
-    if (!record)
+    if (!record && text.length > 0)
       throw new EngramError('store_damaged', `Line ${line} of ${path} is damaged.`, {
         hint: 'Keep a copy, and delete the file, or that line and any with ["actor". The map gets from its peers what they have.',
       });
     at = end + 1;
   }
   return [...records.values()].flat();
+}
+
+/** Users delete lines from the file, and their editors may add carriage returns and spaces. */
+function trimEnd(line: Buffer): Buffer {
+  return line.subarray(0, line.findLastIndex((byte) => byte !== 0x0d && byte !== 0x20 && byte !== 0x09) + 1);
 }
 
 const checksumOf = (json: string | Buffer): string => crc32(json).toString(16).padStart(checksumLength, '0');
