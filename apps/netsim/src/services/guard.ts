@@ -32,8 +32,10 @@ export function guardService(guard: RealTimeGuard, log: (args: unknown[]) => voi
   const pool = 'the thread pool';
   for (const name of ['scrypt', 'pbkdf2', 'hkdf', 'generateKey', 'generateKeyPair']) guard.forbid(crypto, name, pool);
   for (const name of Object.keys(Object.getPrototypeOf(crypto.subtle))) guard.forbid(crypto.subtle, name, pool);
-  for (const type of Object.values(zlib) as { prototype?: object }[])
-    if (type.prototype) guard.forbid(type.prototype, '_transform', pool);
+  for (const name of Object.keys(zlib)) {
+    if (`${name}Sync` in zlib) guard.forbid(zlib, name, pool);
+    if (`create${name}` in zlib) guard.forbid(Reflect.get(zlib, name).prototype, '_transform', pool);
+  }
 
   const construct: NonNullable<ProxyHandler<() => unknown>['construct']> = (real, args, target) => {
     if (guard.isWatching && args.length === 0) throw guard.report('the date', construct);

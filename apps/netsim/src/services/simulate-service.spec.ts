@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gzip, gzipSync } from 'node:zlib';
+import { createGzip, gzip, gzipSync } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
 import { createSwim } from '@engram/swim';
 import { afterAll, expect, test } from 'vitest';
@@ -57,6 +57,7 @@ test.each([
   ['randomUUID', () => crypto.randomUUID()],
   ['a socket', () => createServer().listen(0, '127.0.0.1')],
   ['a socket', () => connect(join(reportDirectory, 'socket'))],
+  ['the thread pool', () => createGzip().write('tea')],
   ['the thread pool', () => gzip('tea', () => undefined)],
   ['the thread pool', () => crypto.subtle.digest('SHA-256', new Uint8Array(1))],
   ['fetch', () => fetch('data:,')],
