@@ -7,15 +7,12 @@ import { growthPercent } from './steady-heap.js';
 const MiB = 2 ** 20;
 
 test.each([
+  [50, 192, 200],
   [128, 192, 150],
   [50, 48, 75],
   [2_000, 192, 50],
 ])('a heap of %i MiB with room for %i MiB of garbage grows by %i %%', (heap, room, percent) => {
   expect(growthPercent(heap * MiB, room * MiB)).toBe(percent);
-});
-
-test('with ample room, V8 decides how the heap grows', () => {
-  expect(growthPercent(50 * MiB, 192 * MiB)).toBe(0);
 });
 
 /** The tag of cached code is a hash of V8's flags. Returns for each step whether they are those of the start. */

@@ -13,10 +13,10 @@ const restsMostly = (argv: readonly string[]): boolean => argv.some((arg) => arg
 
 /**
  * By how much the heap may grow until the next full collection, so that the garbage stays within `roomBytes`, or half of a large heap.
- * With ample room it is 0, which leaves the choice to V8.
+ * Left to itself, V8 allows as little as 30 % during a bulk load, and then collects ten times as often.
  */
 export function growthPercent(heapBytes: number, roomBytes: number): number {
-  return roomBytes >= 2 * heapBytes ? 0 : Math.max(25 * Math.floor((4 * roomBytes) / heapBytes), 50);
+  return roomBytes >= 2 * heapBytes ? 200 : Math.max(25 * Math.floor((4 * roomBytes) / heapBytes), 50);
 }
 
 /**
