@@ -128,7 +128,7 @@ export class Lane<Request extends Ticket> {
    * Takes the requests of quiet spaces, which run even if the lane is full or held back. A space is quiet if all that it asks for fits into
    * its share of `requestsLeast`. Requests that arrived after the previous call stay, so that a caller who has gone is noticed first.
    */
-  takeQuiet(nowMs: number): Request[] {
+  takeQuiet(nowMs: number, most: number): Request[] {
     this.#advance(nowMs);
     const { lines } = this.#waiting;
     const share = this.#limits.requestsLeast / (1 + Math.max(lines.size, this.#runningItemsBySpace.size));
@@ -136,7 +136,8 @@ export class Lane<Request extends Ticket> {
     for (const [space, { requests, items }] of share < 1 ? [] : lines) {
       if (items + (this.#runningItemsBySpace.get(space) ?? 0) > share) continue;
       for (const request of requests)
-        if (request.sinceMs <= this.#quietTakenMs) taken.push(this.#start(this.#dequeue(request)));
+        if (taken.length < most && request.sinceMs <= this.#quietTakenMs)
+          taken.push(this.#start(this.#dequeue(request)));
     }
     this.#quietTakenMs = this.#ms;
     return taken;

@@ -146,7 +146,7 @@ test.each(['is full', 'yields'])('a quiet space is served while a lane with a bu
   started.length = 0;
   send('quiet', 3);
   send('bulk', 1, 400);
-  clock.advance(60);
+  clock.advance(90);
   expect(started).toEqual(['quiet', 'quiet', 'quiet']);
 
   // What runs counts against the share, and a surge over many spaces leaves no share.
@@ -155,4 +155,15 @@ test.each(['is full', 'yields'])('a quiet space is served while a lane with a bu
   for (let at = 0; at < 50; at++) send(`user-${at}`, 1);
   clock.advance(60);
   expect(started).toHaveLength(3);
+});
+
+test('while connections wait, a surge over many quiet spaces only trickles', () => {
+  const clock = new ManualClock();
+  const queues = new RequestQueues(clock);
+  const [run, caller] = [vi.fn(), { remainingMs: () => Infinity }];
+  queues.yield();
+  for (let at = 0; at < 160; at++)
+    void queues.admit('forwarded_write', { space: `s${at % 16}`, items: 1, caller, run });
+  clock.advance(110);
+  expect(run).toHaveBeenCalledTimes(6);
 });

@@ -34,6 +34,8 @@ const trickles = (name: LaneName): boolean => name === 'forwarded_recall' || nam
 
 /** How often waiting requests are looked at while none ends. */
 const tickMs = 25;
+/** A node that gets little CPU misses ticks, and makes up for this many. */
+const savedTicksMax = 8;
 /** The queues yield for at most this part of each second, so that an endless stream of connections does not stop all work. */
 const yieldMsMax = 800;
 
@@ -181,10 +183,12 @@ export class RequestQueues {
   }
 
   #drain(atMs: number): void {
-    const mayTrickle = atMs - this.#trickledMs >= tickMs;
+    const ticks = Math.min(Math.floor((atMs - this.#trickledMs) / tickMs), savedTicksMax);
+    const mayTrickle = ticks > 0;
     if (mayTrickle) this.#trickledMs = atMs;
     for (const [name, lane] of this.#lanes) {
-      for (const request of lane.takeQuiet(atMs)) start(lane, request, atMs);
+      // A surge over many spaces can leave each of them quiet, and serving them all would keep connections waiting.
+      if (mayTrickle) for (const request of lane.takeQuiet(atMs, trickle * ticks)) start(lane, request, atMs);
       for (let late; (late = lane.nextToRefuse(atMs)); ) late.resume!(false);
       if (this.#mayStart(atMs)) startWaiting(lane, atMs);
       else if (mayTrickle && trickles(name)) startWaiting(lane, atMs, trickle);
