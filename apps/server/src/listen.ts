@@ -2,6 +2,7 @@
 import type { HttpServer } from '@engram/api/http';
 import { EngramError, formatAddress, isUnspecified, parseAddress, type Address } from '@engram/kernel';
 import { within } from '@engram/kernel/node';
+import { listenOnSeveralSockets } from './shared-port.js';
 
 /** The address that other nodes can call. A wildcard such as `0.0.0.0` is replaced by the host that SWIM advertises. */
 export function callable(listening: string, advertised = ''): string {
@@ -25,7 +26,10 @@ const backlog = 4_096;
 export async function listenHttp(http: HttpServer, bind: Address): Promise<string> {
   try {
     const listenTextResolver = (): string => `HTTP listens on ${formatAddress(bind)}`;
-    await http.listen({ host: bind.host, port: bind.port, backlog, listenTextResolver });
+    await http.ready();
+    await listenOnSeveralSockets(http.server, { host: bind.host, port: bind.port, backlog }, (options) =>
+      http.listen({ ...options, listenTextResolver }),
+    );
   } catch (cause) {
     throw cannotListen(formatAddress(bind), cause);
   }

@@ -214,7 +214,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   const open = new OpenConnections();
   // One address leaves room for others, such as whoever checks whether the node is alive.
   server.server.on('connection', (socket) => {
-    if (!open.admit(socket, Infinity, Math.ceil(limits.connectionsMax * 0.9))) socket.destroy();
+    if (!open.admit(socket, limits.connectionsMax, Math.ceil(limits.connectionsMax * 0.9))) socket.destroy();
   });
   acceptFirst(server.server, queues);
   server.server.maxRequestsPerSocket = 0;

@@ -1,0 +1,56 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { connect } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { listenOnSeveralSockets } from './shared-port.js';
+
+const host = '127.0.0.1';
+
+async function start(port, handler) {
+  const server = createServer(handler);
+  onTestFinished(() => server.close().closeAllConnections());
+  await listenOnSeveralSockets(server, { host, port }, (options) => once(server.listen(options), 'listening'));
+  return server;
+}
+
+async function freePort() {
+  const server = await start(0);
+  const { port } = server.address();
+  await new Promise((resolve) => server.close(resolve));
+  return port;
+}
+
+test('only one server gets a port, whether they start together or in turn', async () => {
+  const port = await freePort();
+  const starts = await Promise.allSettled([start(port), start(port), start(port)]);
+  expect(starts.flatMap(({ reason }) => reason?.code ?? [])).toEqual(['EADDRINUSE', 'EADDRINUSE']);
+  await expect(start(port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
+});
+
+test('a turn of the event loop accepts several connections where sockets can share a port', async () => {
+  const port = await freePort();
+  let [accepted, most] = [0, 0];
+  (await start(port)).on('connection', () => accepted++);
+  for (let at = 0; at < 64; at++) connect(port, host).on('error', () => undefined);
+  for (let before = 0; before < 64; before = accepted) {
+    await nextTurn();
+    most = Math.max(most, accepted - before);
+  }
+  const canShare =
+    process.platform === 'linux' && process.versions.node.localeCompare('22.12', 'en', { numeric: true }) >= 0;
+  expect(most).toBeGreaterThan(canShare ? 4 : 0);
+});
+
+test('closing frees the port at once, and waits for the requests of all sockets', async () => {
+  const port = await freePort();
+  const responses = [];
+  const server = await start(port, (_, response) => responses.push(response.setHeader('connection', 'close')));
+  const texts = Promise.all(Array.from({ length: 8 }, async () => (await fetch(`http://${host}:${port}`)).text()));
+  await vi.waitUntil(() => responses.length === 8, 60_000);
+  const openAtClose = new Promise((resolve) => server.close(() => resolve(responses.length)));
+  await start(port);
+  while (responses.length > 0) await once(responses.pop().end('tea').req.socket, 'close');
+  expect(await openAtClose).toBe(0);
+  expect(await texts).toEqual(Array(8).fill('tea'));
+});
