@@ -54,17 +54,17 @@ export interface Plan {
 
 /** Measured by `npm run bench -- aims` on the machine that docs/benchmarks.md describes. */
 export const measured = {
-  machine: 'two shared cores of a virtual machine, Node 20.20',
+  machine: 'two shared cores of a virtual machine, Node 24.24',
   /** Processor milliseconds of a write on a node that runs alone, and with three copies on all nodes together. */
-  writeAloneMs: 0.16,
-  writeThreeCopiesMs: 0.84,
+  writeAloneMs: 0.15,
+  writeThreeCopiesMs: 0.75,
   /** Of a recall by words from a space with so many memories: the mean time of one at a time, as its client sees it. */
   recalls: [
-    { memories: 100_000, ms: 1.2 },
-    { memories: 1_000_000, ms: 3.7 },
+    { memories: 100_000, ms: 0.65 },
+    { memories: 1_000_000, ms: 2 },
   ],
   /** What a cue with an embedding adds. */
-  vectorRecall: { memories: 100_000, dimensions: 384, ms: 2 },
+  vectorRecall: { memories: 100_000, dimensions: 384, ms: 1.1 },
   /** A space with more vectors has codes of them in RAM, and no floats. */
   codes: { vectorsMin: 5_120, dimensionsMin: 32, bytesPerDimension: 5 / 8, bytes: 20 },
   /** The largest cluster of real processes. */
