@@ -1,8 +1,7 @@
 /** Opens and closes the HTTP port, and says under which addresses a node is reached. */
-import type { HttpServer } from '@engram/api/http';
+import { listenOnSeveralSockets, type HttpServer } from '@engram/api/http';
 import { EngramError, formatAddress, isUnspecified, parseAddress, type Address } from '@engram/kernel';
 import { within } from '@engram/kernel/node';
-import { listenOnSeveralSockets } from './shared-port.js';
 
 /** The address that other nodes can call. A wildcard such as `0.0.0.0` is replaced by the host that SWIM advertises. */
 export function callable(listening: string, advertised = ''): string {

@@ -3,3 +3,4 @@ export type { HttpServer, PrintableValue } from './context.js';
 export type { HttpLimits } from './limits.js';
 export { permissionOf } from './resources.js';
 export { createHttpServer, unplaced } from './server.js';
+export { listenOnSeveralSockets } from './shared-port.js';
