@@ -159,9 +159,10 @@ function freeId(store: Pick<MemoryStore, 'lookup'>, memory: Memory, taken: Reado
   }
 }
 
-export function noConflict(space: SpaceId, id: MemoryId): EngramError {
+/** @param hasWritten Whether the conflict ended while a decision was written. The memories that this made can remain. */
+export function noConflict(space: SpaceId, id: MemoryId, hasWritten = false): EngramError {
   return new EngramError('precondition_failed', `There is no conflict about ${space}/${id}.`, {
     hint: '`engram conflicts list` shows the existing conflicts. Forgetting the id ends a conflict as well.',
-    details: { space, id },
+    details: { space, id, ...(hasWritten && { indeterminate: true }) },
   });
 }

@@ -1,5 +1,6 @@
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { describe, expect, test, vi } from 'vitest';
+import { erasureOf } from '../erasure/erasure-operations.js';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import { decodeChunk, encodeChunk } from './snapshot-chunk.js';
 
@@ -210,6 +211,32 @@ test('a decision about a conflict whose memory is forgotten meanwhile says that 
     code: 'precondition_failed',
   });
 });
+
+test.each(['keep_both', 'merge'])(
+  'a filter leaves no copy of a conflict that is decided by %s meanwhile',
+  async (strategy) => {
+    for (let ticks = 0; ticks < 30; ticks++) {
+      const { engine, parts, store, ids } = await engineWithReplicas();
+      const memory = {
+        space: notes,
+        id: tea,
+        content: 'coffee',
+        tags: ['ann'],
+        confidence: 1,
+        whenMs: 1,
+        storedAtMs: 1,
+      };
+      await Promise.all([store('tea'), parts.state.contents.append(0, encodeChunk([{ kind: 'store', memory }]))]);
+      const forgotten = erasureOf(engine).forgetMatching(notes, { tag: 'ann', confirm: true });
+      for (let tick = 0; tick < ticks; tick++) await Promise.resolve();
+      await engine
+        .decideConflict(notes, tea, { strategy })
+        .catch(({ code }) => expect(code).toBe('precondition_failed'));
+      await forgotten;
+      expect(ids(), `after ${ticks} ticks`).toEqual(['tea']);
+    }
+  },
+);
 
 test('a node whose store has refused a durable entry takes no further write', async () => {
   const { engine, parts, store } = await engineWithReplicas();

@@ -248,7 +248,9 @@ export class WritePath {
       this.#commitLog.checkWritable(this.#partitions.of(space));
       checkNotProvisional(this.#commitLog, this.#partitions.of(space), space);
       const operations = operationsOf(this.#store, space, id, resolution, this.#parts.wallClockMs());
-      const locks = [...new Set([idLock(id), ...operations.map(lockOf)])];
+      // A filter that is forgetting one of the versions would miss its copy.
+      const versions = this.#store.conflict(space, id)!.others.map((one) => this.#store.versionTombstones.idOf(one));
+      const locks = [...new Set([...[id, ...versions].map(idLock), ...operations.map(lockOf)])];
       const pending = this.#locks.firstHeld(locks);
       if (pending) {
         await pending;
@@ -260,7 +262,7 @@ export class WritePath {
       await (writes.length > 0 ? this.commit(writes, level, this.#locks.acquire(locks)) : this.confirm(space, level));
       // Its memories may have expired or been forgotten meanwhile.
       const decided = this.#store.conflict(space, id);
-      if (decided === undefined) throw noConflict(space, id);
+      if (decided === undefined) throw noConflict(space, id, writes.length > 0);
       return decided;
     }
   }

@@ -77,6 +77,9 @@ export class Erasure implements ErasureOperations {
     const [level, atMs] = [levelOf(space), wallClockMs()];
     const writes = ids.map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
     const locks = writes.flatMap((write) => write.locks);
+    const pending = this.#parts.locks.firstHeld(locks);
+    // That may be the decision of a conflict, which copies a match to an id that this scan has not seen.
+    if (pending) return pending.then(() => this.forgetMatching(space, request));
     // A step that is repeated finds nothing, but must still wait for the replicas to have the first attempt.
     return { ...step, durability: await this.#locked(locks, () => commit(space, writes, level)) };
   }
