@@ -78,6 +78,8 @@ describe('voters', () => {
     const ids = (voters) => voters?.map(({ id }) => id).join('');
     // With `a` and `b` alone, the cluster would end if `b` has lost its disk.
     expect(ids(nextVoters(map, without('b', 'c')))).toBe('abcd');
+    // Nobody may have noticed that yet.
+    expect(ids(nextVoters(map, without('c')))).toBe('abcd');
     expect(ids(nextVoters(map, without('b', 'd')))).toBeUndefined();
     expect(ids(nextVoters({ ...map, voters: [...'abcd'].map((id) => voter(id)) }, without('b')))).toBe('abd');
   });

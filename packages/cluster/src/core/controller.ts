@@ -70,7 +70,9 @@ export function nextVoters(
   // A lost voter is removed before its replacement is added. If both counted, all other voters would have to agree,
   // the new one included. Without a replacement it keeps its vote: with fewer voters, the next failure could cost
   // the majority.
-  const gone = voters.find((voter) => isAway(voter.id) && (!stays(voter) || isLost(voter.id)) && canGo(voter));
+  // One of three that is being decommissioned may only be restarting, and two voters would not survive a lost disk.
+  const isGivenUp = (voter: Voter): boolean => isLost(voter.id) || (!stays(voter) && voters.length > 3);
+  const gone = voters.find((voter) => isAway(voter.id) && isGivenUp(voter) && canGo(voter));
   if (gone && newcomers.length > 0) return without(gone);
   // If two of five voters are lost, three voters are better than five. If two of three are lost, only one would
   // remain, so three are kept.

@@ -14,6 +14,7 @@ import { aliasedState } from './deprecated-fields.js';
 import { resolveProposerOptions, type ProposerOptions, type ResolvedProposerOptions } from './proposer-options.js';
 import {
   allVoters,
+  isMajority,
   isQuorum,
   sameVoters,
   voterChangeProblem,
@@ -539,9 +540,18 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     if (latest === undefined) return [];
     this.#learn(latest);
     if (!this.isQuorum(latest.state, new Set(round.answers.keys()))) return this.#ask(round, latest.state);
-    this.#roundTripMs = msBetween(round.openedAt, now);
     const operation = this.#queue[0];
-    return operation === undefined ? [] : this.#propose(this.#proposalOf(operation, latest.state), now);
+    if (operation === undefined || this.#awaitsRemainingVoters(operation, latest.state, round)) return [];
+    this.#roundTripMs = msBetween(round.openedAt, now);
+    return this.#propose(this.#proposalOf(operation, latest.state), now);
+  }
+
+  /** An accepted removal of a voter cannot be taken back, and stops the register until a majority of the others replies. */
+  #awaitsRemainingVoters({ change }: Operation<V>, found: RegisterState<V>, { answers }: Round<V>): boolean {
+    if (change?.voters === undefined || change.expectedVersion !== found.version) return false;
+    const { voters } = change;
+    const isRemoval = voters.length < found.voters.length && voterChangeProblem(found.voters, voters) === undefined;
+    return isRemoval && !isMajority(voters, new Set(answers.keys()));
   }
 
   /** Returns the state to propose after `found`, and the outcome of the operation if that state is accepted. */

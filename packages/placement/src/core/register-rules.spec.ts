@@ -225,3 +225,21 @@ describe('a proposer', () => {
     expect(one).not.toEqual(other);
   });
 });
+
+test('the removal of a voter is proposed only once a majority of the others has promised', () => {
+  const proposer = new Proposer(a.id, Random.fromSeed(1), first.state);
+  const change = { kind: 'change', request: 1, expectedVersion: first.state.version, value: 'next', voters: [b, c] };
+  const [{ request }] = proposer.handle(change, at(0));
+  const sentAfter = ({ id: from, storageId }) =>
+    proposer
+      .handle(
+        {
+          kind: 'reply-received',
+          from,
+          reply: { kind: 'promise', storageId, ballot: request.ballot, accepted: first },
+        },
+        at(1),
+      )
+      .map((effect) => effect.request.kind);
+  expect([a, b, c].map(sentAfter)).toEqual([[], [], ['accept', 'accept', 'accept']]);
+});
