@@ -3,9 +3,12 @@ import { seeds } from '../../../../test-tier.js';
 import { runLogTrial } from './log-trial.js';
 import { plantedBugs } from './planted-bugs.js';
 
-test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31))('all readers agree through faults and promotions: seed %i', async (seed) => {
-  expect((await runLogTrial(seed)).violations).toEqual([]);
-});
+test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31))(
+  'all readers agree through faults and promotions: seed %i',
+  async (seed) => {
+    expect((await runLogTrial(seed)).violations).toEqual([]);
+  },
+);
 
 test('a seed replays', async () => {
   expect(await runLogTrial(4)).toEqual(await runLogTrial(4));
