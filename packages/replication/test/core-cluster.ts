@@ -101,10 +101,10 @@ export class CoreCluster {
   }
 
   /** The node restarts with its log and its store. */
-  restart(name: string): void {
+  restart(name: string, records: ReturnType<ReplicationCore['records']> = []): void {
     for (const other of this.members.keys()) this.cut(name, other);
     const member = this.members.get(name)!;
-    const start = { records: [], entries: member.log, nextLsn: lsn(member.next) };
+    const start = { records, entries: member.log, nextLsn: lsn(member.next) };
     this.members.set(name, { ...member, core: this.#core(name, undefined, start) });
   }
 

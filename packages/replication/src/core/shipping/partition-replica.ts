@@ -213,6 +213,11 @@ export class PartitionReplica {
     this.promiseRecorded = this.promisedEpoch;
   }
 
+  /** Must be called after the last `replay`. The gap of a snapshot can be at the end of the log, where no entry shows it. */
+  endReplay(): void {
+    if (this.#replayed < this.durable) this.logIndex.clear();
+  }
+
   /** Resets the replica to empty. It keeps its promised epoch. */
   clear(): void {
     assert(this.isIdle && this.diverged.ranges.length === 0, 'a replica is cleared when nothing of it is in flight', {

@@ -87,3 +87,22 @@ test('a removal that a crash interrupted is finished after the start, before any
   core.handle({ kind: 'replica-removed', id: removal!.id }, instant(1_000));
   expect(core.handle({ kind: 'wake' }, instant(2_000_000)).map(({ kind }) => kind)).toContain('append-log');
 });
+
+test('a replica that restarts right after a snapshot offers no entries that its log lacks, and is removed', () => {
+  const cluster = new CoreCluster([...three, 'd'], { options: { removeCopyMs: 5_000, ringEntries: 1 } });
+  cluster.lead(entryOf(1, 'a', three));
+  cluster.append('a', 1, 'w1', 'all');
+  cluster.onWire = (from, to, bytes) => (from === 'c' || to === 'c' ? undefined : bytes);
+  for (const request of [2, 3, 4]) cluster.append('a', request, `w${request}`, 'quorum');
+  cluster.dispatch('a', { kind: 'log-trimmed', first: lsn(5) });
+  cluster.onWire = (_from, _to, bytes) => bytes;
+  cluster.restart('c');
+  cluster.lead(entryOf(1, 'a', three));
+  cluster.advance(5_000);
+  expect([cluster.takeEffects('c', 'finish-snapshot').length, cluster.position('c')]).toEqual([1, '1/5']);
+  cluster.lead(entryOf(2, 'a', ['a', 'b', 'd']));
+  cluster.restart('c', cluster.members.get('c')!.core.records());
+  cluster.lead(entryOf(2, 'a', ['a', 'b', 'd']));
+  cluster.advance(13_000);
+  expect([cluster.members.get('c')!.core.partition(7)!.entriesSetAside, held(cluster, 'c')]).toEqual([0, []]);
+});

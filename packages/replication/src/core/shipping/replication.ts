@@ -166,6 +166,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     for (const record of start.records)
       this.#shared.replicas.set(record.partition, new PartitionReplica(record.partition, record));
     for (const { lsn: at, entry } of start.entries) replicaOf(this.#shared, entry.partition).replay(entry, at);
+    for (const copy of this.#shared.replicas.values()) copy.endReplay();
     // A crash during a removal or a snapshot leaves partial data in the store. Remove it.
     for (const copy of this.#shared.replicas.values())
       if (copy.isEmpty) copy.waiting.push({ kind: 'remove', stream: undefined, record: 0 });
