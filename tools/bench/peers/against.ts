@@ -14,8 +14,9 @@ import { CONNECTIONS } from './write-loads.js';
 import { engramSystem } from './engram-system.js';
 import { PeerCluster } from './peer-cluster.js';
 
-const usage = `npm run bench:against -- CHECKOUT [--nodes 3] [--rounds 8] [--warm-up 10] [--seconds 3]
+const usage = `npm run bench:against -- CHECKOUT [--nodes 3] [--rounds 8] [--warm-up 10] [--seconds 3] [--callers 64] [--sync-ms 5]
   compares writes; CHECKOUT must be built
+  --sync-ms adds this time to each sync of the logs, on Linux
 npm run bench:against -- CHECKOUT [--recall] [--start] [--memories 100000] [--rounds 3] [--text FILE]
   --recall  compares the index instead, from source: CPU time of several kinds of cues, and bytes
   --start   compares built nodes instead: CPU time to store the memories, and to start with them
@@ -28,6 +29,8 @@ const { values, positionals } = parseArgs({
     rounds: { type: 'string' },
     'warm-up': { type: 'string', default: '10' },
     seconds: { type: 'string', default: '3' },
+    callers: { type: 'string', default: `${CONNECTIONS}` },
+    'sync-ms': { type: 'string' },
     recall: { type: 'boolean', default: false },
     start: { type: 'boolean', default: false },
     memories: { type: 'string', default: '100000' },
@@ -39,8 +42,9 @@ const [checkout] = positionals;
 const ofLargeSpace = values.recall || values.start;
 const rounds = Number(values.rounds ?? (ofLargeSpace ? 3 : 8));
 const memories = Number(values.memories);
+const connections = Number(values.callers);
 const complaint =
-  checkout === undefined || ![rounds, memories].every((count) => Number.isInteger(count) && count > 0)
+  checkout === undefined || ![rounds, memories, connections].every((count) => Number.isInteger(count) && count > 0)
     ? usage
     : !existsSync(resolve(checkout, 'apps/server'))
       ? `${checkout} is not a checkout of Engram`
@@ -68,19 +72,21 @@ async function compareLargeSpace(other: string): Promise<void> {
 async function compare(other: string): Promise<void> {
   const world = new BenchContext(quickSizes, createCorpus(quickSizes.memories, '1'), () => undefined);
   const nodes = Number(values.nodes);
+  const slowSyncs = values['sync-ms'] && new URL(`../slow-syncs.mjs?ms=${values['sync-ms']}`, import.meta.url).href;
+  const nodeArguments = slowSyncs ? ['--import', slowSyncs] : [];
   try {
     const sides: WriteSeries[] = [];
     for (const [label, from] of [
       ['the other', { checkout: other }],
       ['this', 'build'],
     ] as const) {
-      const system = await engramSystem(world, nodes, () => ({ from }));
+      const system = await engramSystem(world, nodes, () => ({ from, nodeArguments }));
       const { servers } = await PeerCluster.start(system);
       const options = { label, servers, writes: system.writes, connections: CONNECTIONS, mayRefuse: true };
       const cold = new WriteSeries(options);
       for (let second = 0; second < Number(values['warm-up']); second += 2) await cold.round(2_000);
       console.log(`${label}, cold: ${cold.micros.map((micros) => micros.toFixed(0)).join(' ')} µs per write`);
-      sides.push(new WriteSeries(options));
+      sides.push(new WriteSeries({ ...options, connections }));
     }
     const [theirs, ours] = sides as [WriteSeries, WriteSeries];
     for (let round = 0; round < rounds; round += 1)

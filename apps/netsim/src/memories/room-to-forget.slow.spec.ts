@@ -13,9 +13,14 @@ class Trial extends MemoryCluster {
   readonly #kept: MemoryId[] = [];
   #written = 0;
 
-  static async withDisks(...mebibytes: number[]): Promise<Trial> {
+  static withDisks(...mebibytes: number[]): Promise<Trial> {
+    return Trial.withSyncs(1, mebibytes);
+  }
+
+  static async withSyncs(syncMs: number, mebibytes: number[]): Promise<Trial> {
     const trial = new Trial({ seed: 1, nodes: 3, partitions: 4 });
-    for (const [at, machine] of trial.machines.entries()) machine.diskBytes = mebibytes[at]! * MiB;
+    for (const [at, machine] of trial.machines.entries())
+      [machine.diskBytes, machine.diskSyncMs] = [mebibytes[at]! * MiB, syncMs];
     expect(await trial.run(60_000, () => trial.isReady)).toBe(true);
     await trial.run(3_000);
     for (let count = 0; count < 3; count++) expect(await trial.store(kept)).toBe('done');
@@ -94,6 +99,23 @@ test('it does so after a power cut on the full disks too', async () => {
   expect(await trial.forgetOne()).toBe('done');
   await trial.expectRoomAfterDeletion();
 });
+
+test.each(['a store', 'a forget', 'a power cut'])(
+  'primaries that ship early get their room back if %s meets full disks',
+  async (first) => {
+    const trial = await Trial.withSyncs(5, [40, 40, 40]);
+    expect(await trial.fill(100)).toBe('done');
+    for (let count = 0; count < 2; count++) expect(await trial.store(kept)).toBe('done');
+    for (const machine of trial.machines) machine.diskCopiesOnWrite = true;
+    if (first === 'a power cut') for (const machine of trial.machines) machine.kill('power');
+    trial.fillWithOtherFiles();
+    if (first === 'a power cut') for (const machine of trial.machines) machine.restart();
+    expect(await trial.run(60_000, () => trial.isReady)).toBe(true);
+    if (first === 'a store') expect(await trial.fill()).toBe('disk_full');
+    expect(await trial.forgetOne()).toBe('done');
+    await trial.expectRoomAfterDeletion();
+  },
+);
 
 test('nodes whose disks another program fills again and again keep room for forgetting', async () => {
   const trial = await Trial.withDisks(40, 40, 40);

@@ -42,7 +42,7 @@ import { currentEvent, currentReplicationInput } from './deprecated-events.js';
 import { ExternalCoordinator, type ExternalProblem } from './external-coordinator.js';
 import { AdminCommandQueue } from './admin-command-queue.js';
 import { isRemoved, withoutDecommissioned, type AdminCommand, type AdminAnswer } from './admin-commands.js';
-import { formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
+import { earlyShippingFormat, formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
 import { withNodeRegistered } from './controller.js';
 import { Assignments } from './assignments.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
@@ -509,6 +509,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         return this.#join(event.clusterId, event.bootstraps, now);
       case 'room-changed':
         this.#room.update(this.#id, event.lack, now);
+        if (event.lack) this.#replication?.earlyShipping.liftFences();
         return this.#ticks.dueAt(now);
       case 'members-changed':
         this.#room.updateMembers(event.nodes, now);
@@ -589,6 +590,13 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#start.replication,
       { ...this.#options.replication, partitions: this.#options.founding.partitions },
     );
+    this.#replication.earlyShipping.policy = { allows: (_, at) => this.#shipsEarly(at), announcesSyncs: true };
+  }
+
+  /** It costs a message for each sync, and makes a write indeterminate that a full disk would otherwise refuse. */
+  #shipsEarly(now: Instant): boolean {
+    if (this.#disk.hasFastSyncs(now) || this.#room.lackOf(this.#id)) return false;
+    return (this.#map?.format?.number ?? 1) >= earlyShippingFormat;
   }
 
   /** Whether nothing is under way, and no node has missed the renewal of its lease. */

@@ -70,6 +70,10 @@ export class DiskWatch {
     return this.#toHandOver;
   }
 
+  hasFastSyncs(now: Instant): boolean {
+    return this.#times.isFast(now);
+  }
+
   appendBegan(now: Instant): void {
     this.#appendSince = now;
     this.#log.began(now);

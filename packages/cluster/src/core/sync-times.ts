@@ -8,6 +8,11 @@ const windows = 5;
 const staleMs = 30_000;
 /** An append takes a few turns of the event loop, and each may be as late as a timer. */
 const turnsOfAppend = 4;
+/** A busy process makes many appends long, but only a fast disk makes one as short as this. */
+const fastMs = 1;
+/** A disk counts as fast until both so much time and so many appends have passed without a short one. */
+const fastForMs = 60_000;
+const fastForAppends = 16;
 
 /** How long an append to the log typically takes, without the time in which it waited for a busy process. */
 export class SyncTimes {
@@ -15,11 +20,15 @@ export class SyncTimes {
   #window = { sumMs: 0, appends: 0, lateMs: 0 };
   #windowSince: Instant | undefined;
   #appendedAt: Instant | undefined;
+  #fastAt: Instant | undefined;
+  #appendsSinceFast = 0;
 
   /** An append has ended after `ms`. */
   appended(ms: number, now: Instant): void {
     if (this.#isStale(now)) [this.#means, this.#windowSince] = [[], undefined];
     this.#appendedAt = now;
+    if (ms < fastMs) [this.#fastAt, this.#appendsSinceFast] = [now, 0];
+    else this.#appendsSinceFast += 1;
     const window = this.#window;
     window.sumMs += ms;
     window.appends += 1;
@@ -37,6 +46,12 @@ export class SyncTimes {
   /** 0 until enough appends have ended. */
   typicalMs(now: Instant): number {
     return this.#isStale(now) ? 0 : Math.max(0, this.#means.toSorted((a, b) => b - a)[Math.floor(windows / 2)] ?? 0);
+  }
+
+  /** Whether a sync is so short that a write gains little by overlapping those of its replicas. */
+  isFast(now: Instant): boolean {
+    if (this.#appendsSinceFast < fastForAppends) return true;
+    return this.#fastAt !== undefined && msBetween(this.#fastAt, now) < fastForMs;
   }
 
   #isStale(now: Instant): boolean {

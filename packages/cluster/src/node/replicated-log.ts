@@ -168,7 +168,10 @@ export class ReplicatedLog {
       case 'refused':
         throw this.#refusal(settlement.refusal, partition);
       default:
-        throw indeterminate(settlement as Extract<RequestOutcome, { kind: 'indeterminate' }>);
+        throw indeterminate(
+          settlement as Extract<RequestOutcome, { kind: 'indeterminate' }>,
+          this.#performer.lastLogError,
+        );
     }
   }
 
@@ -219,7 +222,10 @@ export class ReplicatedLog {
   }
 }
 
-function indeterminate({ reason, durability }: Extract<RequestOutcome, { kind: 'indeterminate' }>): EngramError {
+function indeterminate(
+  { reason, durability }: Extract<RequestOutcome, { kind: 'indeterminate' }>,
+  logError: EngramError | undefined,
+): EngramError {
   const details = { indeterminate: true, reason, ...durability };
   const hint =
     'Repeat the request with the same Idempotency-Key, or the same id: it is stored once, and the response reports its durability.';
@@ -238,6 +244,12 @@ function indeterminate({ reason, durability }: Extract<RequestOutcome, { kind: '
         { hint, details },
       );
     case 'log-failed':
+      // The entry was shipped early. A retry meets the next epoch, or a definite refusal.
+      if (logError?.code === 'disk_full')
+        return new EngramError('unavailable', 'The disk of the primary is full, but a follower may have the write.', {
+          hint,
+          details,
+        });
       return new EngramError('log_failed', 'The log failed during the write, so the write may exist after a restart.', {
         hint,
         details,

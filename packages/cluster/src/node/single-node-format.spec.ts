@@ -33,7 +33,7 @@ test('a directory of the release before can go back to it until the upgrade is f
   await openAs(releaseBefore);
   expect(await withFormat((format) => format.mayWrite(2))).toBe(false);
   await openAs(releaseBefore);
-  expect(await withFormat((format) => format.finalize())).toEqual({ changed: true, format: 2 });
-  expect(await withFormat((format) => format.finalize())).toEqual({ changed: false, format: 2 });
+  expect(await withFormat((format) => format.finalize())).toEqual({ changed: true, format: 3 });
+  expect(await withFormat((format) => format.finalize())).toEqual({ changed: false, format: 3 });
   await expect(openAs(releaseBefore)).rejects.toMatchObject({ code: 'invalid_config' });
 });

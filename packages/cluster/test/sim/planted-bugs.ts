@@ -126,6 +126,18 @@ export const plantedBugs: readonly PlantedBug[] = [
     forMs: 5_000,
   },
   {
+    name: 'a primary that ships during its sync resumes its epoch after a crash',
+    seed: 1,
+    shows: /share the position/,
+    plant: forgetCrashFence,
+    settings: { nodes: 3, syncMs: 30, isOperated: false },
+    faults: ['n1', 'n2', 'n3', 'n1', 'n2', 'n3'].flatMap((node, index): ClusterFault[] => [
+      { atMs: 2_000 + index * 3_000, kind: 'kill', node, how: 'power' },
+      { atMs: 2_050 + index * 3_000, kind: 'restart', node },
+    ]),
+    forMs: 20_000,
+  },
+  {
     name: 'a message is delivered after its stream was closed',
     seed: 1,
     shows: /"stream-received" of stream \d+, which was closed/,
@@ -258,6 +270,8 @@ interface Replica {
   divergeAfter(seq: number): readonly { readonly from: number; readonly to: number; readonly original: Position }[];
   entryDurable(entry: { readonly payload: Uint8Array }, at: number): Uint8Array | undefined;
   hasEntry(original: Position): boolean;
+  readonly promisedEpoch: number;
+  record(): { readonly promised: number };
 }
 interface Checksums {
   of(): number;
@@ -282,6 +296,17 @@ function deleteDivergedEntries(): () => void {
           for (let at = 0; at <= to - from; at++)
             this.diverged.remove({ epoch: original.epoch, seq: original.seq + at });
         return [];
+      },
+  );
+}
+
+function forgetCrashFence(): () => void {
+  return patched(
+    PartitionReplica.prototype,
+    'record',
+    (right) =>
+      function (this: Replica) {
+        return { ...right.call(this), promised: this.promisedEpoch };
       },
   );
 }

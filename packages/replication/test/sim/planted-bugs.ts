@@ -1,5 +1,7 @@
-import { EarlyShipping } from '../../src/core/log/early-shipping.js';
+import { LogShipping } from '../../src/core/log/log-shipping.js';
 import { ReplicaSet, type ReplicaReport } from '../../src/core/log/replica-set.js';
+import { Follower } from '../../src/core/shipping/follower.js';
+import { PartitionReplica } from '../../src/core/shipping/partition-replica.js';
 import { LogStorage } from '../../src/node/log/log-storage.js';
 import { ShippingDriver } from '../../src/node/log/shipping-driver.js';
 
@@ -7,12 +9,6 @@ function replace(type: { prototype: object }, members: object): () => void {
   const right = Object.getOwnPropertyDescriptors(type.prototype);
   Object.defineProperties(type.prototype, Object.getOwnPropertyDescriptors(members));
   return () => void Object.defineProperties(type.prototype, right);
-}
-
-function atStart(change: (storage: LogStorage) => unknown): () => void {
-  const { open } = LogStorage;
-  LogStorage.open = (...args) => open(...args).then((storage) => (change(storage), storage));
-  return () => void (LogStorage.open = open);
 }
 
 /** Each plants a bug that the trial must find, and returns the function that removes it. */
@@ -38,16 +34,31 @@ export const plantedBugs: Readonly<Record<string, () => () => void>> = {
         return 2 * reports.length > this.ids.length;
       },
     }),
-  'continues-epoch': () => atStart((storage) => (storage.earlyEpoch = undefined)),
-  'follower-commits': () => atStart((storage) => (storage.replica.mayBeAhead = false)),
+  'continues-epoch': () => {
+    const { record } = PartitionReplica.prototype;
+    return replace(PartitionReplica, {
+      record(this: PartitionReplica) {
+        return { ...record.call(this), promised: this.promisedEpoch };
+      },
+    });
+  },
+  'follower-commits': () => {
+    const { entries } = Follower.prototype;
+    return replace(Follower, {
+      entries(this: Follower, ...[peer, stream, groups, now]: Parameters<typeof entries>) {
+        const asDurable = groups.map(({ durable: _, ...group }) => group);
+        entries.call(this, peer, stream, asDurable, now);
+      },
+    });
+  },
   'denies-sent-entries': () => {
-    const { handle } = EarlyShipping.prototype;
+    const { handle } = LogShipping.prototype;
     const refused = { kind: 'refused', refusal: { reason: 'log' } };
-    return replace(EarlyShipping, {
-      handle(this: EarlyShipping, ...args: Parameters<typeof handle>) {
+    return replace(LogShipping, {
+      handle(this: LogShipping, ...args: Parameters<typeof handle>) {
         return handle
           .apply(this, args)
-          .map((one) => (one.kind === 'refused-after-sending' ? { ...one, ...refused } : one));
+          .map((one) => (one.kind === 'indeterminate' && one.reason === 'log-failed' ? { ...one, ...refused } : one));
       },
     });
   },

@@ -55,6 +55,11 @@ export class ReplicaSet {
     return termOf(epoch + 1) === termOf(epoch);
   }
 
+  /** Whether a promise is the fence that the primary of `epoch` has set against itself. */
+  isRenewal(epoch: number, promised: number): boolean {
+    return promised === epoch + 1 && this.canRenew(epoch);
+  }
+
   /** The epoch that begins the first term of this replica and kind above all that are promised. */
   nextEpoch(id: NodeId, reports: readonly ReplicaReport[], isInterim: boolean): number {
     let epoch = Math.max(firstSharedEpoch, (Math.floor(highestPromise(reports) / epochsPerTerm) + 1) * epochsPerTerm);

@@ -46,6 +46,13 @@ const golden: readonly [WireMessage, string][] = [
     },
     '455201920491960703090305919603ce018bcfe5ce68000001a161c4020908cedeadbeef',
   ],
+  [
+    {
+      kind: 'entries',
+      groups: [{ partition: 7, epoch: 3, firstSeq: 9, previousEpoch: 3, committed: 5, entries: [entry], durable: 8 }],
+    },
+    '455201920491970703090305919603ce018bcfe5ce68000001a161c4020908cedeadbeef08',
+  ],
   [{ kind: 'appended', items: [{ partition: 7, epoch: 3, seq: 2 ** 40 }] }, '455201920591930703cb4270000000000000'],
   [{ kind: 'refused', partition: 7, epoch: 3, reason: 'corrupt', promised: 4, seq: 9 }, '45520196060703030409'],
   [{ kind: 'fence', partition: 7, epoch: 3 }, '45520193070703'],

@@ -140,6 +140,7 @@ function fieldsOf(message: WireMessage): readonly unknown[] {
           g.prevEpoch ?? g.previousEpoch,
           g.committed,
           g.entries.map(entryFields),
+          ...(g.durable === undefined ? [] : [g.durable]),
         ]),
       ];
     case 'appended':
@@ -323,6 +324,10 @@ function resumeOf(value: unknown): SnapshotResume | undefined {
 }
 
 function groupOf(value: unknown): EntryGroup | undefined {
+  if (Array.isArray(value) && value.length === 7) {
+    const [group, durable] = [groupOf(value.slice(0, 6)), value[6] as unknown];
+    return group && isSeq(durable) ? { ...group, durable } : undefined;
+  }
   if (!isTuple(value, 6)) return undefined;
   const [partition, epoch, firstSeq, prevEpoch, committed, fields] = value;
   const entries = listOf(fields, entryOf, itemsMax);

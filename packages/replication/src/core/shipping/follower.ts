@@ -320,7 +320,8 @@ export class Follower {
       this.#shared.counters.entriesReceived++;
       fresh = true;
     }
-    this.#heard(copy, group.committed, group.firstSeq + group.entries.length - 1, now);
+    const lastSeq = group.firstSeq + group.entries.length - 1;
+    this.#heard(copy, group.committed, group.durable ?? lastSeq, now);
     return fresh;
   }
 
@@ -329,6 +330,7 @@ export class Follower {
     copy.confirmed = Math.max(copy.confirmed, committed);
     copy.primarySeq = Math.max(copy.primarySeq, seq);
     copy.heardAt = now;
+    if (copy.confirmed < copy.durable) confirmAsFollower(copy, this.#shared.self);
   }
 
   /** Refuses lower epochs from now on. The promise is sent to other nodes only after it is durable. */

@@ -60,7 +60,7 @@ export class PartitionReplica {
    * after a failover without a majority.
    */
   confirmed = 0;
-  /** The end of the primary's log, and when it was reported. */
+  /** The end of the log on the primary's disk, and when it was reported. */
   primarySeq = 0;
   heardAt: Instant | undefined;
   /** The log position of the partition's last entry that is part of the epoch history or of the record. */
@@ -87,8 +87,10 @@ export class PartitionReplica {
   hadDiverged = false;
   /** False if the log is all there is. A snapshot is then empty, and only skips the entries that the log has released. */
   hasStore = true;
-  /** Whether its primary sends entries before they are on its own disk. */
-  mayBeAhead = false;
+  /** The last entry of the append in flight that followers may have already, or 0. */
+  shippedEarly = 0;
+  /** The epoch that the record promises while this primary ships early, and the first record that does. See `EarlyShipping`. */
+  crashFence: { readonly epoch: number; record: number } | undefined;
   /** The last `seq` that was read from the log during the start. */
   #replayed = 0;
   /** Steps that wait, run in order. */
@@ -142,7 +144,7 @@ export class PartitionReplica {
     reappended.cut(this.durable);
     return {
       partition: this.partition,
-      promised: this.promisedEpoch,
+      promised: Math.max(this.promisedEpoch, this.crashFence?.epoch ?? 0),
       lineage: lineage.steps,
       seq: this.durable,
       lsn: this.lastLsn,
@@ -239,6 +241,7 @@ export class PartitionReplica {
     this.lineage.replace(lineage, at.seq);
     this.reappended.replace(reappended);
     this.durable = at.seq;
+    this.primarySeq = Math.max(this.primarySeq, at.seq);
     this.awaitsEntriesAt = isCommitted && this.primarySeq > at.seq ? at.seq : undefined;
     this.logIndex.clear();
     for (const { epoch, firstSeq } of lineage)

@@ -7,7 +7,7 @@ import type { PartitionReplica } from './partition-replica.js';
 import { epochOpenPayload, isControl, reappendedPayload } from './payload.js';
 import { firstEpochInDoubt, trimmedOfferId } from './provisional-primary.js';
 import type { Peer, Peers } from './peers.js';
-import { newReplicaCursor, type PrimaryState, type ReplicaCursor } from './primary-state.js';
+import { heartbeatItem, newReplicaCursor, type PrimaryState, type ReplicaCursor } from './primary-state.js';
 import { fromWire, type ReplicationContext } from './context.js';
 import type { Shipper } from './shipper.js';
 import {
@@ -119,16 +119,19 @@ export class PrimaryRole {
     if (!reign.open && copy.durable >= reign.epochStartSeq) this.#opened(copy, reign);
     for (const cursor of reign.cursors.values()) {
       const peer = this.#peers.get(cursor.node);
-      if (peer !== undefined) this.#shipper.advanced(peer, cursor);
+      if (peer === undefined) continue;
+      if (cursor.ackedEarly > cursor.acked) this.#acked(peer, copy, cursor, cursor.ackedEarly);
+      this.#shipper.advanced(peer, cursor);
     }
     this.#count(copy, now);
   }
 
-  /** The log refused the entries in flight. */
+  /** The log refused the entries in flight. They are indeterminate if they may be in the log of this node, or of a follower. */
   logAppendFailed(copy: PartitionReplica, indeterminate: boolean, message: string): void {
     const { reign } = copy;
     if (reign === undefined) return;
-    for (const pending of reign.acks.takeAfter(copy.durable)) {
+    const isFenced = reign.epoch < copy.promisedEpoch;
+    for (const pending of reign.acks.takeAfter(isFenced ? 0 : copy.durable)) {
       this.#settle(pending);
       this.#shared.effects.push(
         indeterminate
@@ -143,6 +146,9 @@ export class PrimaryRole {
     }
     // If the opening entry was refused, the next heartbeat opens the epoch again.
     if (!reign.open) this.#stopBeingPrimary(copy);
+    if (!isFenced) return;
+    this.stepDown(copy);
+    this.#cannotLead(copy, reign.epoch, 'promised-higher');
   }
 
   /** The log is no longer reliable. This process acknowledges no further write. */
@@ -177,14 +183,19 @@ export class PrimaryRole {
         copy === undefined ||
         cursor === undefined ||
         cursor.mode === 'detached' ||
-        seq > copy.durable ||
+        seq > Math.max(copy.durable, copy.shippedEarly) ||
         seq <= cursor.acked
       )
         continue;
-      this.#shipper.acked(peer, cursor, seq);
-      this.#checkReady(peer, copy, cursor);
+      this.#acked(peer, copy, cursor, seq);
       this.#count(copy, now);
     }
+  }
+
+  #acked(peer: Peer, copy: PartitionReplica, cursor: ReplicaCursor, seq: number): void {
+    if (seq > copy.durable) cursor.ackedEarly = seq;
+    this.#shipper.acked(peer, cursor, Math.min(seq, copy.durable));
+    this.#checkReady(peer, copy, cursor);
   }
 
   refused(peer: Peer, { partition, epoch, reason, promised, seq }: RefusedMessage): void {
@@ -429,8 +440,8 @@ export class PrimaryRole {
       );
       this.#peers.connectTo(node, now);
     }
-    // A restarted primary continues its epoch if the log has the opening entry. This is safe, because only durable
-    // entries are shipped.
+    // A restarted primary continues its epoch if the log has the opening entry. This is safe, because one that ships
+    // entries before they are durable has stored a fence against its epoch.
     if (copy.lineage.epoch !== entry.epoch)
       this.#enqueueIn(copy, entry.epoch, { hlc: hlcZero, origin: nodeId, payload: epochOpenPayload });
     const openSeq = copy.lineage.firstOf(entry.epoch)!;
@@ -632,14 +643,7 @@ export class PrimaryRole {
         (cursor.sentCommitted === copy.reign!.committed && cursor.sentSeq === copy.durable)
       )
         continue;
-      cursor.sentCommitted = copy.reign!.committed;
-      cursor.sentSeq = copy.durable;
-      items.push({
-        partition: copy.partition,
-        epoch: copy.reign!.epoch,
-        committed: copy.reign!.committed,
-        seq: copy.durable,
-      });
+      items.push(heartbeatItem(copy.reign!, cursor, copy.durable));
     }
     return items;
   }

@@ -1,6 +1,7 @@
 import type { Instant, NodeId } from '@engram/kernel';
 import type { AckTracker } from './ack-tracker.js';
 import type { PartitionAssignment } from './partition-assignment.js';
+import type { HeartbeatItem } from './wire.js';
 
 /**
  * How a replica is served. `detached`: it has not reported its position yet. `live`: from recent entries in memory.
@@ -8,7 +9,7 @@ import type { PartitionAssignment } from './partition-assignment.js';
  */
 export type CursorMode = 'detached' | 'live' | 'log' | 'snapshot' | 'halted';
 
-/** What the primary knows about one replica of one partition. Invariant: acked <= sent <= the primary's durable end. */
+/** What the primary knows about one replica of one partition. Invariant: acked <= sent, and acked <= the primary's durable end. */
 export interface ReplicaCursor {
   readonly partition: number;
   readonly node: NodeId;
@@ -20,6 +21,8 @@ export interface ReplicaCursor {
   mode: CursorMode;
   /** Everything up to here is durable on the replica. */
   acked: number;
+  /** An acknowledgement of entries that were shipped early. It counts once the primary has synced them too. */
+  ackedEarly: number;
   sent: number;
   /** Entries that were sent and not acknowledged, oldest first. They fill the window of the peer. */
   inFlight: { readonly lastSeq: number; readonly entries: number; readonly bytes: number }[];
@@ -64,6 +67,7 @@ export function newReplicaCursor(partition: number, node: NodeId, storage: strin
     countsTowardQuorum: false,
     mode: 'detached',
     acked: 0,
+    ackedEarly: 0,
     sent: 0,
     inFlight: [],
     target: Infinity,
@@ -73,4 +77,11 @@ export function newReplicaCursor(partition: number, node: NodeId, storage: strin
     sentSeq: -1,
     corruptAt: 0,
   };
+}
+
+/** Returns the positions to send to a replica, and notes that it was told. */
+export function heartbeatItem({ epoch, committed }: PrimaryState, cursor: ReplicaCursor, seq: number): HeartbeatItem {
+  cursor.sentCommitted = committed;
+  cursor.sentSeq = seq;
+  return { partition: cursor.partition, epoch, committed, seq };
 }

@@ -45,7 +45,7 @@ export class RecentEntries {
     return this.#bytes;
   }
 
-  /** Adds the next durable entry of its partition. After a gap or `drop` the partition starts again with this entry. */
+  /** Adds the next entry of its partition. After a gap or `drop` the partition starts again with this entry. */
   push(entry: LogEntry, at: Instant): void {
     const { partition, seq } = entry;
     let run = this.#runs.get(partition);
@@ -69,7 +69,7 @@ export class RecentEntries {
     return this.#at(partition, seq)?.entry;
   }
 
-  /** Returns when the entry became durable on this node. */
+  /** Returns when the entry was added. */
   since(partition: number, seq: number): Instant | undefined {
     return this.#at(partition, seq)?.at;
   }

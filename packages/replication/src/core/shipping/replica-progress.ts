@@ -53,12 +53,12 @@ function seqOf({ lineage, diverged, reappended }: PartitionReplica, position: Po
 }
 
 /**
- * A primary ships only what is on its own disk. So where two replicas are a quorum, a follower that has an entry of the present
- * epoch knows that a quorum has it, and need not wait to be told.
+ * Where two replicas are a quorum, a follower that has an entry of the present epoch which is also on the primary's disk
+ * knows that a quorum has it, and need not wait to be told.
  */
 export function confirmAsFollower(copy: PartitionReplica, self: Identity): void {
-  if (copy.mayBeAhead) return;
-  const { entry, following, durable } = copy;
+  const { entry, following } = copy;
+  const durable = Math.min(copy.durable, copy.primarySeq);
   if (entry === undefined || following?.epoch !== entry.epoch || copy.lineage.epochAt(durable) !== entry.epoch) return;
   const quorum = reachedSeq(entry, 'quorum', ({ node, storageId }) =>
     node === entry.primary || (node === self.nodeId && storageId === self.storageId) ? durable : 0,

@@ -16,6 +16,7 @@ import { lsn, plus, type Lsn } from '../lsn.js';
 import { readMessage } from './codec.js';
 import { Counters, type CountersSnapshot } from './counters.js';
 import { DriverDialect, isLegacyEvent } from './deprecated-messages.js';
+import { EarlyShipping } from './early-shipping.js';
 import { EntryChecksum } from './entry-checksum.js';
 import { EpochChecks } from './epoch-checks.js';
 import { Follower } from './follower.js';
@@ -114,6 +115,8 @@ export interface ReplicationStatus {
  * ```
  */
 export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect> {
+  /** Off until it has a policy. @internal */
+  readonly earlyShipping: EarlyShipping;
   readonly #shared: ReplicationContext;
   readonly #peers: Peers;
   readonly #shipper: Shipper;
@@ -157,6 +160,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     };
     this.#peers = new Peers(this.#shared, (peer, stream) => this.#lost(peer, stream));
     this.#shipper = new Shipper(this.#shared, this.#peers);
+    this.earlyShipping = new EarlyShipping(this.#shared, this.#peers, this.#shipper);
     this.#leader = new PrimaryRole(this.#shared, this.#peers, this.#shipper);
     this.#follower = new Follower(this.#shared, this.#peers, this.#leader);
     this.#offers = new DivergedEntryOffers(this.#shared, this.#peers, this.#leader);
@@ -528,7 +532,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         origin: entry.origin,
         operation,
       });
-      if (copy.reign !== undefined) this.#shared.recent.push(entry, now);
+      if (copy.reign !== undefined && copy.shippedEarly === 0) this.#shared.recent.push(entry, now);
       touched.add(copy);
     }
     this.#nextLsn = plus(first, entries.length);
@@ -538,6 +542,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       this.#landed(copy, acks, now);
       this.#waiters.advanced(copy);
     }
+    this.earlyShipping.appended();
     for (const [stream, items] of acks) this.#peers.reply(stream, { kind: 'appended', items });
   }
 
@@ -561,12 +566,13 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   #appendFailed({ id, indeterminate, message }: EventOf<'log-append-failed'>): void {
     const entries: readonly LogEntry[] = this.#shared.writer.failed(id);
     if (indeterminate) this.#leader.fail();
+    const shipped = indeterminate ? [] : this.earlyShipping.refused();
     for (const partition of new Set(entries.map((entry) => entry.partition))) {
       const copy = this.#shared.replicas.get(partition)!;
       // The entries may or may not be in the log, so their numbers must not be reused. The replica keeps its state
       // until the restart.
       if (!indeterminate) copy.dropQueued();
-      this.#leader.logAppendFailed(copy, indeterminate, message);
+      this.#leader.logAppendFailed(copy, indeterminate || shipped.includes(copy), message);
       this.#follower.dropped(copy);
       this.#follower.runContinuations(copy);
     }
@@ -732,9 +738,10 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
 
   /** Sends the results of the event together: few messages per peer, and one append to the log. */
   #flush(now: Instant): void {
-    for (const peer of this.#peers.all) this.#shipper.pump(peer, now);
     const { appendEntries, appendBytes } = this.#shared.options;
     const append = this.#shared.writer.next(appendEntries, appendBytes);
+    if (append !== undefined) this.earlyShipping.appendBegins(append.entries, now);
+    for (const peer of this.#peers.all) this.#shipper.pump(peer, now);
     if (append === undefined) return;
     this.#shared.effects.push({ kind: 'append-log', id: append.id, entries: append.entries });
   }

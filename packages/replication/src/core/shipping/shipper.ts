@@ -15,6 +15,7 @@ import type { EntryGroup, SnapshotResume } from './wire.js';
 /** Consecutive entries of one partition in a message. */
 interface BatchGroup extends Omit<EntryGroup, 'firstSeq' | 'entries'> {
   readonly cursor: ReplicaCursor;
+  readonly durable: number;
   readonly entries: LogEntry[];
   bytes: number;
 }
@@ -261,10 +262,10 @@ export class Shipper {
       // Remove the partition from the queue. If it has more entries, it goes back to the end.
       peer.ready.delete(partition);
       if (copy === undefined || cursor?.mode !== 'live') continue;
-      while (cursor.sent < copy.durable) {
+      while (cursor.sent < Math.max(copy.durable, copy.shippedEarly)) {
         const entry = this.#shared.recent.get(partition, cursor.sent + 1);
         if (entry === undefined) {
-          this.#route(peer, copy, cursor);
+          if (cursor.sent < copy.durable) this.#route(peer, copy, cursor);
           break;
         }
         if (!this.#add(peer, batch, copy, cursor, entry)) {
@@ -303,7 +304,8 @@ export class Shipper {
     if (group === undefined) {
       const { epoch, committed } = copy.reign!;
       const previousEpoch = copy.lineage.epochAt(entry.seq - 1);
-      group = { partition: copy.partition, epoch, previousEpoch, committed, cursor, entries: [], bytes: 0 };
+      const { partition, durable } = copy;
+      group = { partition, epoch, previousEpoch, committed, durable, cursor, entries: [], bytes: 0 };
       batch.groups.push(group);
     }
     group.entries.push(entry);
@@ -332,9 +334,10 @@ export class Shipper {
     this.#peers.sendEncoded(peer, this.#shipped.bytes);
   }
 
-  #toWire({ partition, epoch, previousEpoch, committed, entries }: BatchGroup): EntryGroup {
+  #toWire({ partition, epoch, previousEpoch, committed, durable, entries }: BatchGroup): EntryGroup {
     const wire = entries.map((entry) => toWire(this.#shared, entry));
-    return { partition, epoch, firstSeq: entries[0]!.seq, previousEpoch, committed, entries: wire };
+    const group = { partition, epoch, firstSeq: entries[0]!.seq, previousEpoch, committed, entries: wire };
+    return entries.at(-1)!.seq > durable ? { ...group, durable } : group;
   }
 
   /** Continues the pass through the log when all entries of the last read are used, or starts a new pass. */
@@ -482,6 +485,7 @@ export class Shipper {
       peer.inFlightBytes -= bytes;
     }
     cursor.inFlight = [];
+    cursor.ackedEarly = 0;
     peer.ready.delete(cursor.partition);
     peer.logging.delete(cursor.partition);
     peer.snapshots.delete(cursor.partition);
@@ -492,11 +496,12 @@ export class Shipper {
 function areSame(a: readonly BatchGroup[], b: readonly BatchGroup[]): boolean {
   return (
     a.length === b.length &&
-    a.every(({ epoch, committed, entries }, at) => {
+    a.every(({ epoch, committed, durable, entries }, at) => {
       const other = b[at]!;
       return (
         epoch === other.epoch &&
         committed === other.committed &&
+        durable === other.durable &&
         entries.length === other.entries.length &&
         entries.at(-1) === other.entries.at(-1)
       );

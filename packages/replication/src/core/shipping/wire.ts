@@ -129,6 +129,8 @@ export interface EntryGroup {
   readonly previousEpoch: number;
   readonly committed: number;
   readonly entries: readonly WireEntry[];
+  /** The last entry on the primary's disk, if the group goes beyond it. From cluster format 3 on. */
+  readonly durable?: number;
   /** @deprecated Use `previousEpoch`. */
   readonly prevEpoch?: number;
 }

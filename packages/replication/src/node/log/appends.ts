@@ -1,14 +1,10 @@
 import { EngramError, hlcZero } from '@engram/kernel';
-import type { AckLevel } from '../../core/index.js';
-import type { ShippingEffect } from '../../core/log/early-shipping.js';
+import type { AckLevel, ReplicationEffect } from '../../core/index.js';
 import { entryOverheadBytes } from '../../core/shipping/log-writer.js';
 import type { AppendEvent } from '../../core/shipping/messages.js';
 import { positionOf } from './log-storage.js';
 
-type Outcome = Extract<
-  ShippingEffect,
-  { kind: 'acknowledged' | 'indeterminate' | 'refused' | 'refused-after-sending' }
->;
+type Outcome = Extract<ReplicationEffect, { kind: 'acknowledged' | 'indeterminate' | 'refused' }>;
 
 const gatheredBytesMax = 16 * 1024 * 1024;
 
@@ -66,11 +62,10 @@ export class Appends {
     if (outcome.kind === 'refused') {
       if (outcome.refusal.reason === 'overloaded') return overloaded();
       if (outcome.refusal.reason !== 'log') return notPrimary(undefined);
-      return new EngramError(this.diskError!.code, this.diskError!.message, { cause: this.diskError });
+      return this.#diskFailure();
     }
-    if (outcome.kind === 'refused-after-sending')
-      return new EngramError(this.diskError!.code, this.diskError!.message, {
-        cause: this.diskError,
+    if (outcome.reason === 'log-failed')
+      return this.#diskFailure({
         hint: 'Make room on the disk. A follower may have the entry, so a retry can append it twice.',
         details: { indeterminate: true },
       });
@@ -81,6 +76,10 @@ export class Appends {
       hint: 'It may still be committed, so a retry can append it twice. status() shows the other replicas.',
       details: { indeterminate: true, copies },
     });
+  }
+
+  #diskFailure(more?: Pick<EngramError, 'hint' | 'details'>): EngramError {
+    return new EngramError(this.diskError!.code, this.diskError!.message, { cause: this.diskError, ...more });
   }
 }
 

@@ -22,8 +22,6 @@ export class LogStorage {
   readonly wal: WriteAheadLog;
   logId: string | undefined;
   isVoter: boolean;
-  /** The epoch in which this replica may have sent entries that never reached its disk. */
-  earlyEpoch: number | undefined;
   /** The oldest entry that is not trimmed, and a position from which a reader reaches it. */
   first: EntryPlace;
   readonly #settings: LogSettings;
@@ -75,8 +73,6 @@ export class LogStorage {
     this.wal = wal;
     this.replica = new PartitionReplica(0, state?.record);
     this.replica.hasStore = false;
-    this.replica.mayBeAhead = true;
-    this.earlyEpoch = state?.earlyEpoch;
     this.replica.committed = this.replica.confirmed = state?.committed ?? 0;
     this.cursors = new Map(state?.cursors);
     this.logId = state?.logId;
@@ -91,11 +87,11 @@ export class LogStorage {
 
   save(): Promise<void> {
     return this.#file.save(() => {
-      const { logId, isVoter, earlyEpoch, committed, first } = this;
+      const { logId, isVoter, committed, first } = this;
       const { id, replicas } = this.#settings;
       const record = this.replica.record();
       const cursors = [...this.cursors];
-      return { id, replicas: replicas.ids, logId, isVoter, earlyEpoch, record, committed, first, cursors };
+      return { id, replicas: replicas.ids, logId, isVoter, record, committed, first, cursors };
     });
   }
 

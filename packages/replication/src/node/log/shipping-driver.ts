@@ -1,6 +1,6 @@
 import { Driver, EngramError, parseClusterId, type Instant, type NodeId } from '@engram/kernel';
-import { ReplicationCore } from '../../core/index.js';
-import { EarlyShipping, type ShippingEffect, type ShippingEvent } from '../../core/log/early-shipping.js';
+import { ReplicationCore, type ReplicationEffect } from '../../core/index.js';
+import { LogShipping, type ShippingEvent } from '../../core/log/log-shipping.js';
 import { storageId, type ReplicaReport } from '../../core/log/replica-set.js';
 import { checksum } from '../log-directory.js';
 import { Appends } from './appends.js';
@@ -11,7 +11,7 @@ import type { LogStorage } from './log-storage.js';
 import type { ReplicaLinks } from './replica-links.js';
 import type { LogSettings } from './settings.js';
 
-type EffectOf<Kind> = Extract<ShippingEffect, { kind: Kind }>;
+type EffectOf<Kind> = Extract<ReplicationEffect, { kind: Kind }>;
 
 const fenceTimeoutMs = 10_000;
 const saveAgainMs = 500;
@@ -30,7 +30,7 @@ export class ShippingDriver {
   readonly #streams = new Map<number, Connection>();
   /** Open snapshots that skip only trimmed entries. The core also asks for one if it cannot read the log. */
   readonly #soundSnapshots = new Set<number>();
-  #driver: Driver<ShippingEvent, ShippingEffect> | undefined;
+  #driver: Driver<ShippingEvent, ReplicationEffect> | undefined;
   #lastStream = 0;
   #lastGrant: EffectOf<'replica-fenced'> | undefined;
   /** The end of a primary's log when this replica, not a voter, began to follow it. */
@@ -49,7 +49,7 @@ export class ShippingDriver {
     const self = { clusterId: parseClusterId(logId!), nodeId: id, storageId };
     const start = { records: [], entries: [], nextLsn: wal.recovery.nextLsn, replayed: replica };
     this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
-    const shipping = new EarlyShipping(this.core, replica, replicas, checksum);
+    const shipping = new LogShipping(this.core, replica, replicas);
     this.#driver = new Driver(shipping, clock, (effect) => this.#perform(effect));
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
     this.dispatch({ kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant });
@@ -61,7 +61,8 @@ export class ShippingDriver {
   /** Whether this replica is the primary, and its log ends in an epoch that it cannot take up again. */
   get #mustRenew(): boolean {
     const { reign, lineage, promisedEpoch } = this.#storage.replica;
-    return !reign && lineage.epoch === this.#storage.earlyEpoch && promisedEpoch <= lineage.epoch + 1;
+    const { id, replicas } = this.#settings;
+    return !reign && replicas.ownerOf(promisedEpoch) === id && replicas.isRenewal(lineage.epoch, promisedEpoch);
   }
 
   /** The replica that accepts appends, if it is this one or is connected. */
@@ -158,22 +159,18 @@ export class ShippingDriver {
     void this.#save();
   }
 
-  #perform(effect: ShippingEffect): void {
+  #perform(effect: ReplicationEffect): void {
     switch (effect.kind) {
       case 'append-log':
         return this.#append(effect);
       case 'acknowledged':
       case 'indeterminate':
       case 'refused':
-      case 'refused-after-sending':
         this.appends.conclude(effect);
         if (this.appends.size === 0) this.changes.notify();
         return;
       case 'persist-replica':
         return void this.#save().then(() => this.dispatch({ kind: 'replica-persisted', id: effect.id }));
-      case 'save-mark':
-        this.#storage.earlyEpoch = effect.epoch;
-        return void this.#save().then(() => this.dispatch({ kind: 'mark-saved', id: effect.id }));
       case 'read-log':
         return void this.#storage.read(effect.from, effect.entriesMax).then(
           (read) => this.dispatch({ kind: 'log-read', id: effect.id, ...read }),

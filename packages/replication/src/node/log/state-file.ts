@@ -14,7 +14,6 @@ export interface StoredState {
   readonly replicas: readonly string[];
   readonly logId: string | undefined;
   readonly isVoter: boolean;
-  readonly earlyEpoch?: number | undefined;
   readonly record: ReplicaRecord;
   readonly committed: number;
   readonly first: EntryPlace;
