@@ -10,7 +10,8 @@ export const togetherMin = 3;
 /** Cosine of the memories with one word and those with the other. */
 export const cohesionMin = 0.3;
 const changedShareMax = 0.1;
-const stepsPerTurn = 512;
+const memoriesPerStep = 32;
+const stepsPerTurn = 32;
 
 export interface CountedMemory {
   /** The slots of its terms. Empty once it is removed. */
@@ -75,8 +76,8 @@ export class PairCounts<Memory extends CountedMemory, Term extends CountedTerm<M
       if (++steps % stepsPerTurn === 0) yield;
       if (term === undefined || term.changesLeft >= 0 || term.count < togetherMin || term.count > countMax) continue;
       const met: number[] = [];
-      for (const { slots } of term.sources) {
-        tally(slots, counts, met);
+      for (let from = 0; from < term.sources.length; from += memoriesPerStep) {
+        tally(term.sources.slice(from, from + memoriesPerStep), counts, met);
         if (++steps % stepsPerTurn === 0) yield;
       }
       const changes = Math.floor(changedShareMax * term.count);
@@ -110,6 +111,9 @@ export class PairCounts<Memory extends CountedMemory, Term extends CountedTerm<M
   }
 }
 
-function tally(slots: readonly number[], counts: Int32Array, met: number[]): void {
-  for (const slot of slots) if (counts[slot]!++ === 0) met.push(slot);
+/** The lists are fetched in passes of their own, in which the CPU waits for many cache misses at once. */
+function tally(memories: readonly CountedMemory[], counts: Int32Array, met: number[]): void {
+  const lists = memories.map(({ slots }) => slots).filter((slots) => slots[0] !== undefined);
+  for (const slots of lists)
+    for (let at = 0; at < slots.length; at++) if (counts[slots[at]!]!++ === 0) met.push(slots[at]!);
 }

@@ -51,6 +51,8 @@ interface Source extends CountedMemory {
 interface Term extends CountedTerm<Source> {
   readonly text: string;
   readonly spellings: Map<string, Spelling>;
+  /** The number of the last addition that had it. */
+  takenAt: number;
 }
 
 /** One way to write a term, and the number of memories that do so. */
@@ -108,6 +110,7 @@ export class PatternIndex {
   readonly #literal = new Map<string, Spelling>();
   readonly #vectors = new VectorSum();
   #words = 0;
+  #additions = 0;
   readonly #pairs = new PairCounts<Source, Term>();
 
   /** Number of memories. */
@@ -131,6 +134,7 @@ export class PatternIndex {
   add(memory: PatternMemory): void {
     const { id, content, whenMs, confidence, embedding } = memory;
     this.remove(id);
+    this.#additions += 1;
     const taken: Spelling[] = [];
     const joints = offerWords(content, (word) => this.#take(word, taken));
     // A copy has no spare capacity.
@@ -231,7 +235,8 @@ export class PatternIndex {
   #take(word: string, taken: Spelling[]): boolean {
     const known = this.#literal.get(word);
     const term = known?.term ?? this.#termOf(word);
-    if (term === undefined || taken.some((each) => each.term === term)) return false;
+    if (term === undefined || term.takenAt === this.#additions) return false;
+    term.takenAt = this.#additions;
     const spelling = known ?? spellingIn(term, plainFormOf(word));
     if (known === undefined && spelling.text === word) this.#literal.set(spelling.text, spelling);
     taken.push(spelling);
@@ -247,6 +252,7 @@ export class PatternIndex {
       text,
       slot,
       count: 0,
+      takenAt: 0,
       sources: [],
       spellings: new Map(),
       together: undefined,

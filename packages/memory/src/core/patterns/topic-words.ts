@@ -12,6 +12,7 @@ const isLetters = /^[\p{L}\p{M}'\u2019]{3,64}$/u;
 const charactersMax = 65_536;
 /** Topic words read from one memory. A long text names its topics early. */
 const topicWordsMax = 64;
+const [joined, apart] = ['+'.charCodeAt(0), ' '.charCodeAt(0)];
 
 /**
  * Offers the words of a text in their order, until enough of them are taken.
@@ -19,15 +20,17 @@ const topicWordsMax = 64;
  * @returns for each word that was taken, `+` if only a space or a hyphen is between it and the one before
  */
 export function offerWords(content: string, take: (word: string) => boolean): string {
-  const joints: string[] = [];
+  const text = content.slice(0, charactersMax);
+  const joints: number[] = [];
   let end = -2;
-  for (const { 0: word, index } of content.slice(0, charactersMax).matchAll(written)) {
-    if (joints.length === topicWordsMax) break;
+  written.lastIndex = 0;
+  for (let match = written.exec(text); match && joints.length < topicWordsMax; match = written.exec(text)) {
+    const { 0: word, index } = match;
     if (word.length < 3 || !take(word)) continue;
-    joints.push(index === end + 1 && /[\s-]/.test(content[end]!) ? '+' : ' ');
+    joints.push(index === end + 1 && (text[end] === ' ' || /[\s-]/.test(text[end]!)) ? joined : apart);
     end = index + word.length;
   }
-  return joints.join('');
+  return String.fromCharCode(...joints);
 }
 
 /** The index term of a word, if it can be a topic. */
