@@ -13,7 +13,7 @@ import { longestTurn } from './longest-turn.js';
 
 const space = 'churn';
 const mark = 'swordfish';
-/** V8 gives its free pages back once the process has been idle for a while. */
+/** A node gives its free pages back once it has been idle for a while. */
 const restMs = 30_000;
 
 export async function measurePurge(world: BenchContext): Promise<Figure> {
@@ -43,7 +43,7 @@ export async function measurePurge(world: BenchContext): Promise<Figure> {
   if (found.length > 0) throw new Error(`forgotten text is still in ${found.join(', ')}`);
   await pause(restMs);
   const after = residentBytes(node.pid).total;
-  await longestTurn(node);
+  const atRest = await longestTurn(node);
   await pause(500);
   idle.push(await longestTurn(node));
   const whole = await purge(await world.startNode(copy, { nodeArguments }), 'with all memories left');
@@ -60,6 +60,7 @@ export async function measurePurge(world: BenchContext): Promise<Figure> {
       { label: `resident ${restMs / 1_000} s after it`, value: after, unit: 'bytes' },
       ...whole,
       ...emptied,
+      { label: 'longest turn at rest afterwards, when the heap shrinks', value: atRest, unit: 'ms' },
     ],
     noise: { ...noiseOf(idle), baseline: 'longest turn in half a second without a request', unit: 'ms' },
     notes: ['What stays are the tombstones. The peak leaves out the copy that a purge makes of the store.'],

@@ -45,6 +45,8 @@ const checkEveryMsWhenShort = 100;
 /** Shrinking takes time for all that remains, so it is only for a node that had much data, and has little now. */
 const shrinksFromDataBytes = 16 * 2 ** 20;
 const shrinksAtDataBytes = 4 * 2 ** 20;
+/** A node rests once it was idle for this share of the time between its checks, so many times in a row. */
+const rest = { idleShare: 0.95, checks: 3 } as const;
 
 const limitNames: Readonly<Record<RamLimitKind, string>> = {
   configured: 'its configuration',
@@ -64,6 +66,8 @@ export class RamGuard implements RamKeeper {
   #readings: readonly RamReading[] = [];
   #isRebuilding = false;
   #dataBytesMost = 0;
+  /** Set while a shrink waits for a rest. */
+  #owedShrink: { readonly idleMs: number; readonly atMs: number; readonly idleChecks: number } | undefined;
   #timer: { readonly everyMs: number; readonly stop: () => void } | undefined;
 
   constructor(host: RamHost, clock: Clock, log: Log | undefined) {
@@ -118,12 +122,16 @@ export class RamGuard implements RamKeeper {
     this.#schedule(this.#indexes!);
   }
 
-  /** Must be called after a purge. V8 would keep the garbage of forgotten memories until the heap grows again. */
+  /**
+   * Must be called after a purge. V8 would keep the garbage of forgotten memories until the heap grows again. A shrink cannot be
+   * divided into turns, so it waits for a rest, unless RAM is short. A busy node collects that garbage anyway, and reuses its pages.
+   */
   async purged(): Promise<void> {
     const { dataBytes } = this.#indexes!;
     if (this.#dataBytesMost < shrinksFromDataBytes || dataBytes > shrinksAtDataBytes) return;
     this.#dataBytesMost = dataBytes;
-    await this.#host.shrink?.();
+    if (this.#budget.level === 'ok' && this.#clock.idleMs) this.#oweShrink(0);
+    else await this.#host.shrink?.();
   }
 
   close(): void {
@@ -137,9 +145,24 @@ export class RamGuard implements RamKeeper {
     const stop = every(this.#clock, everyMs, () => {
       const step = this.#check(indexes);
       if (step.kind === 'rebuild' && !this.#isRebuilding) void this.#rebuild(indexes, step.bytes);
+      this.#shrinkAtRest(indexes);
       this.#schedule(indexes);
     });
     this.#timer = { everyMs, stop };
+  }
+
+  #oweShrink(idleChecks: number): void {
+    this.#owedShrink = { idleMs: this.#clock.idleMs!(), atMs: nowMs(this.#clock), idleChecks };
+  }
+
+  #shrinkAtRest({ dataBytes }: RecallIndexes): void {
+    const owed = this.#owedShrink;
+    this.#owedShrink = undefined;
+    if (owed === undefined || dataBytes > shrinksAtDataBytes) return;
+    const wasIdle = this.#clock.idleMs!() - owed.idleMs >= rest.idleShare * (nowMs(this.#clock) - owed.atMs);
+    const idleChecks = wasIdle ? owed.idleChecks + 1 : 0;
+    if (idleChecks < rest.checks) this.#oweShrink(idleChecks);
+    else void this.#host.shrink?.();
   }
 
   #check(indexes: RecallIndexes): RamStep {

@@ -4,7 +4,8 @@ import { ownTurn } from '../database-copy.js';
 import { walkKeys } from '../read-table.js';
 import { KeySums, tableNames } from './key-sums.js';
 
-const leavesPerTurn = 128;
+/** A leaf of tombstones has hundreds of keys. */
+const leavesPerTurn = 16;
 
 /** The keys as of the latest commit, whose pages must not be reused meanwhile. */
 export async function readKeys(
