@@ -1,5 +1,6 @@
 import { Transform, type Readable } from 'node:stream';
 import type { OperationName } from '@engram/engine/internal/node';
+import { nextTurn } from '@engram/kernel/node';
 import { errorCodes, type FastifyRequest } from 'fastify';
 import type { Admission } from './admission.js';
 import type { HttpServer } from './context.js';
@@ -36,13 +37,19 @@ export async function readWhole(
     tooLarge(length + part.length);
     if (length + part.length > whole.length) {
       const larger = Buffer.allocUnsafeSlow(Math.max(length + part.length, Math.min(2 * whole.length, bytesMax)));
-      whole.copy(larger, 0, 0, length);
+      for (let at = 0; at < length; at += copiedBytesPerTurn) {
+        if (at > 0) await nextTurn();
+        whole.copy(larger, at, at, Math.min(length, at + copiedBytesPerTurn));
+      }
       whole = larger;
     }
     length += part.copy(whole, length);
   }
   return whole.subarray(0, length);
 }
+
+/** A copy into new pages takes up to 3 ms for each MiB. */
+const copiedBytesPerTurn = 2 * 2 ** 20;
 
 /** A large Content-Length costs the client nothing. A larger body is therefore counted in steps, as it arrives. */
 const stepBytes = 262_144;

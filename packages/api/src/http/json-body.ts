@@ -1,6 +1,6 @@
 import { isAscii, isUtf8, transcode } from 'node:buffer';
 import { EngramError, describeValue, textStart } from '@engram/kernel';
-import { LongWork } from '@engram/kernel/node';
+import { LongWork, nextTurn } from '@engram/kernel/node';
 import { quoteRoundedIntegers, refuseRoundedIntegers } from '../exact-json.js';
 import { findJsonFault, type JsonFault } from './json-position.js';
 import { JsonScan, jsonLevelsMax } from './json-scan.js';
@@ -65,6 +65,7 @@ export async function parseJson(bytes: Buffer, integers?: LargeIntegers): Promis
     return parseUtf8(bytes, 0, bytes.length, integers);
   } catch (cause) {
     if (!(cause instanceof SyntaxError)) throw cause;
+    if (bytes.length > scanBytes) await nextTurn();
     const text = decode(bytes, lengthOfBom(bytes));
     const fault = await findJsonFault(text);
     throw notJson(fault, fault && textStart(text.slice(fault.offset), 20), cause);
