@@ -2,6 +2,7 @@ import { EngramError } from '@engram/kernel';
 import {
   draftOf,
   memoryCalls,
+  prepareSearchableParts,
   resultMessage,
   writeOptionsOf,
   type BatchResult,
@@ -114,6 +115,7 @@ async function storeBatch(
     writeOptionsOf(batch),
   );
   for (const [place, { index }] of converted.entries()) results[index] = stored[place]!;
+  await prepareSearchableParts(stored);
   metrics?.batchItems(results);
   metrics?.succeeded('store_batch', (performance.now() - startedAt) / 1_000);
   return { sequence, results: results.map(resultMessage) };

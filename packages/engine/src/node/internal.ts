@@ -21,7 +21,7 @@ export { notAdmitted, RequestQueues, type LaneStatus } from './admission/request
 
 // Conversions between the types of the engine and the messages of `@engram/rpc`.
 export { draftOf, writeOptionsOf } from './messages/from-message.js';
-export { searchablePart } from './engine/searchable-part.js';
+export { prepareSearchableParts, searchablePart } from './engine/searchable-part.js';
 export { resultMessage } from './messages/to-message.js';
 export type { AgedPattern } from '../core/patterns/consolidation-record.js';
 export type { EarlierPatterns, PatternsOptions } from './patterns/consolidator.js';

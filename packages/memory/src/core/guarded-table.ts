@@ -63,6 +63,7 @@ export class GuardedTable {
   constructor(table: MemoryTable, owner?: IndexOwner) {
     this.#table = table;
     this.#owner = owner;
+    table.owner = owner;
     table.vectors.stored ??= owner?.storedVector?.bind(owner);
   }
 

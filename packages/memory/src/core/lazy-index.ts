@@ -9,7 +9,8 @@ import { defaultRecallTuning } from './options.js';
 import { noTerms, PackedMemories } from './packed-memories.js';
 import { recall } from './recall.js';
 import { idsWithoutVector, removeVectors } from './vectors/table-vectors.js';
-import type { UnreadTexts } from './unread-texts.js';
+import { UnpackedMemories } from './unpacked-memories.js';
+import type { SteppedReader, UnreadTexts } from './unread-texts.js';
 import { keyOfTerm, kindOf } from './postings/vocabulary.js';
 
 /** Up to these limits, reading all terms of a space takes about as long as the rest of a recall. */
@@ -24,6 +25,8 @@ export class LazyIndex {
   readonly #unread: UnreadTexts;
   readonly #owner: IndexOwner | undefined;
   #held: PackedMemories | GuardedTable = new PackedMemories();
+  /** Never empty, and only while it is packed. */
+  #unpacked: UnpackedMemories | undefined;
 
   constructor(unread: UnreadTexts, owner?: IndexOwner, table?: MemoryTable) {
     this.#unread = unread;
@@ -37,7 +40,12 @@ export class LazyIndex {
   }
 
   get size(): number {
-    return this.#held.size;
+    return this.#held.size + (this.#unpacked?.memories.length ?? 0);
+  }
+
+  /** What has its texts that wait. @internal */
+  get reader(): SteppedReader | undefined {
+    return this.#unpacked ?? this.table?.asApplied;
   }
 
   /** Whether the space has no table of its own. */
@@ -64,7 +72,7 @@ export class LazyIndex {
   }
 
   has(id: MemoryId): boolean {
-    return this.#held.has(id);
+    return this.#held.has(id) || this.#unpacked?.memories.some((memory) => memory.id === id) === true;
   }
 
   hasVector(id: MemoryId): boolean {
@@ -72,18 +80,18 @@ export class LazyIndex {
   }
 
   isSuperseded(id: MemoryId): boolean {
-    return this.#held.isSuperseded(id);
+    return this.#complete().isSuperseded(id);
   }
 
   idsWithoutVector(limit: number): MemoryId[] {
-    const held = this.#held;
+    const held = this.#complete();
     if (held instanceof GuardedTable) return idsWithoutVector(held.forReading(), limit);
     return inSharedTable(held.unpacked(held.terms(noTerms)), (table) => idsWithoutVector(table, limit));
   }
 
   /** The caller has checked the cue and the options. */
   recall(cue: Cue, options: RecallOptions): RecallResult {
-    const held = this.#held;
+    const held = this.#complete();
     if (held instanceof GuardedTable) return recall(held.forReading(), defaultRecallTuning, cue, options);
     if (cue.tags?.some((tag) => !held.mayContain(keyOfTerm('tag', tag)))) return noHits;
     const reach = reachOfCue(cue.text ?? '');
@@ -93,11 +101,12 @@ export class LazyIndex {
   }
 
   add(memory: Memory): void {
-    const held = this.#held;
     const mayFit = memory.embedding === undefined && memory.content.length < smallSpace.charactersMax;
-    if (held instanceof GuardedTable || !mayFit) return this.ownTable().add(memory);
-    held.add(analysed(memory));
-    if (held.size > smallSpace.memoriesMax || held.characters > smallSpace.charactersMax) this.ownTable();
+    if (!this.isPacked || !mayFit || this.size >= smallSpace.memoriesMax) return this.ownTable().add(memory);
+    const unpacked = (this.#unpacked ??= new UnpackedMemories(this.#owner, () => this.#packNext()));
+    unpacked.memories.push(memory);
+    if (this.#unread.pace === undefined) this.#packNext();
+    else this.#unread.pace.read(unpacked);
   }
 
   addVector(id: MemoryId, vector: Float32Array): boolean {
@@ -109,7 +118,7 @@ export class LazyIndex {
   }
 
   remove(id: MemoryId, memory?: Memory): boolean {
-    const held = this.#held;
+    const held = this.#complete();
     if (held instanceof PackedMemories) return held.remove(id);
     const isRemoved = held.remove(id, memory);
     if (held.size > 0) return isRemoved;
@@ -125,6 +134,7 @@ export class LazyIndex {
 
   /** Must be called before it is dropped. */
   release(): void {
+    this.#endUnpacked();
     this.table?.release();
   }
 
@@ -133,7 +143,33 @@ export class LazyIndex {
     if (this.#held instanceof GuardedTable) return this.#held;
     const table = new MemoryTable(this.#unread);
     for (const memory of this.#held.unpacked()) table.addAnalysed(memory);
+    for (const memory of this.#unpacked?.memories ?? []) table.add(memory);
+    table.readTextsInTurns();
+    this.#endUnpacked();
     return (this.#held = new GuardedTable(table, this.#owner));
+  }
+
+  /** What it holds, with all memories. */
+  #complete(): PackedMemories | GuardedTable {
+    while (this.#unpacked !== undefined) this.#packNext();
+    return this.#held;
+  }
+
+  #packNext(): void {
+    const held = this.#held as PackedMemories;
+    const { memories } = this.#unpacked!;
+    held.add(analysed(memories[0]!));
+    memories.shift();
+    if (memories.length === 0) this.#endUnpacked();
+    if (held.characters > smallSpace.charactersMax) this.ownTable();
+  }
+
+  #endUnpacked(): void {
+    const unpacked = this.#unpacked;
+    if (unpacked === undefined) return;
+    this.#unpacked = undefined;
+    unpacked.memories.length = 0;
+    this.#unread.pace?.done(unpacked);
   }
 }
 

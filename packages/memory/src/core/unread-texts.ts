@@ -4,6 +4,22 @@ export interface TextReader {
   readTexts(): void;
 }
 
+/** An index whose texts can be read in steps. @internal */
+export interface SteppedReader {
+  readonly texts: { readonly weight: number; step(): void };
+  /** Hears that a step in a later turn has failed for lack of RAM. */
+  readonly owner: { dropIndex(): void } | undefined;
+}
+
+/** Spreads the reading of texts over turns of the event loop. @internal */
+export interface ReadingPace {
+  /** Reads the texts that this turn has time for, and the others in the next turns. */
+  read(reader: SteppedReader): void;
+  isBehind(reader: SteppedReader): boolean;
+  /** Its texts need no reading any more. */
+  done(reader: SteppedReader): void;
+}
+
 /** The most spaces that may have such texts. Together with the limits of a space, this bounds what they keep in RAM. */
 const readersMax = 1_024;
 /** Sizes are in characters, and a short text counts as this many. */
@@ -24,6 +40,8 @@ const stepsTogether = 4 * 2 ** 20;
  * the same time take larger steps than one alone.
  */
 export class UnreadTexts {
+  /** Without one, texts that are due are read at once. @internal */
+  pace: ReadingPace | undefined;
   /** In the order in which they began to wait, with the size of their texts. */
   readonly #readers = new Map<TextReader, number>();
   #addedSinceStep = 0;

@@ -6,3 +6,6 @@ export { inGeneration, spaceOfOperation } from './operation.js';
 export { deletionOperation } from './space-deletions.js';
 export { formatOfEncoded } from './operation-codec.js';
 export { completeDraft, fingerprintOf, sameMemory } from './draft.js';
+export { inTurns } from './in-turns.js';
+export { matchedWordsInSteps } from '../core/text/matched-words.js';
+export { knowsSearchableLength, learnSearchableLengths, searchableLength } from '../core/text/searchable-lengths.js';

@@ -2,6 +2,7 @@ import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/ke
 import { backgroundClock } from '@engram/kernel/node';
 import type { Memory } from '../core/index.js';
 import type { SpaceState } from './space-state.js';
+import { IndexingPace } from './indexing-pace.js';
 import type { SpaceTable } from './space-table.js';
 
 /**
@@ -27,6 +28,8 @@ export interface RecallIndexes {
    * @param onBegin Hears the estimated size of each.
    */
   rebuild(roomBytes: number, onBegin?: (bytes: number) => void): Promise<number>;
+  /** Undefined unless the index of the space is behind its writes. A writer that waits for it keeps turns short. @internal */
+  caughtUp?(space: SpaceId): Promise<void> | undefined;
 }
 
 /** Keeps a store within the RAM of its process. */
@@ -59,6 +62,7 @@ const bytesOfMemory = 100;
 const bytesOfSpace = 4_096;
 
 export class StoreIndexes implements RecallIndexes {
+  readonly pace: IndexingPace;
   readonly #spaces: SpaceTable;
   readonly #source: IndexSource;
   readonly #keeper: RamKeeper | undefined;
@@ -66,11 +70,12 @@ export class StoreIndexes implements RecallIndexes {
   #unreportedBytes = 0;
   #drops = 0;
 
-  constructor(spaces: SpaceTable, source: IndexSource, keeper: RamKeeper | undefined, clock: Clock = backgroundClock) {
+  constructor(spaces: SpaceTable, source: IndexSource, keeper: RamKeeper | undefined, clock?: Clock) {
     this.#spaces = spaces;
     this.#source = source;
     this.#keeper = keeper;
-    this.#clock = clock;
+    this.#clock = clock ?? backgroundClock;
+    this.pace = new IndexingPace(clock);
     keeper?.grown(this);
   }
 
@@ -89,6 +94,13 @@ export class StoreIndexes implements RecallIndexes {
 
   has(space: SpaceId): boolean {
     return this.missing === 0 || (this.#spaces.get(space)?.isIndexed ?? true);
+  }
+
+  caughtUp(space: SpaceId): Promise<void> | undefined {
+    const index = this.#spaces.get(space)?.index;
+    const behind = this.pace.caughtUp(index?.reader);
+    // A small space may pass its texts on to a table.
+    return index?.isPacked === true ? behind?.then(() => this.pace.caughtUp(index.reader)) : behind;
   }
 
   ramBytes(): number {

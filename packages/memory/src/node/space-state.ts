@@ -222,7 +222,7 @@ export class SpaceState {
   readTexts(): void {
     const { table } = this.#index;
     try {
-      if (table?.isReleased === false) table.asApplied.readTexts();
+      if (table?.isReleased === false) table.asApplied.readTextsInTurns();
     } catch (error) {
       if (!isOutOfMemory(error)) throw error;
       this.dropIndex();

@@ -43,6 +43,7 @@ interface Partition extends Sums {
 export class SpaceTable implements SpaceDirectory {
   /** The spaces without a complete index. */
   readonly unindexed = new Set<SpaceState>();
+  readonly unread = new UnreadTexts();
   readonly #states = new Map<SpaceId, SpaceState>();
   readonly #names = new SortedNames<SpaceId>();
   readonly #partitions = new Map<number, Partition>();
@@ -58,7 +59,7 @@ export class SpaceTable implements SpaceDirectory {
   ) {
     this.#partitionOf = partitionOf;
     this.#host = {
-      unread: new UnreadTexts(),
+      unread: this.unread,
       onGone,
       isStored,
       read,

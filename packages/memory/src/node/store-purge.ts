@@ -3,6 +3,7 @@ import { backgroundClock } from '@engram/kernel/node';
 import type { Memory } from '../core/index.js';
 import { clearWordCaches } from '../core/text/word-caches.js';
 import type { StoreDatabase } from './database.js';
+import type { IndexingPace } from './indexing-pace.js';
 import type { PooledRecalls } from './pooled-recalls.js';
 import type { SegmentKeeper } from './segments/segment-keeper.js';
 import type { SpaceTable } from './space-table.js';
@@ -37,6 +38,7 @@ export interface StorePurgeParts {
   readonly database: StoreDatabase;
   readonly spaces: SpaceTable;
   readonly segments: Pick<SegmentKeeper, 'purge'> | undefined;
+  readonly pace: Pick<IndexingPace, 'allCaughtUp'>;
   readonly clock: Clock | undefined;
   readonly pool?: Pick<PooledRecalls, 'endThreads' | 'withFileClosed'> | undefined;
   /** @throws EngramError `shutting_down` */
@@ -84,16 +86,19 @@ async function finishDeletions({ database, flush }: StorePurgeParts, signal: Abo
 }
 
 async function rebuildIndexes(
-  { spaces, pagesOf, clock = backgroundClock }: StorePurgeParts,
+  { spaces, pagesOf, pace, clock = backgroundClock }: StorePurgeParts,
   signal: AbortSignal,
 ): Promise<void> {
   let characters = 0;
   const spend = async (more: number): Promise<void> => {
     if ((characters += more) < charactersPerTurn) return;
     characters = 0;
+    await pace.allCaughtUp();
     await new Promise<void>((resolve) => clock.soon(resolve));
     signal.throwIfAborted();
   };
+  // A text that is still being removed would bring its words back.
+  await pace.allCaughtUp();
   clearWordCaches();
   for (const state of spaces.values()) {
     try {

@@ -1,7 +1,10 @@
 import { EngramError, describeValue, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { LongWork } from '@engram/kernel/node';
 import type { Cue, Memory, RecallOptions, RecallResult } from '../core/index.js';
+import { readCue, rememberCue, type ReadCue } from '../core/text/cue-terms.js';
+import { hasRelatedTerms, loadRelatedTerms } from '../core/text/related-terms.js';
 import { shownRecord } from './held-memories.js';
+import { inTurns } from './in-turns.js';
 import type { PendingRecord } from './overlay.js';
 import type { PooledRecalls } from './pooled-recalls.js';
 import type { StoreIndexes } from './recall-indexes.js';
@@ -17,6 +20,8 @@ export interface RecallSource {
   readonly pool: PooledRecalls | undefined;
   readonly scored: ScoredMemories;
   readonly recallBytesMax: number;
+  /** In virtual time, the turns of a recall must not depend on what the process has done before. */
+  readonly isRealTime: boolean;
   /** The record of a memory that the index has. Undefined if damage has taken it away. */
   record(space: SpaceId, id: MemoryId): PendingRecord | undefined;
   /** Undefined for a damaged record. */
@@ -29,6 +34,9 @@ export interface RecallSource {
 type Found = RecallResult | undefined;
 type Recalled = StoreRecall<Iterable<StoreHit>>;
 type TooLarge = Recalled['tooLarge'][number];
+
+/** A longer cue is read in turns of its own. */
+const cueCharactersAtOnce = 4_096;
 
 /** The recalls of a store: at once, or on its threads. Both search alike, and read their hits alike. */
 export class StoreRecalls {
@@ -64,30 +72,53 @@ export class StoreRecalls {
   ): Promise<Recalled> {
     const searches = this.#searches(spaces, cue, options, inTime);
     let step = searches.next();
+    let read: ReadCue | undefined;
+    if (pace !== undefined && step.done !== true && cue.text !== undefined) {
+      if (this.#source.isRealTime && !hasRelatedTerms()) await inTurns(loadRelatedTerms(), pace);
+      if (cue.text.length > cueCharactersAtOnce) read = await inTurns(readCue(cue.text), pace);
+    }
     while (step.done !== true) {
-      const searching = step.value && this.#search(step.value, options, inTime);
+      const searching = step.value && this.#search(step.value, options, inTime, read);
       const found = searching instanceof Promise ? await searching : searching;
-      if (pace?.isDue === true) await pace.step();
       step = searches.next(found);
+      // After a short cue, reading the hits is not worth another turn.
+      if ((step.done !== true || read !== undefined) && pace?.isDue === true) await pace.step();
     }
     return step.value;
   }
 
-  #search(search: Search, options: RecallOptions, inTime: () => boolean): Found | Promise<Found> {
+  #search(search: Search, options: RecallOptions, inTime: () => boolean, read?: ReadCue): Found | Promise<Found> {
     const { pool, spaces } = this.#source;
     const { space, index } = search;
     this.#source.expectOpen();
-    const searching = pool?.recall(search, options, inTime);
-    if (searching === undefined) return this.#searchNow(search, options);
+    spaces.get(space)?.readTexts();
+    // The index may have been replaced during a pause.
+    const searching = spaces.get(space)?.index === index ? pool?.recall(search, options, inTime) : undefined;
+    if (searching === undefined) return this.#searchHere(search, options, read);
     return searching.then((found) => {
       // Meanwhile the space may have been deleted, or its index dropped or replaced.
       if (found !== undefined && spaces.get(space)?.index === index) return found;
-      return inTime() ? this.#searchNow(search, options) : undefined;
+      return inTime() ? this.#searchHere(search, options, read) : undefined;
     });
   }
 
-  #searchNow({ space, cue }: Search, options: RecallOptions): Found {
+  /** Waits for an index that is behind, instead of reading all its texts in this turn. */
+  #searchHere(search: Search, options: RecallOptions, read: ReadCue | undefined): Found | Promise<Found> {
     const { spaces, indexes } = this.#source;
+    const state = spaces.get(search.space);
+    state?.index.table?.forReading();
+    state?.readTexts();
+    const behind = indexes.caughtUp(search.space);
+    if (behind === undefined) return this.#searchNow(search, options, read);
+    return behind.then(() => {
+      this.#source.expectOpen();
+      return this.#searchNow(search, options, read);
+    });
+  }
+
+  #searchNow({ space, cue }: Search, options: RecallOptions, read?: ReadCue): Found {
+    const { spaces, indexes } = this.#source;
+    if (read !== undefined) rememberCue(read);
     const found = spaces.get(space)?.index.recall(cue, options) ?? { hits: [], confidence: 0 };
     // Checked afterwards, because the changes that a recall applies first can cost the index.
     return indexes.has(space) ? found : undefined;

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import {
   notAdmitted,
+  prepareSearchableParts,
   type BatchResult,
   type MemoryDraft,
   type MemoryOperations,
@@ -68,6 +69,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
   ): Promise<readonly BatchResult[]> {
     const drafts = items.filter((item) => 'draft' in item).map(({ draft }) => draft);
     const stored = drafts.length === 0 ? [] : await memory.storeBatch(drafts, options);
+    await prepareSearchableParts(stored);
     let next = 0;
     const results = items.map(
       (item): BatchResult => ('draft' in item ? stored[next++]! : { outcome: 'refused', error: item.error }),

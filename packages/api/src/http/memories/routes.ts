@@ -1,3 +1,4 @@
+import { prepareSearchableParts } from '@engram/engine/internal/node';
 import { parseMemoryId } from '@engram/kernel';
 import { Type } from 'typebox';
 import { historyOf, versionsMax } from '../../history.js';
@@ -80,6 +81,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
         tellSession(reply, memory);
         tellPrimaries(reply, context, [space]);
         reply.code(result.outcome === 'stored' ? 201 : 200);
+        const preparing = prepareSearchableParts([result]);
+        if (preparing) await preparing;
         return storedFields(result, query.include);
       }),
   );

@@ -2,10 +2,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
+import { systemClock } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Engine } from './engine.js';
 import { openEngine } from './open-engine.js';
+import { prepareSearchableParts, searchablePart } from './searchable-part.js';
 import type { EngineOptions } from './engine-types.js';
 
 const space = parseSpaceId('default');
@@ -46,6 +48,13 @@ function draft(content: string, more: Partial<MemoryDraft> = {}): MemoryDraft {
 const code = (wanted: string): Error => expect.objectContaining({ code: wanted }) as Error;
 
 describe('storing', () => {
+  test('a long text is acknowledged once it is indexed, and its response needs no second analysis', async () => {
+    // With a clock, the store counts steps instead of time.
+    const engine = await open({ memory: { clock: systemClock } });
+    const stored = await engine.store(draft('word '.repeat(40_000)));
+    expect([prepareSearchableParts([stored]), searchablePart(stored.memory)]).toEqual([undefined, 163_840]);
+  });
+
   test('a stored memory can be read, listed and recalled at once, and after a restart', async () => {
     const engine = await open();
     const { outcome, memory, durability } = await engine.store(draft('The ferry leaves at noon', { tags: ['travel'] }));

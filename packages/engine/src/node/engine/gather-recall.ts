@@ -1,7 +1,8 @@
 import type { NodeId, SpaceId } from '@engram/kernel';
 import type { Cue, Memory, ScoreParts, StoreHit } from '@engram/memory';
 import type { CompleteStore } from '@engram/memory/internal/store';
-import { matchedWords, type Matched } from '@engram/memory/core';
+import type { Matched } from '@engram/memory/core';
+import { inTurns, matchedWordsInSteps } from '@engram/memory/internal/node';
 import { nextTurn } from '@engram/kernel/node';
 import { eachInTurns, type Pace } from './pace.js';
 import type { RecalledPattern } from './recalled-patterns.js';
@@ -123,12 +124,12 @@ export async function gatherRecall(
       ...(explain === undefined ? {} : { explain }),
     },
     () => nowMs() - started < timeoutMs,
-    spaces.length > 1 ? pace : undefined,
+    pace,
   );
   const memories: RecalledMemory[] = [];
   let length = 0;
   for (const hit of hits) {
-    memories.push(hit.terms === undefined ? hit : withMatched(hit));
+    memories.push(hit.terms === undefined ? hit : await withMatched(hit, pace));
     length += hit.memory.content.length;
     if (length < (explain === true ? longExplainedText : longText)) continue;
     length = 0;
@@ -198,8 +199,8 @@ async function hasDimension(
 }
 
 /** Terms mean something only to the analyser that made them, and other nodes may run another release. */
-function withMatched({ terms = [], ...hit }: StoreHit): RecalledMemory {
-  return { ...hit, matched: matchedWords(hit.memory, terms) };
+async function withMatched({ terms = [], ...hit }: StoreHit, pace: Pace): Promise<RecalledMemory> {
+  return { ...hit, matched: await inTurns(matchedWordsInSteps(hit.memory, terms), pace) };
 }
 
 /** How many memories the spaces hold. An empty space counts as one, so that the share never divides by zero. */

@@ -15,6 +15,7 @@ import {
   type RecallRequest,
   type CompleteHandlers,
 } from '@engram/rpc';
+import { prepareSearchableParts } from '../engine/searchable-part.js';
 import type { Engine } from '../engine/index.js';
 import { erasureOf } from '../erasure/erasure-operations.js';
 import { cueOf, draftOf, filterOf, policyOf, spaceOf, spacesOf, writeOptionsOf } from '../messages/from-message.js';
@@ -74,6 +75,8 @@ export function memoryCalls({
       const draft = draftOf(required(request.draft, 'draft'));
       const stored = await operations.store(draft, writeOptionsOf(request, areForwarded));
       tellSession(call, operations);
+      // The node that a store is forwarded to has indexed it.
+      if (!areForwarded) await prepareSearchableParts([stored]);
       return storeMessage(stored);
     },
 

@@ -170,6 +170,10 @@ export class RecallPool implements TableWatcher {
       // Another reader, such as one that writes the table to a file, may take seconds.
       table.forReading();
     }
+    if (table.asApplied.isBehind) {
+      this.#host.wake();
+      return 'later';
+    }
     const hasVector = task.cue.embedding !== undefined;
     if (job.staysHere || table.isReleased || (hasVector && !this.#host.sharesVectors(table))) return 'here';
     const worker = this.#leastBusy(hasVector);

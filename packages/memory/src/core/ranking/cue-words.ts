@@ -70,14 +70,23 @@ export function cueWords(table: MemoryTable, tuning: ResolvedRecallTuning, text:
 
   const known: WeighedWord[] = [];
   const unknown: number[] = [];
-  for (const [place, own] of terms.entries()) {
+  const leadingEnd = terms.indexOf(leading.at(-1)!) + 1;
+  /** `wordsMax` known words are at least this heavy. */
+  let weightMin = 0;
+  for (let place = 0; place < terms.length; place++) {
+    const own = terms[place]!;
     const term = table.vocabulary.find('word', own.text);
     const holders = term === undefined ? 0 : table.postings.count(term);
     const idf = inverseDocumentFrequency(table.size, holders);
-    const related = leading.includes(own) ? relatedTo(table, own, holders, relatedShare, tuning.relatedShare) : [];
+    const related =
+      place < leadingEnd && !own.isExtra ? relatedTo(table, own, holders, relatedShare, tuning.relatedShare) : [];
     const weight = idf ** exponent * emphasisOf(own, isForeign) * (isLong ? earlyFactor(place) : 1);
-    if (term !== undefined || related.length > 0) known.push({ text: own.text, term, holders, related, weight });
-    else if (!own.isExtra) unknown.push(weight);
+    if (term === undefined && related.length === 0) {
+      if (!own.isExtra) unknown.push(weight);
+    } else if (weight >= weightMin) known.push({ text: own.text, term, holders, related, weight });
+    if (known.length < 2 * lookUpLimits.wordsMax) continue;
+    known.sort(byWeight).splice(lookUpLimits.wordsMax);
+    weightMin = known.at(-1)!.weight;
   }
   const words = heaviest(known, lookUpLimits.always[isLong ? 'long' : 'short']);
   const missing = unknown.sort((x, y) => y - x).slice(0, lookUpLimits.unknownMax);
@@ -100,11 +109,13 @@ function earlyFactor(place: number): number {
   return 1 + 2 / (1 + place / 30);
 }
 
+const byWeight = (x: WeighedWord, y: WeighedWord): number => y.weight - x.weight || (x.text < y.text ? -1 : 1);
+
 /** Those with related terms come first, because they need a bit. */
 function heaviest(words: WeighedWord[], always: number): WeighedWord[] {
   let holders = 0;
   const chosen = words
-    .sort((x, y) => y.weight - x.weight || (x.text < y.text ? -1 : 1))
+    .sort(byWeight)
     .slice(0, lookUpLimits.wordsMax)
     .filter((word, at) => (holders += word.holders) <= lookUpLimits.holdersMax || at < always);
   if (chosen.length <= cueWordsMax) return chosen;

@@ -1,4 +1,5 @@
 import type { Vocabulary } from '../postings/vocabulary.js';
+import { atOnce, type Steps } from '../steps.js';
 import { connectors } from './compounds.js';
 import { folded } from './folding.js';
 import { KnownWords } from './known-words.js';
@@ -52,14 +53,32 @@ export function readText(text: string, visit: VisitWord): boolean {
   const reading = new Reading(visit);
   reading.read(text, 0, text.length);
   takeSyllablePairs(text, (term, parts) => reading.take(words.readTerm(term), parts));
-  return questionAtEnd.test(text.slice(-16));
+  return endsInQuestion(text);
 }
+
+/** Reads the same words as `readText`. Its result is that of `searchableCharacters`. */
+export function* readInSteps(text: string, visit: VisitWord): Steps<number> {
+  const reading = new Reading(visit);
+  const searchable = yield* reading.inSteps(text);
+  const pairs: (readonly [term: string, parts: number | undefined])[] = [];
+  takeSyllablePairs(text, (term, parts) => pairs.push([term, parts]));
+  for (const [place, [term, parts]] of pairs.entries()) {
+    if (place % stepLength === 0) yield;
+    reading.take(words.readTerm(term), parts);
+  }
+  return searchable;
+}
+
+/** A shorter text is within `analysisLimits`: folding can turn one character into several words, but not into sixteen. */
+export const cutTextCharactersMin = analysisLimits.termsMax / 16;
 
 /** How many characters at the start of a text a recall can find: all of them, unless it exceeds `analysisLimits`. */
 export function searchableCharacters(text: string): number {
-  // Folding can turn one character into several words, but not into this many.
-  if (text.length < analysisLimits.termsMax / 16) return text.length;
-  return new Reading(() => {}).read(text, 0, text.length);
+  return text.length < cutTextCharactersMin ? text.length : atOnce(searchableInSteps(text));
+}
+
+export function searchableInSteps(text: string): Steps<number> {
+  return new Reading(() => {}).inSteps(text);
 }
 
 /** Receives the words of a text in no particular order, most of them as numbers. */
@@ -98,9 +117,10 @@ export function readWhole(written: string): Word {
 /** Whether a text has a word that is not a stop word. */
 export function hasTerms(text: string): boolean {
   let any = false;
-  readText(text, ({ stopWord }) => {
+  const steps = readInSteps(text, ({ stopWord }) => {
     any ||= stopWord === undefined;
   });
+  for (const _ of steps) if (any) break;
   return any;
 }
 
@@ -108,13 +128,17 @@ const questionAtEnd = /[?\uff1f\u061f\u2047\u2049]["'\u201d\u2019)\]\uff09\u300d
 const asksFromTheStart =
   /^\s*(?:who|whom|whose|what|when|where|which|why|how|is|are|was|were|do|does|did|can|could|has|have|had|will|would|should)\b/i;
 
+export function endsInQuestion(text: string): boolean {
+  return questionAtEnd.test(text.slice(-16));
+}
+
 function asciiAsks(text: string): boolean {
-  return text.includes('?', text.length - 16) && questionAtEnd.test(text.slice(-16));
+  return text.includes('?', text.length - 16) && endsInQuestion(text);
 }
 
 /** Whether a cue is a question, with or without the question mark. */
 export function isQuestion(text: string): boolean {
-  return questionAtEnd.test(text.slice(-16)) || asksFromTheStart.test(text);
+  return endsInQuestion(text) || asksFromTheStart.test(text);
 }
 
 const known = new KnownWords();
@@ -167,20 +191,50 @@ function endOfRun(text: string, start: number): number {
   return run.lastIndex;
 }
 
+/** One step reads this many characters, or this many words of a long token. */
+const stepLength = 512;
+
 /** Reads one text, as far as `analysisLimits` allow. */
 class Reading {
   readonly #visit: VisitWord;
   #termsLeft: number = analysisLimits.termsMax;
   #wordsLeft: number = analysisLimits.wordsMax;
+  #isCut = false;
+  /** The token before which a step has ended, because it is too long for one. */
+  #longToken: { readonly text: string; readonly end: number } | undefined;
 
   constructor(visit: VisitWord) {
     this.#visit = visit;
   }
 
-  /** Reads the characters from `start` up to `end`. Returns the index up to which no word was left out. */
-  read(text: string, start: number, end: number): number {
+  /** As `read`, for a whole text. */
+  *inSteps(text: string): Steps<number> {
+    for (let at = 0; ; yield) {
+      at = this.read(text, 0, text.length, at);
+      const token = this.#longToken;
+      this.#longToken = undefined;
+      if (token !== undefined) {
+        for (const stretch of tokens.stretchesOf(token.text))
+          for (const [place, word] of stretch.entries()) {
+            if (place % stepLength === 0) yield;
+            if (!this.take(word, word.parts)) return at;
+          }
+        at = token.end;
+      }
+      if (this.#isCut || at === text.length) return at;
+    }
+  }
+
+  /**
+   * Reads the characters from `start` up to `end`. Returns the index up to which no word was left out.
+   *
+   * @param stepFrom Reads only one step, which begins here.
+   */
+  read(text: string, start: number, end: number, stepFrom?: number): number {
     const { letters } = words;
-    for (let at = start; at < end; ) {
+    const stepEnd = stepFrom === undefined ? end : Math.min(end, stepFrom + stepLength);
+    let at = stepFrom ?? start;
+    while (at < stepEnd) {
       let code = text.charCodeAt(at);
       let kind = kindOf(code);
       if (kind <= joint) {
@@ -206,15 +260,23 @@ class Reading {
       if (first === from && to === plainEnd) {
         if (!this.take(words.read(text, from, Math.min(to, from + analysisLimits.wordCharactersMax)))) return from;
       } else {
-        for (const word of tokens.wordsOf(text.slice(first, to))) if (!this.take(word, word.parts)) return from;
+        const token = text.slice(first, to);
+        if (stepFrom !== undefined && token.length > stepLength) {
+          this.#longToken = { text: token, end: at };
+          return from;
+        }
+        for (const word of tokens.wordsOf(token)) if (!this.take(word, word.parts)) return from;
       }
     }
-    return end;
+    return at;
   }
 
   /** Returns false, without a visit, if a limit is reached. */
   take(word: Word, parts?: number): boolean {
-    if (this.#wordsLeft === 0 || (this.#termsLeft === 0 && word.stopWord === undefined)) return false;
+    if (this.#wordsLeft === 0 || (this.#termsLeft === 0 && word.stopWord === undefined)) {
+      this.#isCut = true;
+      return false;
+    }
     this.#wordsLeft--;
     if (word.stopWord === undefined) this.#termsLeft--;
     this.#visit(word, parts);

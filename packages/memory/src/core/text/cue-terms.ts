@@ -1,5 +1,5 @@
-import { readText } from './analysis.js';
-import { withLastResult } from '../last-result.js';
+import { readInSteps } from './analysis.js';
+import { atOnce, type Steps } from '../steps.js';
 
 /** A distinct term of a cue. */
 export interface CueTerm {
@@ -10,14 +10,30 @@ export interface CueTerm {
   readonly wholes: string[];
 }
 
-/** The terms of a cue, in the order of their first occurrence. */
-export const cueTerms: (text: string) => readonly CueTerm[] = withLastResult(readTerms);
+export interface ReadCue {
+  readonly text: string;
+  readonly terms: readonly CueTerm[];
+}
 
-function readTerms(text: string): CueTerm[] {
+/** A recall of many spaces reads the same cue for each. */
+let last: ReadCue | undefined;
+
+/** The terms of a cue, in the order of their first occurrence. Nobody may change them. */
+export function cueTerms(text: string): readonly CueTerm[] {
+  if (last?.text !== text) last = atOnce(readCue(text));
+  return last.terms;
+}
+
+/** Saves `cueTerms` the reading of this cue, until it is asked for another. */
+export function rememberCue(cue: ReadCue): void {
+  last = cue;
+}
+
+export function* readCue(text: string): Steps<ReadCue> {
   const terms = new Map<string, CueTerm>();
   /** The words so far; undefined for a stop word. */
   const read: (CueTerm | undefined)[] = [];
-  readText(withoutRuntimeFrames(text), ({ term: text, stopWord }, parts) => {
+  yield* readInSteps(withoutRuntimeFrames(text), ({ term: text, stopWord }, parts) => {
     let term = terms.get(text);
     if (term === undefined && stopWord === undefined) terms.set(text, (term = { text, isExtra: true, wholes: [] }));
     if (parts === undefined) {
@@ -28,7 +44,7 @@ function readTerms(text: string): CueTerm[] {
         if (part !== undefined && part.wholes.length < wholesMax) part.wholes.push(text);
     }
   });
-  return [...terms.values()];
+  return { text, terms: [...terms.values()] };
 }
 
 const wholesMax = 4;

@@ -2,7 +2,8 @@
  * Finds the written words behind the terms of a hit. The index keeps no positions, so pieces of the text are analysed
  * again. This file knows no rule of the analyser: a piece matches if `analyse` gives one of the terms for it.
  */
-import { analyse, searchableCharacters } from './analysis.js';
+import { atOnce, type Steps } from '../steps.js';
+import { analyse, cutTextCharactersMin, readInSteps, searchableInSteps } from './analysis.js';
 
 /** A part of a text that matched a cue. */
 export interface MatchedWord {
@@ -56,17 +57,24 @@ function patternsOnce(): NonNullable<typeof patterns> {
  * read.
  */
 export function matchedWords(
-  { content, tags }: { readonly content: string; readonly tags: readonly string[] },
+  memory: { readonly content: string; readonly tags: readonly string[] },
   terms: readonly string[],
 ): Matched {
+  return atOnce(matchedWordsInSteps(memory, terms));
+}
+
+export function* matchedWordsInSteps(...[{ content, tags }, terms]: Parameters<typeof matchedWords>): Steps<Matched> {
   if (terms.length === 0) return { words: [], tags: [] };
-  const termsIn = termsAmong(new Set(terms));
+  const wanted = new Set(terms);
+  const known = new Map<string, readonly string[]>();
+  const termsIn = termsAmong(wanted, known);
   const words: MatchedWord[] = [];
-  for (const { 0: piece, 1: run, index } of content
-    .slice(0, searchableCharacters(content))
-    .matchAll(patternsOnce().piece)) {
+  const searchable = content.length < cutTextCharactersMin ? content.length : yield* searchableInSteps(content);
+  for (const { 0: piece, 1: run, index } of content.slice(0, searchable).matchAll(patternsOnce().piece)) {
+    yield;
+    if (piece.length > compoundCharactersMax) known.set(piece, yield* termsOfLongPiece(piece, wanted));
     if (termsIn(piece).length === 0) continue;
-    const spans = run === undefined ? inCompound(piece, termsIn) : inRun(piece, termsIn);
+    const spans = run === undefined ? inCompound(piece, termsIn) : yield* inRun(piece, termsIn);
     for (const [start, end] of merged(spans).slice(0, wordsMax - words.length))
       words.push({ text: piece.slice(start, end), start: index + start });
     if (words.length === wordsMax) break;
@@ -74,8 +82,15 @@ export function matchedWords(
   return { words, tags: tags.filter((tag) => termsIn(tag).length > 0) };
 }
 
-function termsAmong(wanted: ReadonlySet<string>): TermsIn {
-  const known = new Map<string, readonly string[]>();
+function* termsOfLongPiece(piece: string, wanted: ReadonlySet<string>): Steps<string[]> {
+  const found = new Set<string>();
+  yield* readInSteps(piece, ({ term, stopWord }) => {
+    if (stopWord === undefined && wanted.has(term)) found.add(term);
+  });
+  return [...found];
+}
+
+function termsAmong(wanted: ReadonlySet<string>, known: Map<string, readonly string[]>): TermsIn {
   return (piece) => {
     let terms = known.get(piece);
     if (terms === undefined) {
@@ -110,12 +125,13 @@ function inCompound(piece: string, termsIn: TermsIn): Span[] {
 }
 
 /** Characters of a script whose terms are single characters and overlapping pairs. */
-function inRun(run: string, termsIn: TermsIn): Span[] {
+function* inRun(run: string, termsIn: TermsIn): Steps<Span[]> {
   const terms = new Set(termsIn(run));
   const termsAt = (span: Span): readonly string[] => termsIn(run.slice(...span)).filter((term) => terms.has(term));
   const spans: Span[] = [];
   const characters = spansOf(run, patternsOnce().character);
   for (let from = 0; from < characters.length; from += blockCharacters) {
+    yield;
     // One more, for the pair across the end of the block.
     const block = characters.slice(from, from + blockCharacters + 1);
     if (termsAt([block[0]![0], block.at(-1)![1]]).length === 0) continue;

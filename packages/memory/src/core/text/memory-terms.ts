@@ -1,6 +1,7 @@
-import { countWords, readText, type WordCounter } from './analysis.js';
+import { countWords, endsInQuestion, readInSteps, readText, type WordCounter } from './analysis.js';
 import type { Memory } from '../memory.js';
 import { stopWordSetWords } from '../postings/stop-word-sets.js';
+import type { Steps } from '../steps.js';
 import { TermCounts } from './term-counts.js';
 import { Vocabulary } from '../postings/vocabulary.js';
 import { ownCopy } from './own-copy.js';
@@ -29,20 +30,37 @@ export class MemoryTerms implements WordCounter {
   #vocabulary = noVocabulary;
 
   /** Adds the terms to the vocabulary. */
-  read({ content, tags, fields }: Text, vocabulary: Vocabulary): this {
+  read(text: Text, vocabulary: Vocabulary): this {
+    this.#begin(vocabulary);
+    this.asks = countWords(text.content, vocabulary, this);
+    this.#end(text);
+    return this;
+  }
+
+  /** The same, with the result of `searchableCharacters`. The vocabulary must release no term meanwhile. */
+  *readInSteps(text: Text, vocabulary: Vocabulary): Steps<number> {
+    this.#begin(vocabulary);
+    this.asks = endsInQuestion(text.content);
+    const searchable = yield* readInSteps(text.content, this.add);
+    this.#end(text);
+    return searchable;
+  }
+
+  #begin(vocabulary: Vocabulary): void {
     this.#vocabulary = vocabulary;
     this.words = 0;
     this.tellsWhen = false;
     for (let i = 0; i < stopWordSetWords; i++) this.stopWords[i] = 0;
-    this.asks = countWords(content, vocabulary, this);
+  }
+
+  #end({ tags, fields }: Text): void {
     for (const tag of tags) if (this.counts.size < termsOfMemoryMax) this.#addTag(tag);
     for (const field of fields) {
-      const term = this.counts.size < termsOfMemoryMax ? vocabulary.number('field', field) : undefined;
+      const term = this.counts.size < termsOfMemoryMax ? this.#vocabulary.number('field', field) : undefined;
       if (term !== undefined) this.counts.addOnce(term);
     }
     // A space that is removed must not stay in memory.
     this.#vocabulary = noVocabulary;
-    return this;
   }
 
   addKnown({ terms, termsEnd, stopWords, tellsWhen }: Parameters<WordCounter['addKnown']>[0]): void {

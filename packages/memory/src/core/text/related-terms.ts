@@ -1,3 +1,4 @@
+import { atOnce, type Steps } from '../steps.js';
 import { relatedTable } from './related-table.js';
 
 /**
@@ -5,7 +6,7 @@ import { relatedTable } from './related-table.js';
  * can replace each other. The relation is symmetric.
  */
 export function eachRelated(term: string, visit: (other: string, closeness: number) => void): void {
-  const { terms, numbers, starts, relations } = (table ??= readTable());
+  const { terms, numbers, starts, relations } = (table ??= atOnce(readTable()));
   const number = numbers.get(term);
   if (number === undefined) return;
   for (let at = starts[number]!; at < starts[number + 1]!; at++) {
@@ -15,7 +16,7 @@ export function eachRelated(term: string, visit: (other: string, closeness: numb
 
 /** Whether the term is that of a common English word. */
 export function isEnglish(term: string): boolean {
-  return (table ??= readTable()).numbers.has(term);
+  return (table ??= atOnce(readTable())).numbers.has(term);
 }
 
 /**
@@ -38,28 +39,49 @@ interface Table {
 /** Parsed when the first cue needs it, so a process that only stores memories never parses it. */
 let table: Table | undefined;
 
-function readTable(): Table {
+/** Shared by the cues that wait for the table. */
+let reading: Steps<Table> | undefined;
+const entriesPerStep = 1_024;
+
+export const hasRelatedTerms = (): boolean => table !== undefined;
+
+/** Saves the first cue from parsing the table at once. */
+export function* loadRelatedTerms(): Steps {
+  for (; table === undefined; yield) {
+    const step = (reading ??= readTable()).next();
+    if (step.done === true) table = step.value;
+  }
+  reading = undefined;
+}
+
+function* readTable(): Steps<Table> {
   const parts = relatedTable.split(/[\s:]/);
   const terms = parts.filter((_, at) => at % 2 === 0);
   const starts = new Uint32Array(terms.length + 1);
-  eachPair(parts, (from, to) => {
+  yield* eachPair(parts, (from, to) => {
     starts[from]!++;
     starts[to]!++;
   });
   // Each start is at first the end of its relations, which are filled in from behind.
   for (let number = 1; number <= terms.length; number++) starts[number]! += starts[number - 1]!;
   const relations = new Uint32Array(starts[terms.length]!);
-  eachPair(parts, (from, to, grade) => {
+  yield* eachPair(parts, (from, to, grade) => {
     relations[--starts[from]!] = (to << gradeBits) | grade;
     relations[--starts[to]!] = (from << gradeBits) | grade;
   });
-  return { terms, numbers: new Map(terms.map((term, number) => [term, number])), starts, relations };
+  const numbers = new Map<string, number>();
+  for (let number = 0; number < terms.length; number++) {
+    if (number % entriesPerStep === 0) yield;
+    numbers.set(terms[number]!, number);
+  }
+  return { terms, numbers, starts, relations };
 }
 
-function eachPair(parts: readonly string[], visit: (from: number, to: number, grade: number) => void): void {
+function* eachPair(parts: readonly string[], visit: (from: number, to: number, grade: number) => void): Steps {
   const values = new Uint8Array(128);
   for (let value = 0; value < digits.length; value++) values[digits.charCodeAt(value)] = value;
   for (let from = 0; 2 * from < parts.length; from++) {
+    if (from % entriesPerStep === 0) yield;
     const written = parts[2 * from + 1]!;
     for (let at = 0; at < written.length; at += 3) {
       const relation =

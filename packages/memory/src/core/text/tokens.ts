@@ -86,32 +86,54 @@ export class Tokens {
     this.#keptWords = 0;
   }
 
+  /** The same words as `wordsOf`, those of one compound or run at a time. Other tokens may be read in between. */
+  *stretchesOf(token: string): Iterable<readonly TokenWord[]> {
+    const isAscii = !beyondAscii.test(token);
+    const text = isAscii ? token : folded(token);
+    for (let match = stretchFrom(text, 0); match !== null; match = stretchAfter(match)) {
+      const words: TokenWord[] = [];
+      this.#splitStretch(match, isAscii, words);
+      yield words;
+    }
+  }
+
   #split(token: string): TokenWord[] {
     const words: TokenWord[] = [];
+    const isAscii = !beyondAscii.test(token);
+    const text = isAscii ? token : folded(token);
+    for (let match = stretchFrom(text, 0); match !== null; match = stretchAfter(match))
+      this.#splitStretch(match, isAscii, words);
+    return words;
+  }
+
+  #splitStretch(match: RegExpExecArray, isAscii: boolean, words: TokenWord[]): void {
     const takeTerm: TakeWord = (term, parts) => words.push(new TokenWord(term, parts));
     const takeWritten: TakeWord = (written, parts) => {
       const { term, stopWord, tellsWhen } = this.#read(written);
       words.push(new TokenWord(term, parts, stopWord, tellsWhen));
     };
-    const isAscii = !beyondAscii.test(token);
-    const text = isAscii ? token : folded(token);
-    stretch.lastIndex = 0;
-    for (let match = stretch.exec(text); match !== null; match = stretch.exec(text)) {
-      const written = match[0];
-      if (match[2] !== undefined) splitUnspaced(written, takeTerm);
-      else if (match[1] === undefined) takeTerm(written);
-      else {
-        if (acronyms.has(written)) takeTerm(written);
-        if (plainWord.test(written)) takeWritten(written);
-        else if (isAscii) splitCompound(written.slice(0, compoundCharactersMax), takeWritten);
-        else
-          for (const each of written.slice(0, compoundCharactersMax).split(scriptChange))
-            splitCompound(each, takeWritten);
-        // An option of a command is not the ordinary word: --force.
-        if (match.index > 0 && text[match.index - 1] === '-')
-          takeTerm(ownCopy(`-${written.slice(0, 32).toLowerCase()}`), 0);
-      }
+    const written = match[0];
+    if (match[2] !== undefined) splitUnspaced(written, takeTerm);
+    else if (match[1] === undefined) takeTerm(written);
+    else {
+      if (acronyms.has(written)) takeTerm(written);
+      if (plainWord.test(written)) takeWritten(written);
+      else if (isAscii) splitCompound(written.slice(0, compoundCharactersMax), takeWritten);
+      else
+        for (const each of written.slice(0, compoundCharactersMax).split(scriptChange))
+          splitCompound(each, takeWritten);
+      // An option of a command is not the ordinary word: --force.
+      if (match.index > 0 && match.input[match.index - 1] === '-')
+        takeTerm(ownCopy(`-${written.slice(0, 32).toLowerCase()}`), 0);
     }
-    return words;
   }
+}
+
+function stretchFrom(text: string, start: number): RegExpExecArray | null {
+  stretch.lastIndex = start;
+  return stretch.exec(text);
+}
+
+function stretchAfter(match: RegExpExecArray): RegExpExecArray | null {
+  return stretchFrom(match.input, match.index + match[0].length);
 }

@@ -195,8 +195,10 @@ export class SegmentKeeper {
       }
       // The tail begins with the next commit. A forgotten memory that readers still see would outlast a purge.
       if (hasPending(space) || showsRemoved(state)) continue;
-      this.#candidates.delete(space);
       const { table } = state.index;
+      // Its image would read all texts in one turn.
+      if (table?.asApplied.isBehind === true) continue;
+      this.#candidates.delete(space);
       if (table === undefined || !state.fitsSegment || countsOf(state) === undefined) continue;
       const writing: Writing = (this.#writing = { space, isCancelled: false, hasRemains: false });
       writing.done = this.#write(state, table, writing).then(() => {

@@ -1,0 +1,141 @@
+import { assert } from '@engram/kernel';
+import type { Memory } from './memory.js';
+import { packPosting, type Postings } from './postings/postings.js';
+import type { Vocabulary } from './postings/vocabulary.js';
+import type { Steps } from './steps.js';
+import { knownCharactersMax } from './text/known-words.js';
+import { MemoryTerms, type Text } from './text/memory-terms.js';
+import { fieldsOf } from './metadata.js';
+import { noteSearchableLength } from './text/searchable-lengths.js';
+
+/** The parts of a table that depend on texts. */
+export interface TextIndex {
+  readonly vocabulary: Vocabulary;
+  readonly postings: Postings;
+  wordCount(ordinal: number): number;
+  /** Precedes the terms of a memory. */
+  adding(ordinal: number, terms: MemoryTerms): void;
+  added(ordinal: number, terms: MemoryTerms, tags: Text['tags'], repetitions: number): void;
+  removeTerm(term: number, ordinal: number): void;
+  /** The memory is in no postings any more. */
+  removed(ordinal: number): void;
+}
+
+interface Change extends Text {
+  readonly kind: 'add' | 'remove';
+  readonly ordinal: number;
+  readonly weight: number;
+  /** Only if its content is read in several steps. */
+  readonly longMemory: Memory | undefined;
+}
+
+/** A text weighs its characters, within these limits: the analysis seldom reads much more of it. */
+export const textWeights = { min: 256, max: 65_536 } as const;
+const termsPerStep = 512;
+
+/** The texts that a table has yet to add to its postings, or to remove from them, in the order of their arrival. */
+export class TextChanges {
+  readonly #index: TextIndex;
+  #changes: (Change | undefined)[] = [];
+  #first = 0;
+  #weight = 0;
+  /** The rest of the first change. */
+  #begun: Steps | undefined;
+  /** Of the words in the first change. */
+  #repetitions = 0;
+
+  constructor(index: TextIndex) {
+    this.#index = index;
+  }
+
+  /** Of all texts that wait; 0 if there is none. */
+  get weight(): number {
+    return this.#weight;
+  }
+
+  /** Returns the number of its characters. */
+  push(kind: Change['kind'], ordinal: number, memory: Memory): number {
+    const { content } = memory;
+    const tags = [...memory.tags];
+    const fields = fieldsOf(memory.metadata);
+    let characters = content.length;
+    for (const field of fields) characters += field.length;
+    for (const tag of tags) characters += tag.length;
+    const weight = Math.min(Math.max(characters, textWeights.min), textWeights.max);
+    const longMemory = content.length > knownCharactersMax ? memory : undefined;
+    this.#changes.push({ kind, ordinal, weight, longMemory, content, tags, fields });
+    this.#weight += weight;
+    return characters;
+  }
+
+  /** Applies a short text, or a part of a long one. A text must be waiting. */
+  step(): void {
+    const change = this.#changes[this.#first]!;
+    try {
+      if (change.longMemory === undefined) this.#applyShort(change);
+      else if ((this.#begun ??= this.#applyLong(change, change.longMemory)).next().done !== true) return;
+    } catch (error) {
+      // No recall may succeed without a text that was added, so the next one begins it again.
+      this.#begun = undefined;
+      if (change.kind === 'remove') this.#shift(change);
+      throw error;
+    }
+    this.#shift(change);
+  }
+
+  #shift({ weight }: Change): void {
+    this.#begun = undefined;
+    this.#weight -= weight;
+    this.#changes[this.#first++] = undefined;
+    if (2 * this.#first < this.#changes.length) return;
+    this.#changes = this.#changes.slice(this.#first);
+    this.#first = 0;
+  }
+
+  #applyShort(change: Change): void {
+    const terms = shortTerms.read(change, this.#index.vocabulary);
+    terms.counts.drain(this.#begin(change, terms));
+    this.#end(change, terms);
+  }
+
+  *#applyLong(change: Change, memory: Memory): Steps {
+    const terms = spareTerms ?? new MemoryTerms();
+    spareTerms = undefined;
+    noteSearchableLength(memory, yield* terms.readInSteps(change, this.#index.vocabulary));
+    const apply = this.#begin(change, terms);
+    const counted: number[] = [];
+    terms.counts.drain((term, count) => counted.push(term, count));
+    for (let at = 0; 2 * at < counted.length; at++) {
+      if (at % termsPerStep === 0) yield;
+      apply(counted[2 * at]!, counted[2 * at + 1]!);
+    }
+    this.#end(change, terms);
+    spareTerms = terms;
+  }
+
+  /** Returns what is to be done for each term. */
+  #begin({ kind, ordinal }: Change, terms: MemoryTerms): (term: number, count: number) => void {
+    const index = this.#index;
+    if (kind === 'remove') return (term) => index.removeTerm(term, ordinal);
+    const { postings } = index;
+    const { words } = terms;
+    index.adding(ordinal, terms);
+    this.#repetitions = 0;
+    return (term, count) => {
+      this.#repetitions += count - 1;
+      postings.append(term, packPosting(ordinal, count), words);
+    };
+  }
+
+  #end({ kind, ordinal, tags }: Change, terms: MemoryTerms): void {
+    const index = this.#index;
+    if (kind === 'add') return index.added(ordinal, terms, tags, this.#repetitions);
+    assert(terms.words === index.wordCount(ordinal), 'a memory is removed with the text that was added', { ordinal });
+    index.removed(ordinal);
+  }
+}
+
+/** All tables share it, because a short text is read without a pause. */
+const shortTerms = new MemoryTerms();
+/** For the next long text. Its counts are as long as a vocabulary. */
+let spareTerms: MemoryTerms | undefined;

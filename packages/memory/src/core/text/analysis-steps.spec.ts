@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { longText, shapes } from '../../../test/long-texts.js';
+import { atOnce } from '../steps.js';
+import { analyse, readInSteps, readText, searchableCharacters, type VisitWord } from './analysis.js';
+import { matchedWordsInSteps } from './matched-words.js';
+import { knowsSearchableLength, learnSearchableLengths, searchableLength } from './searchable-lengths.js';
+
+const into =
+  (words: string[]): VisitWord =>
+  ({ term, stopWord }, parts) =>
+    words.push(`${term} ${stopWord} ${parts}`);
+
+test.each(shapes)('small steps read the same words of %s, whatever is read in between', (shape) => {
+  const text = longText(shape, 20_000);
+  const [whole, stepped]: string[][] = [[], []];
+  readText(text, into(whole));
+  const ends = [0];
+  for (const _ of readInSteps(text, into(stepped))) analyse(`other/name${ends.push(stepped.length)}`);
+  ends.push(stepped.length);
+
+  expect(stepped.join()).toBe(whole.join());
+  expect(Math.max(...ends.slice(1).map((end, at) => end - ends[at]))).toBeLessThanOrEqual(1_024);
+});
+
+test('the searchable length of a memory is learned once', () => {
+  const memory = { content: 'word '.repeat(40_000) };
+  expect(knowsSearchableLength(memory)).toBe(false);
+  atOnce(learnSearchableLengths([memory]));
+  expect([...learnSearchableLengths([memory])]).toEqual([]);
+  expect([searchableLength(memory), searchableCharacters(memory.content)]).toEqual([163_840, 163_840]);
+});
+
+test('the explanation of one long run takes many steps', () => {
+  const steps = matchedWordsInSteps({ content: longText('Chinese', 2_000), tags: [] }, ['一']);
+  expect([...steps].length).toBeGreaterThan(100);
+});

@@ -1,0 +1,122 @@
+import { ManualClock, parseSpaceId } from '@engram/kernel';
+import { systemClock } from '@engram/kernel/node';
+import { expect, onTestFinished, test } from 'vitest';
+import { longText, shapes } from '../../test/long-texts.js';
+import { indexOf, memoryWith, someSpace } from '../../test/memory-fixtures.js';
+import { knowsSearchableLength } from '../core/text/searchable-lengths.js';
+import { simulatedDatabase, SimulatedTables } from '../testing/index.js';
+import { backlogWeightMax, IndexingPace } from './indexing-pace.js';
+import { openMemoryStore } from './memory-store.js';
+
+function paced() {
+  const due: (() => void)[] = [];
+  const clock = Object.assign(new ManualClock(), { soon: (run) => due.push(run) });
+  return { pace: new IndexingPace(clock), turn: () => due.splice(0).forEach((run) => run()) };
+}
+
+function readerOf(weight: number) {
+  const texts = { weight, step: () => texts.weight-- };
+  return { texts, owner: undefined };
+}
+
+test('indexes share the steps of a turn, and catch up in turns', async () => {
+  const { pace, turn } = paced();
+  const readers = [readerOf(200), readerOf(500), readerOf(10)];
+  const left = () => readers.map(({ texts }) => texts.weight).join();
+  for (const reader of readers) pace.read(reader);
+  const caughtUp = pace.allCaughtUp();
+  expect([left(), (turn(), left()), (turn(), left())]).toEqual(['0,444,10', '0,188,10', '0,0,0']);
+  await caughtUp;
+});
+
+test('the texts that wait are bounded', () => {
+  const reader = readerOf(backlogWeightMax + 100_000);
+  paced().pace.read(reader);
+  expect(reader.texts.weight).toBe(backlogWeightMax);
+});
+
+test('an index catches up although each turn brings more than its steps', () => {
+  const { pace, turn } = paced();
+  const reader = readerOf(1_000);
+  for (let turns = 0; turns < 400 && reader.texts.weight > 0; turns++) {
+    reader.texts.weight += 300;
+    pace.read(reader);
+    turn();
+  }
+  expect(pace.isBehind(reader)).toBe(false);
+});
+
+test('a later step without RAM drops the index, and ends the wait', async () => {
+  const { pace, turn } = paced();
+  let drops = 0;
+  const reader = { ...readerOf(1_000), owner: { dropIndex: () => drops++ } };
+  pace.read(reader);
+  const caughtUp = pace.caughtUp(reader);
+  reader.texts.step = () => {
+    throw new RangeError('Array buffer allocation failed');
+  };
+  turn();
+  await caughtUp;
+  expect(drops).toBe(1);
+});
+
+/** With a clock, the store counts steps instead of time. */
+async function open() {
+  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
+  const store = await openMemoryStore({ directory: 'none', database, clock: systemClock });
+  onTestFinished(() => store.close());
+  return store;
+}
+
+const stored = (memory) => ({ kind: 'store', memory });
+const forgotten = ({ space, id }) => ({ kind: 'forget', space, id, atMs: 1 });
+const scores = ({ hits }) => [...hits].map(({ id, score }) => [id, score]);
+
+test.each(['recall', 'recallConcurrently'])('%s sees all stores and forgets of a space that is behind', async (way) => {
+  const store = await open();
+  const [gone, ...kept] = shapes.map((shape, at) => memoryWith(`long${at}`, longText(shape, 16_000)));
+  const last = memoryWith('last', 'w1z getbName');
+  store.merge([...[gone, ...kept].map(stored), forgotten(gone), stored(last)]);
+  expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+
+  const cue = { text: `w1z ${kept.map(({ content }) => content.slice(0, 40)).join(' ')}` };
+  const found = store[way]([someSpace], cue, { limit: 10 }, () => true);
+  expect(store.indexes.caughtUp(someSpace) === undefined).toBe(way === 'recall');
+  expect(scores(await found)).toEqual(scores(indexOf(structuredClone([...kept, last])).recall(cue, { limit: 10 })));
+  expect(kept.every(knowsSearchableLength)).toBe(true);
+});
+
+test('small spaces count, forget and recall the memories that they have not packed yet', async () => {
+  const store = await open();
+  const memories = Array.from({ length: 300 }, (_, at) =>
+    memoryWith('note', 'harbor', { space: parseSpaceId(`space${at}`) }),
+  );
+  store.merge(memories.map(stored));
+  const [gone, kept, grown] = memories.slice(-3);
+  expect(store.indexes.caughtUp(gone.space)).toBeDefined();
+  store.merge([forgotten(gone), stored({ ...grown, id: 'long', content: 'harbor '.repeat(2_000) })]);
+
+  const spaces = [gone.space, kept.space, grown.space];
+  expect(spaces.map((space) => store.space(space).memories)).toEqual([0, 1, 2]);
+  expect(scores(await store.recallConcurrently(spaces, { text: 'harbor' }, { limit: 10 }, () => true))).toHaveLength(3);
+});
+
+test('a recall that waits for its index fails when the store closes', async () => {
+  const store = await open();
+  store.merge([stored(memoryWith('long', 'word '.repeat(40_000)))]);
+  const found = store.recallConcurrently([someSpace], { text: 'word' }, { limit: 1 }, () => true);
+  await Promise.all([expect(found).rejects.toMatchObject({ code: 'shutting_down' }), store.close()]);
+});
+
+test('long cues are read in turns, and each finds its own memory', async () => {
+  const store = await open();
+  const texts = [longText('identifiers', 9_000), longText('camel case', 9_000)];
+  store.merge(texts.map((text, at) => stored(memoryWith(`long${at}`, text))));
+  let turns = 0;
+  const pace = { isDue: true, step: async () => void turns++ };
+  const found = await Promise.all(
+    texts.map((text) => store.recallConcurrently([someSpace], { text }, { limit: 1 }, () => true, pace)),
+  );
+  expect(found.map(scores)).toEqual(texts.map((text) => scores(store.recall([someSpace], { text }, { limit: 1 }))));
+  expect(turns).toBeGreaterThan(30);
+});
