@@ -368,7 +368,7 @@ function unchanged(operations: readonly Uint8Array[]): ReviewedState {
   return { entries: operations.map((operation) => ({ operation })), release: () => undefined };
 }
 
-function engramError(error: unknown): EngramError {
+export function engramError(error: unknown): EngramError {
   if (error instanceof EngramError) return error;
   return new EngramError('internal', isError(error) ? error.message : String(error), { cause: error });
 }

@@ -32,6 +32,7 @@ import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './open-calls.js';
 import type { ValueOptions } from './replicated-value.js';
 import { ReplicatingNode } from './replicating-node.js';
+import { engramError } from './replication-performer.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
 import { RequestStreams } from './transport/request-streams.js';
@@ -273,6 +274,12 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   async #write(partition: number, payload: Uint8Array, ack: AckLevel | undefined): Promise<Durability> {
     this.node.driver.checkWritable(partition);
     if (ack !== undefined) this.node.driver.checkLevel(ack, partition);
+    try {
+      // The log checks it too, but then fails every write of that sync, which followers may have by then.
+      this.#state.check(payload);
+    } catch (error) {
+      throw engramError(error);
+    }
     const hlc = this.#clock.tick(this.#host.wallClockMs());
     const durability = await this.node.driver.write(
       [{ partition, hlc, payload }],

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { simulateCluster } from '../../src/testing/index.js';
 import { TestCluster } from './test-cluster.js';
 
 /** A write waits for the disk of its primary, which has been taking writes and now hangs. */
@@ -34,4 +35,19 @@ test('after a power cut during that sync, the replicas agree on it and on later 
   expect(await cluster.write(0, 'later')).toMatchObject({ kind: 'acknowledged' });
   const agree = () => ['early', 'later'].every((name) => cluster.isOnEveryReplica(0, name));
   expect(await cluster.until(agree, 10_000)).toBe(true);
+});
+
+test('a payload that the state machine refuses fails alone, and certainly', async () => {
+  const check = ([first]) => {
+    if (first === 0) throw new Error('bad payload');
+  };
+  const stateMachine = () => ({ apply() {}, snapshot: () => [], merge() {}, check });
+  const cluster = await simulateCluster({ seed: 1, node: { policies: { partitions: 1 } }, stateMachine });
+  const primary = cluster.primaryOf('key');
+
+  const appends = [1, 0, 2].map((byte) => primary.append('key', Uint8Array.of(byte)));
+  const [before, refused, after] = await cluster.settle(Promise.allSettled(appends));
+
+  expect([before.status, after.status]).toEqual(['fulfilled', 'fulfilled']);
+  expect([refused.reason.message, refused.reason.details.indeterminate]).toEqual(['bad payload', undefined]);
 });
