@@ -106,7 +106,7 @@ test.each(['a store', 'a forget', 'a power cut'])(
     const trial = await Trial.withSyncs(5, [40, 40, 40]);
     expect(await trial.fill(100)).toBe('done');
     for (let count = 0; count < 2; count++) expect(await trial.store(kept)).toBe('done');
-    for (const machine of trial.machines) machine.diskCopiesOnWrite = true;
+    for (const machine of trial.machines) machine.disk.copiesOnWrite = true;
     if (first === 'a power cut') for (const machine of trial.machines) machine.kill('power');
     trial.fillWithOtherFiles();
     if (first === 'a power cut') for (const machine of trial.machines) machine.restart();

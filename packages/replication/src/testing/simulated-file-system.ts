@@ -149,7 +149,10 @@ export class SimulatedFileSystem implements LogFileSystem {
     return {
       write: async (bytes, offset) => {
         await this.#step();
-        if ((this.isFull && this.copiesOnWrite) || offset + bytes.length - inode.cached.length > this.freeBytes)
+        if (
+          (this.copiesOnWrite && this.freeBytes === 0) ||
+          offset + bytes.length - inode.cached.length > this.freeBytes
+        )
           throw systemError('ENOSPC');
         inode.pending.push({ kind: 'write', offset, bytes: bytes.slice() });
         inode.cached.write(offset, bytes);

@@ -28,7 +28,7 @@ export class DiskReserve {
     for (const name of (await files.list(directory).catch(() => [])).filter((each) => /^\d+$/.test(each)).sort()) {
       const path = join(directory, name);
       const size = files.sizeOf?.(path) ?? files.readWhole(path).then(({ length }) => length);
-      // Pieces are not synced, so a crash may have cut one.
+      // Most pieces are not synced, so a crash may have cut one.
       if ((await size.catch(() => 0)) === pieceBytes) pieces.push(name);
       else await files.remove(path).catch(() => undefined);
     }
@@ -69,7 +69,15 @@ export class DiskReserve {
   async #write(path: string, bytes: Uint8Array): Promise<void> {
     try {
       const file = await this.#files.create(path);
-      await writeFully(file, bytes, 0).finally(() => file.close());
+      // The room for a start must survive a power cut, because a copy-on-write disk needs it even to overwrite.
+      const isSynced = this.bytes < startBytes;
+      try {
+        await writeFully(file, bytes, 0);
+        if (isSynced) await file.dataSync();
+      } finally {
+        await file.close();
+      }
+      if (isSynced) await this.#files.syncDirectory(this.#directory);
     } catch (error) {
       await this.#files.remove(path);
       throw error;
