@@ -9,7 +9,7 @@ export const subjects = {
     'cluster/src/core/{map-source,register-participant}.ts',
   ],
   shipping: [
-    'replication/src/core/shipping/{ack-tracker,diverged-*,epoch-*,follower,partition-*,position-waiters,primary-*}.ts',
+    'replication/src/core/shipping/{ack-tracker,diverged-*,early-*,epoch-*,follower,partition-*,position-waiters,primary-*}.ts',
     'replication/src/core/shipping/{provisional-primary,replica-progress,replication,shipper,snapshot-receiver}.ts',
   ],
   log: [

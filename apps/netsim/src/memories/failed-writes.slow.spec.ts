@@ -12,8 +12,9 @@ const ttl = { ttlMs: 1_000 };
 
 /** Three nodes and one partition. */
 class Story extends MemoryCluster {
-  static async formed(): Promise<Story> {
+  static async formed(syncMs = 1): Promise<Story> {
     const story = new Story({ seed: 1, nodes: 3, partitions: 1, expireEveryMs: 200 });
+    for (const machine of story.machines) machine.diskSyncMs = syncMs;
     await story.becomes(() => story.isReady);
     // A round begins with questions to other nodes. The cuts of these tests come just after their answers.
     for (const { node } of story.running) {
@@ -163,6 +164,42 @@ test.each([
     expect([node!.engine.space(space).dimension, memories.map(({ memory }) => memory.id)]).toEqual([2, [id, 'c']]);
   }
 });
+
+test.each(['keep running', 'restart'])(
+  'a first vector that only the followers had leaves one dimension if they %s',
+  async (followers) => {
+    const story = await Story.formed(5);
+    for (let count = 0; count < 20; count++) await story.store(story.primary, `text-${count}`);
+    const machine = story.machines.find(({ id }) => id === story.primary.id)!;
+    const others = story.machines.filter((other) => other !== machine);
+    const store = (id, ...vector) =>
+      story.primary.request(8_000, (memory) =>
+        memory.store({ space, id, content: id, tags: [], embedding: Float32Array.from(vector) }),
+      );
+    // The entry never reaches the primary's file.
+    const { core } = story.primary.node.replicated;
+    const handle = core.handle.bind(core);
+    core.handle = (...args) => handle(...args).filter(({ effect }) => effect?.kind !== 'append-log');
+    store('failed', 1, 0).catch(() => undefined);
+    await story.run(100);
+    machine.kill('power');
+    machine.restart();
+    await story.run(20_000, () => story.primary !== undefined, 1);
+    let isStored = false;
+    void store('acknowledged', 1, 0, 0).then(() => (isStored = true));
+    expect(await story.run(1_000, () => isStored, 1)).toBe(true);
+    expect(others.map(({ process }) => process.node.replicated.progress(0).hasDiverged)).toEqual([true, true]);
+
+    machine.kill('power');
+    if (followers === 'restart') for (const other of others) other.restart();
+    await story.run(10_000);
+    machine.restart();
+    await story.run(10_000);
+
+    const dimensions = story.running.map(({ node }) => node.engine.space(space).dimension);
+    expect(dimensions).toEqual(Array(3).fill(followers === 'restart' ? dimensions[0] : 3));
+  },
+);
 
 test.each([
   ['its intent', 2, ['before', 'after']],

@@ -15,11 +15,16 @@ export function markedDimension(operation: Operation): number | undefined {
   return operation.idempotency.key === keyOf(operation) && dimension > 0 ? dimension : undefined;
 }
 
+/** The operation with a mark, so that it sets the dimension wherever it is applied. */
+export function namingDimension(operation: StoreOperation, dimension: number): StoreOperation {
+  return { ...operation, idempotency: { key: keyOf(operation), fingerprint: String(dimension), expiresAtMs: 0 } };
+}
+
 /** The operation for a space of this dimension: marked if its vector has another one, and otherwise not. */
 export function withDimension(operation: StoreOperation, dimension: number | undefined): StoreOperation {
   const length = operation.memory.embedding?.length;
   if (length !== undefined && dimension !== undefined && length !== dimension)
-    return { ...operation, idempotency: { key: keyOf(operation), fingerprint: String(dimension), expiresAtMs: 0 } };
+    return namingDimension(operation, dimension);
   if (markedDimension(operation) === undefined) return operation;
   const { idempotency: _, ...unmarked } = operation;
   return unmarked;

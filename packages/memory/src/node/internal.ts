@@ -2,6 +2,7 @@
 export { cueOf, detailsOf } from './given.js';
 export { byScore } from './recall-spaces.js';
 export { idConflict, idForgotten, memoryDamaged } from './store-errors.js';
+export { markedDimension, namingDimension } from './dimension-mark.js';
 export { inGeneration, spaceOfOperation } from './operation.js';
 export { deletionOperation } from './space-deletions.js';
 export { formatOfEncoded } from './operation-codec.js';

@@ -68,6 +68,7 @@ import { gatherRecall, type RecallAnswer, type RecallRequest } from './gather-re
 import { GuardedClock } from './guarded-clock.js';
 import { KeyLocks } from './key-locks.js';
 import { LogScrub } from './log-scrub.js';
+import { adoptLoggedDimension } from './logged-dimension.js';
 import { MemoryState } from './memory-state.js';
 import { memoryForgotten, memoryNotFound, shuttingDown, spaceNotFound } from './refusals.js';
 import { provisionalWarning } from './provisional-primary.js';
@@ -660,6 +661,7 @@ export class Engine {
       this.#deletions.applying(entries);
       if (this.#unconfirmedFile) this.unconfirmed.applying(entries, () => this.#store.apply(entries));
       else this.#store.apply(entries);
+      adoptLoggedDimension(entries, this.#store, (at) => this.#commitLog.progress?.(at)?.hasDiverged === true);
       this.withoutPrimary?.applied(entries);
     } catch (error) {
       // An entry that is durable but not applied would be missing from every answer. The node stops writing, and a

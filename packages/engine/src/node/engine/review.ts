@@ -2,7 +2,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Log, SpaceId } from '@engram/kernel';
 import type { ConflictDecision, LookupResult, Memory, Operation } from '@engram/memory';
-import { deletionOperation, inGeneration, sameMemory, spaceOfOperation } from '@engram/memory/internal/node';
+import {
+  deletionOperation,
+  inGeneration,
+  namingDimension,
+  sameMemory,
+  spaceOfOperation,
+} from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import { erasedWrite } from '../erasure/erased-writes.js';
 import { cancellationOf, isIntent, withoutEffect } from '../erasure/deletion-intent.js';
@@ -87,7 +93,8 @@ export function reviewed(
     if (found.kind === 'forgotten' && found.atMs < 0 && !hasDiverged(space)) return { operation };
     return { operation: withoutEffect(operation), also: cancellationOf(operation) };
   }
-  const { operation: kept, also } = inPresentGeneration(operation, store, mayBeCommitted);
+  const answer = inPresentGeneration(operation, store, mayBeCommitted);
+  const { operation: kept, also = hasDiverged(space) ? ownDimension(kept) : undefined } = answer;
   return { operation: inGeneration(kept, generation), ...(also && { also: inGeneration(also, generation) }) };
 }
 
@@ -123,6 +130,12 @@ function withDimension(answer: ReviewedOperation, store: Pick<CompleteStore, 'wi
   const { operation, also } = answer;
   const marked = operation.kind === 'store' ? store.withDimension(operation) : undefined;
   return marked === undefined || marked === operation ? answer : { operation: marked, also: also ?? marked };
+}
+
+/** A vector that has diverged on the primary itself may have fixed its dimension, and the other replicas must then follow. */
+function ownDimension(operation: Operation): Operation | undefined {
+  if (operation.kind !== 'store' || operation.memory.embedding === undefined) return undefined;
+  return namingDimension(operation, operation.memory.embedding.length);
 }
 
 /** The present decision stays. It gets a higher number than a diverged one, so that it also wins where that was applied. */
