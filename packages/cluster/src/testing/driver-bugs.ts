@@ -57,11 +57,12 @@ export function ignoreLease(): () => void {
   );
 }
 
-/** The write-ahead log reports data as durable at once, and syncs it much later. */
+/** The write-ahead log reports data as durable at once, and syncs it before its next write. */
 export function answerBeforeSync(): () => void {
-  let asked = 0;
+  // Only the last write is ever unsynced. A hole before it would keep the node from starting, which hides the loss.
   return patchFiles('/wal/', (file) => ({
-    dataSync: async () => (++asked % 10 === 0 ? void file.dataSync() : undefined),
+    write: (bytes, offset) => file.dataSync().then(() => file.write(bytes, offset)),
+    dataSync: async () => undefined,
   }));
 }
 
