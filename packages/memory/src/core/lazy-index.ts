@@ -104,7 +104,11 @@ export class LazyIndex {
     const mayFit = memory.embedding === undefined && memory.content.length < smallSpace.charactersMax;
     if (!this.isPacked || !mayFit || this.size >= smallSpace.memoriesMax) return this.ownTable().add(memory);
     const unpacked = (this.#unpacked ??= new UnpackedMemories(this.#owner, () => this.#packNext()));
-    unpacked.memories.push(memory);
+    unpacked.memories.push({
+      ...memory,
+      tags: [...memory.tags],
+      ...(memory.metadata && { metadata: { ...memory.metadata } }),
+    });
     if (this.#unread.pace === undefined) this.#packNext();
     else this.#unread.pace.read(unpacked);
   }
@@ -142,6 +146,7 @@ export class LazyIndex {
   ownTable(): GuardedTable {
     if (this.#held instanceof GuardedTable) return this.#held;
     const table = new MemoryTable(this.#unread);
+    table.owner = this.#owner;
     for (const memory of this.#held.unpacked()) table.addAnalysed(memory);
     for (const memory of this.#unpacked?.memories ?? []) table.add(memory);
     table.readTextsInTurns();

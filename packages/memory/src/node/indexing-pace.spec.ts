@@ -120,3 +120,54 @@ test('long cues are read in turns, and each finds its own memory', async () => {
   expect(found.map(scores)).toEqual(texts.map((text) => scores(store.recall([someSpace], { text }, { limit: 1 }))));
   expect(turns).toBeGreaterThan(30);
 });
+
+test('a step that throws does not stop the other indexes', () => {
+  const { pace, turn } = paced();
+  const [broken, other] = [readerOf(300), readerOf(100)];
+  for (const reader of [broken, other]) pace.read(reader);
+  broken.texts.step = () => expect.unreachable();
+
+  expect(turn).toThrow();
+  turn();
+
+  expect(other.texts.weight).toBe(0);
+});
+
+async function storeThatIsBehind() {
+  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
+  const store = await openMemoryStore({ directory: 'none', database, clock: systemClock });
+  onTestFinished(() => store.close());
+  const content = 'harbor '.repeat(10_000);
+  store.merge(Array.from({ length: 20 }, (_, at) => ({ kind: 'store', memory: memoryWith(`long-${at}`, content) })));
+  return store;
+}
+
+test('a recall stops waiting for its index at its deadline', async () => {
+  const store = await storeThatIsBehind();
+  let isInTime = true;
+  const recalling = store.recallConcurrently([someSpace], { text: 'harbor' }, { limit: 1 }, () => isInTime);
+
+  isInTime = false;
+
+  expect((await recalling).missed).toEqual([someSpace]);
+  expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+});
+
+test('a memory that waits is indexed with the tags that it was stored with', async () => {
+  const store = await storeThatIsBehind();
+  const [space, tags] = [parseSpaceId('small'), ['red']];
+  store.merge([{ kind: 'store', memory: memoryWith('a', 'harbor', { space, tags }) }]);
+
+  tags[0] = 'blue';
+
+  expect([...store.recall([space], { tags: ['red'] }).hits]).toHaveLength(1);
+});
+
+test('a dropped index is complete when its rebuild ends', async () => {
+  const store = await storeThatIsBehind();
+  store.indexes.drop(Infinity);
+
+  expect(await store.indexes.rebuild(Infinity)).toBe(1);
+
+  expect(store.indexes.caughtUp(someSpace)).toBeUndefined();
+});

@@ -1,6 +1,6 @@
+import { setImmediate } from 'node:timers';
 import type { Clock } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
-import { backgroundClock } from '@engram/kernel/node';
 import { textWeights } from '../core/text-changes.js';
 import type { ReadingPace, SteppedReader } from '../core/unread-texts.js';
 
@@ -15,10 +15,18 @@ export const backlogWeightMax = 32 * textWeights.max;
 /** A table that stays behind gets another `turnMs` after each so many turns, so that steady writes cannot starve its recalls. */
 const patientTurns = 256;
 
+/** Fake timers in a host's test would discard the one pending callback, and no index would catch up again. */
+const realImmediate = setImmediate;
+
+interface Waiter {
+  readonly resolve: () => void;
+  readonly goesOn: (() => boolean) | undefined;
+}
+
 interface Backlog {
   weight: number;
   turns: number;
-  readonly waiters: (() => void)[];
+  readonly waiters: Set<Waiter>;
 }
 
 /** Limits how long the tables of a store index in one turn of the event loop. A table with texts left over is behind. */
@@ -56,18 +64,18 @@ export class IndexingPace implements ReadingPace {
     if (backlog === undefined) return;
     this.#behind.delete(reader);
     this.#weight -= backlog.weight;
-    for (const resolve of backlog.waiters) resolve();
+    for (const { resolve } of backlog.waiters) resolve();
   }
 
-  /** Undefined unless it is behind. */
-  caughtUp(reader: SteppedReader | undefined): Promise<void> | undefined {
+  /** Undefined unless it is behind. @param goesOn Is asked in each turn, and can end the wait. */
+  caughtUp(reader: SteppedReader | undefined, goesOn?: () => boolean): Promise<void> | undefined {
     const backlog = reader && this.#behind.get(reader);
-    return backlog && new Promise((resolve) => backlog.waiters.push(resolve));
+    return backlog && new Promise((resolve) => backlog.waiters.add({ resolve, goesOn }));
   }
 
   /** Waits for the tables that are behind now. */
-  async allCaughtUp(): Promise<void> {
-    for (const reader of [...this.#behind.keys()]) await this.caughtUp(reader);
+  async allCaughtUp(signal?: AbortSignal): Promise<void> {
+    for (const reader of [...this.#behind.keys()]) await this.caughtUp(reader, () => signal?.aborted !== true);
   }
 
   close(): void {
@@ -85,7 +93,7 @@ export class IndexingPace implements ReadingPace {
   #note(reader: SteppedReader): void {
     const { weight } = reader.texts;
     if (weight === 0) return this.done(reader);
-    const backlog = this.#behind.get(reader) ?? { weight: 0, turns: 0, waiters: [] };
+    const backlog = this.#behind.get(reader) ?? { weight: 0, turns: 0, waiters: new Set<Waiter>() };
     this.#weight += weight - backlog.weight;
     backlog.weight = weight;
     this.#behind.set(reader, backlog);
@@ -95,12 +103,24 @@ export class IndexingPace implements ReadingPace {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    (this.#clock ?? backgroundClock).soon(() => this.#catchUp());
+    if (this.#clock) this.#clock.soon(() => this.#turn());
+    else realImmediate(() => this.#turn());
+  }
+
+  #turn(): void {
+    this.#isScheduled = false;
+    this.#spentMs = 0;
+    for (const { waiters } of this.#behind.values())
+      for (const waiter of waiters) if (waiter.goesOn?.() === false && waiters.delete(waiter)) waiter.resolve();
+    try {
+      this.#catchUp();
+    } finally {
+      this.#spentMs = 0;
+      if (this.#behind.size > 0) this.#schedule();
+    }
   }
 
   #catchUp(): void {
-    this.#isScheduled = false;
-    this.#spentMs = 0;
     for (const [reader, backlog] of this.#behind) {
       if (this.#spentMs >= turnMs) break;
       this.#behind.delete(reader);
@@ -114,7 +134,5 @@ export class IndexingPace implements ReadingPace {
         reader.owner.dropIndex();
       }
     }
-    this.#spentMs = 0;
-    if (this.#behind.size > 0) this.#schedule();
   }
 }

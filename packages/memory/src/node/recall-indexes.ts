@@ -96,11 +96,11 @@ export class StoreIndexes implements RecallIndexes {
     return this.missing === 0 || (this.#spaces.get(space)?.isIndexed ?? true);
   }
 
-  caughtUp(space: SpaceId): Promise<void> | undefined {
+  caughtUp(space: SpaceId, goesOn?: () => boolean): Promise<void> | undefined {
     const index = this.#spaces.get(space)?.index;
-    const behind = this.pace.caughtUp(index?.reader);
+    const behind = this.pace.caughtUp(index?.reader, goesOn);
     // A small space may pass its texts on to a table.
-    return index?.isPacked === true ? behind?.then(() => this.pace.caughtUp(index.reader)) : behind;
+    return index?.isPacked === true ? behind?.then(() => this.pace.caughtUp(index.reader, goesOn)) : behind;
   }
 
   ramBytes(): number {
@@ -164,6 +164,9 @@ export class StoreIndexes implements RecallIndexes {
       onBegin?.(bytes);
       while (goesOn() && this.#spaces.unindexed.has(state)) {
         const indexed = this.#indexSome(state);
+        // The keeper must see what these texts take, before more are added.
+        const behind = this.caughtUp(state.space);
+        if (behind) await behind;
         this.added(indexed);
         turnBytes += indexed + bytesOfSpace;
         if (turnBytes < bytesPerTurn) continue;

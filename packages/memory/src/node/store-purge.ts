@@ -93,12 +93,13 @@ async function rebuildIndexes(
   const spend = async (more: number): Promise<void> => {
     if ((characters += more) < charactersPerTurn) return;
     characters = 0;
-    await pace.allCaughtUp();
+    await pace.allCaughtUp(signal);
     await new Promise<void>((resolve) => clock.soon(resolve));
     signal.throwIfAborted();
   };
   // A text that is still being removed would bring its words back.
-  await pace.allCaughtUp();
+  await pace.allCaughtUp(signal);
+  signal.throwIfAborted();
   clearWordCaches();
   for (const state of spaces.values()) {
     try {

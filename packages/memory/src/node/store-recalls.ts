@@ -94,25 +94,25 @@ export class StoreRecalls {
     spaces.get(space)?.readTexts();
     // The index may have been replaced during a pause.
     const searching = spaces.get(space)?.index === index ? pool?.recall(search, options, inTime) : undefined;
-    if (searching === undefined) return this.#searchHere(search, options, read);
+    if (searching === undefined) return this.#searchHere(search, options, inTime, read);
     return searching.then((found) => {
       // Meanwhile the space may have been deleted, or its index dropped or replaced.
       if (found !== undefined && spaces.get(space)?.index === index) return found;
-      return inTime() ? this.#searchHere(search, options, read) : undefined;
+      return inTime() ? this.#searchHere(search, options, inTime, read) : undefined;
     });
   }
 
   /** Waits for an index that is behind, instead of reading all its texts in this turn. */
-  #searchHere(search: Search, options: RecallOptions, read: ReadCue | undefined): Found | Promise<Found> {
+  #searchHere(search: Search, options: RecallOptions, inTime: () => boolean, read?: ReadCue): Found | Promise<Found> {
     const { spaces, indexes } = this.#source;
     const state = spaces.get(search.space);
     state?.index.table?.forReading();
     state?.readTexts();
-    const behind = indexes.caughtUp(search.space);
+    const behind = indexes.caughtUp(search.space, inTime);
     if (behind === undefined) return this.#searchNow(search, options, read);
     return behind.then(() => {
       this.#source.expectOpen();
-      return this.#searchNow(search, options, read);
+      return inTime() ? this.#searchNow(search, options, read) : undefined;
     });
   }
 

@@ -170,10 +170,8 @@ export class RecallPool implements TableWatcher {
       // Another reader, such as one that writes the table to a file, may take seconds.
       table.forReading();
     }
-    if (table.asApplied.isBehind) {
-      this.#host.wake();
-      return 'later';
-    }
+    // The caller searches in the moment when it has caught up, which steady writes could hide from this pool.
+    if (table.asApplied.isBehind) return 'here';
     const hasVector = task.cue.embedding !== undefined;
     if (job.staysHere || table.isReleased || (hasVector && !this.#host.sharesVectors(table))) return 'here';
     const worker = this.#leastBusy(hasVector);
