@@ -3,7 +3,7 @@ import type { MemoryOperations } from '@engram/engine/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { answer, formed } from './asking.js';
-import type { MemoryCluster } from './cluster.js';
+import { MemoryCluster } from './cluster.js';
 import type { Machine } from './machine.js';
 
 const space = 'notes' as SpaceId;
@@ -115,4 +115,35 @@ test('a node with an empty disk does not answer for its partitions in the recall
   await cluster.run(20_000, () => primary.process?.node !== undefined);
   const part = { spaces: '*', partitions: [0], cue: { text: 'tea' }, limit: 9 } as const;
   await expect(answer(cluster, primary, (node) => node.recall(part))).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+test('a partial recall weighs the spaces that it names, not their neighbours in a partition', async () => {
+  const cluster = new MemoryCluster({ seed: 1, nodes: 5, partitions: 8 });
+  expect(await cluster.run(60_000, () => cluster.isReady)).toBe(true);
+  const [asker, ...others] = cluster.machines;
+  const { partitionOf } = asker.process.node.engine.catalog;
+  const isHere = (name) => {
+    const { primary, followers } = cluster.map.table[partitionOf(name)];
+    return [primary, ...followers].includes(asker.id);
+  };
+  const names = Array.from({ length: 100 }, (_, at) => `space-${at}`);
+  const [near, far] = [names.find(isHere), names.find((name) => !isHere(name))];
+  const neighbour = names.findLast((name) => partitionOf(name) === partitionOf(near));
+  for (const [name, length] of [
+    [near, 50],
+    [far, 50],
+    [neighbour, 400],
+  ])
+    await answer(cluster, asker, (node) =>
+      node.storeBatch(Array.from({ length }, () => ({ space: name, content: 'tea', tags: [] }))),
+    );
+  const recall = () =>
+    answer(cluster, asker, (node) => node.recall({ spaces: [near, far], cue: { text: 'tea' }, limit: 1 }));
+  expect((await recall()).partial).toBe(false);
+
+  for (const other of others) other.kill();
+  await cluster.run(10_000);
+
+  // Half of the memories are missing, which costs a quarter of the confidence.
+  expect((await recall()).penalty).toBeCloseTo(0.25, 2);
 });

@@ -76,7 +76,7 @@ export interface RecallAnswer {
   readonly vectorFits?: true;
   /**
    * Numbers of memories by partition, without the empty ones, if the request names partitions. They say how much is missing when
-   * a partition cannot be reached later.
+   * a partition cannot be reached later. From cluster format 3 on, only the spaces count that the request names.
    */
   readonly sizes?: ReadonlyMap<number, number>;
   /** The nodes that were asked, if the request wants an explanation. */

@@ -71,7 +71,7 @@ export class RecallSearch {
               async (_query: Query, { deadlineMs: leftMs }: { deadlineMs: number }) => {
                 const answer = await asking.ask(node, group.partitions, leftMs);
                 asking.used.set(`${name} ${index}`, answer);
-                if (answer.sizes) this.sizes.learn(group.partitions, answer.sizes);
+                if (answer.sizes) this.sizes.learn(group.partitions, answer.sizes, task.named);
                 return answer.memories.filter(({ memory }) => group.partitions.has(task.partitionOf(memory.space)));
               },
           ),
@@ -113,7 +113,7 @@ export class RecallSearch {
       confidence: found.hits.reduce((most, { confidence }) => Math.max(most, confidence), 0),
       tookMs,
     };
-    const shareOf = this.sizes.sharesOf(partitions);
+    const shareOf = this.sizes.sharesOf(partitions, task.named);
     const lacking = lackingOf(found, groups, asking.used, shareOf);
     const reached = new Set([...groups.values()].flatMap((group) => [...group.partitions]));
     const unreached = partitions.filter((partition) => !reached.has(partition));

@@ -10,6 +10,7 @@ import { catalogIn } from './every-space.js';
 import { notConfirmed, notOneSpace, whyBehind } from './confirmed-reads.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
+import type { NamedSpaces } from './partition-sizes.js';
 import type { Consistency } from './route.js';
 import { noReplica, readMaybeStale, type RequestContext } from './request-context.js';
 
@@ -98,11 +99,7 @@ async function recallEverywhere(
 ): Promise<RecallAnswer> {
   const { engine, router, requests, recalls } = context.parts;
   const map = router.cluster.map();
-  const named = new Map<number, SpaceId[]>();
-  for (const space of asked === '*' ? [] : asked) {
-    const partition = router.partitionOf(space);
-    named.set(partition, [...(named.get(partition) ?? []), space]);
-  }
+  const named = namedIn(context, asked);
   const partitions = asked === '*' ? [...(map?.table.keys() ?? [])] : [...named.keys()];
   const isHere = consistency === 'any' && partitions.every((partition) => router.hasReplica(partition));
   if (!context.mayForward || map === undefined || partitions.length === 0 || isHere)
@@ -159,19 +156,22 @@ async function recallHere(
   const isAbsent = (partition: number): boolean => !router.hasReplica(partition) || behind.has(partition);
   const present = partitions.filter((partition) => !isAbsent(partition) && catalog.totalsOf(partition).spaces > 0);
   const here = asked === '*' ? '*' : asked.filter((space) => !isAbsent(router.partitionOf(space)));
-  const memories = sizesHere(catalog, partitions);
+  const named = namedIn(context, asked);
+  // Earlier releases take every size that they receive for that of a whole partition.
+  const memories = sizesHere(catalog, partitions, (map.format?.number ?? 1) >= 3 ? named : undefined);
   recalls.sizes.learn(
     partitions.filter((partition) => router.hasReplica(partition)),
     memories,
+    named,
   );
-  const shareOf = recalls.sizes.sharesOf(partitions);
+  const shareOf = recalls.sizes.sharesOf([...new Set(partitions)], named);
   const missing: MissingPart[] = [];
   let share = 0;
   for (const [index, partition] of partitions.entries()) {
-    const late = isAbsent(partition) ? undefined : staleness(context, partition, memories.get(partition) ?? 0);
+    const late = isAbsent(partition) ? undefined : staleness(context, partition, catalog.totalsOf(partition).memories);
     const reason = !router.hasReplica(partition) ? notHeld : behind.has(partition) ? notWrittenYet : late?.reason;
     if (reason === undefined) continue;
-    share += (late?.share ?? 1) * shareOf(partition);
+    share += ((late?.share ?? 1) * shareOf(partition)) / (named.get(partition)?.length ?? 1);
     missing.push({
       partition,
       ...(asked === '*' ? {} : { space: asked[index]! }),
@@ -214,12 +214,26 @@ async function recallFromEngine(
   return { ...answer, asked: [{ node: engine.nodeId, partitions, afterMs: 0, tookMs: router.nowMs() - beganMs }] };
 }
 
-/** Numbers of memories in the local replicas, by partition. */
-function sizesHere(catalog: SpaceCatalog, partitions: readonly number[]): ReadonlyMap<number, number> {
+function namedIn({ parts: { router } }: RequestContext, asked: readonly SpaceId[] | '*'): NamedSpaces {
+  const named = new Map<number, SpaceId[]>();
+  for (const space of asked === '*' ? [] : asked) {
+    const partition = router.partitionOf(space);
+    named.set(partition, [...(named.get(partition) ?? []), space]);
+  }
+  return named;
+}
+
+/** Numbers of memories in the local replicas, or in their named spaces, by partition. */
+function sizesHere(
+  catalog: SpaceCatalog,
+  partitions: readonly number[],
+  named: NamedSpaces | undefined,
+): ReadonlyMap<number, number> {
   const sizes = new Map<number, number>();
   for (const partition of partitions) {
     const { spaces, memories } = catalog.totalsOf(partition);
-    if (spaces > 0) sizes.set(partition, memories);
+    if (spaces === 0 || sizes.has(partition)) continue;
+    sizes.set(partition, named?.get(partition)?.reduce((sum, space) => sum + catalog.memoriesOf(space), 0) ?? memories);
   }
   return sizes;
 }
