@@ -11,7 +11,7 @@ const turnsOfAppend = 4;
 /** A busy process makes many appends long, but only a fast disk makes one as short as this. */
 const fastMs = 1;
 /** A disk counts as fast until both so much time and so many appends have passed without a short one. */
-const fastForMs = 60_000;
+const fastForMs = 600_000;
 const fastForAppends = 16;
 
 /** How long an append to the log typically takes, without the time in which it waited for a busy process. */
