@@ -30,7 +30,7 @@ interface Change extends Text {
 }
 
 /** A text weighs its characters, within these limits: the analysis seldom reads much more of it. */
-export const textWeights = { min: 256, max: 65_536 } as const;
+export const textWeights = { min: 256, short: 512, max: 65_536 } as const;
 const termsPerStep = 512;
 
 /** The texts that a table has yet to add to its postings, or to remove from them, in the order of their arrival. */
@@ -51,6 +51,10 @@ export class TextChanges {
   /** Of all texts that wait; 0 if there is none. */
   get weight(): number {
     return this.#weight;
+  }
+
+  get isNextShort(): boolean {
+    return (this.#changes[this.#first]?.weight ?? Infinity) <= textWeights.short;
   }
 
   /** Returns the number of its characters. */

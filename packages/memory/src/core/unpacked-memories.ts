@@ -22,6 +22,10 @@ export class UnpackedMemories implements SteppedReader {
     return this.memories.reduce((sum, { content }) => sum + Math.max(content.length, textWeights.min), 0);
   }
 
+  get isNextShort(): boolean {
+    return (this.memories[0]?.content.length ?? Infinity) <= textWeights.short;
+  }
+
   step(): void {
     this.#pack();
   }

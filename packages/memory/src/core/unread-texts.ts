@@ -6,7 +6,7 @@ export interface TextReader {
 
 /** An index whose texts can be read in steps. @internal */
 export interface SteppedReader {
-  readonly texts: { readonly weight: number; step(): void };
+  readonly texts: { readonly weight: number; readonly isNextShort: boolean; step(): void };
   /** Hears that a step in a later turn has failed for lack of RAM. */
   readonly owner: { dropIndex(): void } | undefined;
 }

@@ -89,7 +89,7 @@ test.each(['recall', 'recallConcurrently'])('%s sees all stores and forgets of a
 test('small spaces count, forget and recall the memories that they have not packed yet', async () => {
   const store = await open();
   const memories = Array.from({ length: 300 }, (_, at) =>
-    memoryWith('note', 'harbor', { space: parseSpaceId(`space${at}`) }),
+    memoryWith('note', 'harbor '.repeat(100), { space: parseSpaceId(`space${at}`) }),
   );
   store.merge(memories.map(stored));
   const [gone, kept, grown] = memories.slice(-3);
@@ -156,7 +156,7 @@ test('a recall stops waiting for its index at its deadline', async () => {
 test('a memory that waits is indexed with the tags that it was stored with', async () => {
   const store = await storeThatIsBehind();
   const [space, tags] = [parseSpaceId('small'), ['red']];
-  store.merge([{ kind: 'store', memory: memoryWith('a', 'harbor', { space, tags }) }]);
+  store.merge([{ kind: 'store', memory: memoryWith('a', 'harbor '.repeat(100), { space, tags }) }]);
 
   tags[0] = 'blue';
 
@@ -170,4 +170,15 @@ test('a dropped index is complete when its rebuild ends', async () => {
   expect(await store.indexes.rebuild(Infinity)).toBe(1);
 
   expect(store.indexes.caughtUp(someSpace)).toBeUndefined();
+});
+
+test('short texts never make their space wait, even in a turn that has no time left', async () => {
+  const store = await storeThatIsBehind();
+  const space = parseSpaceId('short');
+
+  store.merge(
+    Array.from({ length: 2_000 }, (_, at) => ({ kind: 'store', memory: memoryWith(`m${at}`, 'harbor', { space }) })),
+  );
+
+  expect(store.indexes.caughtUp(space)).toBeUndefined();
 });

@@ -45,7 +45,11 @@ export class IndexingPace implements ReadingPace {
 
   read(reader: SteppedReader): void {
     const { texts } = reader;
-    if (!this.isBehind(reader)) this.#readUntil(turnMs, reader);
+    if (!this.isBehind(reader)) {
+      // A short text costs about as much as the rest of its write, and a later turn would only hold up the response.
+      while (texts.isNextShort) texts.step();
+      if (texts.weight > 0) this.#readUntil(turnMs, reader);
+    }
     this.#note(reader);
     if (this.#weight > backlogWeightMax) {
       const left = Math.max(0, texts.weight - Math.max(textWeights.max, this.#weight - backlogWeightMax));
