@@ -595,7 +595,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   /** It costs a message for each sync, and makes a write indeterminate that a full disk would otherwise refuse. */
   #shipsEarly(now: Instant): boolean {
-    if (this.#disk.hasFastSyncs(now) || this.#room.lackOf(this.#id)) return false;
+    if (!this.#disk.isBottleneck(now) || this.#room.lackOf(this.#id)) return false;
     return (this.#map?.format?.number ?? 1) >= earlyShippingFormat;
   }
 

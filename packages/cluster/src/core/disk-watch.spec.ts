@@ -72,3 +72,14 @@ test('after each relapse, a disk must be fast for twice as long', () => {
   const waits = [1, 2, 3].map(() => (disk.run(1_500, 60), disk.run(2, 600)!));
   expect(waits.map((seconds) => Math.floor(seconds / 10) * 10)).toEqual([30, 60, 120]);
 });
+
+test.each([
+  ['slow syncs', 5, 0, true],
+  ['slow syncs of a disk that has been fast', 0.5, 0, false],
+  ['slow syncs in a process whose ticks are late', 5, 50, false],
+])('whether the disk is the bottleneck, with %s', (_, earlierMs, lateMs, expected) => {
+  const disk = Object.assign(new Disk(), { lateMs });
+  disk.run(earlierMs, 1);
+  disk.run(5, 5);
+  expect(disk.watch.isBottleneck(plusMs(instant(0), disk.nowMs))).toBe(expected);
+});
