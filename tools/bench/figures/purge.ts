@@ -46,7 +46,10 @@ export async function measurePurge(world: BenchContext): Promise<Figure> {
   const atRest = await longestTurn(node);
   await pause(500);
   idle.push(await longestTurn(node));
-  const whole = await purge(await world.startNode(copy, { nodeArguments }), 'with all memories left');
+  const restarted = await world.startNode(copy, { nodeArguments });
+  // The full collection that follows a start is no part of the purge.
+  await pause(2_000);
+  const whole = await purge(restarted, 'with all memories left');
   return {
     name: 'purge',
     title: `${memories} memories stored, forgotten and purged`,

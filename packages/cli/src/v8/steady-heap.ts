@@ -1,7 +1,6 @@
 /** V8's settings for a process that is only a node. A program that embeds a node decides about its heap itself. */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { Log } from '@engram/kernel';
-import { collectAfterStart } from './start-garbage.js';
 import { changesFlags, isGiven, setFlag } from './v8-flags.js';
 
 export type Ram = { readonly limitBytes: number; collectGarbage(): void; shrink?(): Promise<void> };
@@ -31,7 +30,8 @@ export function keepHeapSteady(argv: readonly string[], ram: Ram, log: Pick<Log,
     // The memory reducer discards the optimised code of a resting node.
     if (!isNode20 && !restsMostly(argv)) setFlag('memory-reducer-gc-count', 0, log);
   }, 1_000).unref();
-  collectAfterStart(ram);
+  // A start leaves large buffers behind, such as the newest file of the log, and the next full collection may be hours away.
+  setTimeout(() => ram.collectGarbage(), 1_000).unref();
 }
 
 /**
