@@ -27,7 +27,7 @@ export async function startCache({ host, name, address, peers }: Settings) {
   node.on('change', () => {
     for (const key of entries.keys()) if (ownerOf(key) !== name) entries.delete(key);
   });
-  // The same holds for all keys, if the others took this process for dead.
+  // The same holds for all keys, once this process was suspected: some may have taken it for dead.
   node.on('refuted', () => entries.clear());
   await node.join();
 

@@ -73,9 +73,14 @@ test('the cache loses only the keys of a killed process, and the others take the
         return { key, owner: response.headers.get('owner'), value: await response.text() };
       }),
     );
-  for (const key of keys) await (await ask(http[0]!, key, { method: 'PUT', body: key })).text();
-  const before = await read(http[1]!);
-  expect(before.map(({ value }) => value)).toEqual(keys);
+  let before;
+  const fill = async () => {
+    for (const key of keys) await (await ask(http[0]!, key, { method: 'PUT', body: key })).text();
+    before = await read(http[1]!);
+    return before.map(({ value }) => value);
+  };
+  // A process that starts on a busy machine may be suspected, and then drops its keys.
+  await expect.poll(fill).toEqual(keys);
 
   const killed = `cache-${swim[2]}`;
   const lost = before.find(({ owner }) => owner === killed)!;
