@@ -139,6 +139,8 @@ export function answerClientError(error: Error & { code?: string }, socket: Sock
     socket.destroy();
     return;
   }
+  // The parser would go on, and a request that was refused as late would still be executed once it is complete.
+  if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') socket.removeAllListeners('data').on('data', () => undefined);
   // A client that never closes its side would otherwise keep the received data in memory.
   const cut = setTimeout(() => socket.destroy(), LINGER_MS).unref();
   socket.once('close', () => clearTimeout(cut));

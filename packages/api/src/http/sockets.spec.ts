@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -224,4 +225,24 @@ test('the limits of connections and times are applied to the server', () => {
     keepAliveTimeout: 72_000,
     maxRequestsPerSocket: 0,
   });
+});
+
+test.each([
+  ['head', 20],
+  ['body', -5],
+])('a store whose %s arrives after its 408 is not stored', async (space, cutAt) => {
+  const body = JSON.stringify({ memory_space: space, content: 'too late' });
+  const head = `POST /api/v1/memory HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`;
+  const request = `${head}\r\n\r\n${body}`;
+  const { server } = impatient;
+  const socket = connect({ host: '127.0.0.1', port: impatientPort, allowHalfOpen: true });
+  socket.write(request.slice(0, cutAt));
+  expect(String(await once(socket, 'data'))).toContain('408');
+
+  socket.write(request.slice(cutAt));
+  for (const content of ['later', 'even later'])
+    await server.inject({ method: 'POST', url: '/api/v1/memory', body: { content } });
+
+  expect((await server.inject(`/api/v1/spaces/${space}`)).statusCode).toBe(404);
+  socket.destroy();
 });
