@@ -13,10 +13,10 @@ export function adoptLoggedDimension(
   hasDiverged: (partition: number) => boolean,
 ): void {
   for (const { partition, operation } of entries) {
-    if (operation?.kind !== 'store' || operation.memory.embedding === undefined || !hasDiverged(partition)) continue;
+    if (operation?.kind !== 'store' || operation.memory.embedding === undefined) continue;
     const { space, embedding } = operation.memory;
     const { dimension = embedding.length } = store.space(space) ?? {};
-    if (dimension !== embedding.length && markedDimension(operation) === undefined)
+    if (dimension !== embedding.length && markedDimension(operation) === undefined && hasDiverged(partition))
       store.merge([namingDimension(operation, embedding.length)]);
   }
 }

@@ -324,8 +324,8 @@ function resumeOf(value: unknown): SnapshotResume | undefined {
 }
 
 function groupOf(value: unknown): EntryGroup | undefined {
-  if (Array.isArray(value) && value.length === 7) {
-    const [group, durable] = [groupOf(value.slice(0, 6)), value[6] as unknown];
+  if (isTuple(value, 7)) {
+    const [group, durable] = [groupOf(value.slice(0, 6)), value[6]];
     return group && isSeq(durable) ? { ...group, durable } : undefined;
   }
   if (!isTuple(value, 6)) return undefined;
