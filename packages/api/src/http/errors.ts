@@ -96,8 +96,15 @@ export function toEngramError(error: unknown, consumes?: readonly string[]): Eng
   return undefined;
 }
 
+interface Refusal {
+  readonly status: number;
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly hint: string;
+}
+
 /** The answers for requests that are not valid HTTP, by the error code of the parser. */
-const protocolFaults: Readonly<Record<string, { status: number; code: ErrorCode; message: string; hint: string }>> = {
+const protocolFaults: Readonly<Record<string, Refusal>> = {
   HPE_HEADER_OVERFLOW: {
     status: 431,
     code: 'payload_too_large',
@@ -129,22 +136,38 @@ const notHttp = {
   message: 'the bytes received are not a valid HTTP/1.1 request',
   hint: 'Check that the client speaks HTTP/1.1 without TLS to this port.',
 } as const;
+const readTooLate: Refusal = {
+  status: 503,
+  code: 'unavailable',
+  message: 'the time for this request ran out before the node had read it',
+  hint: 'Retry, on another node if there is one.',
+};
 
 /** Answers an invalid request directly on the socket, then closes the connection, because its framing is lost. */
 export function answerClientError(error: Error & { code?: string }, socket: Socket, requestId: string): void {
+  const refusal = protocolFaults[error.code ?? ''] ?? notHttp;
+  if (error.code === 'ECONNRESET') socket.destroy();
+  else if (error.code !== 'ERR_HTTP_REQUEST_TIMEOUT') refuse(socket, refusal, requestId);
+  else {
+    let wasWaiting = false;
+    // The parser would go on, and a request that was refused as late would still be executed once it is complete.
+    socket.removeAllListeners('data').on('data', () => (wasWaiting = true));
+    // After a pause of the process, timers run before sockets are read. If bytes were waiting, the node was late, not the client.
+    setImmediate(() => refuse(socket, wasWaiting ? readTooLate : refusal, requestId));
+  }
+}
+
+function refuse(socket: Socket, { status, code, message, hint }: Refusal, requestId: string): void {
   // Node.js keeps the current response there. Bytes inside one that has begun would be read as a part of it.
   const { _httpMessage: response } = socket as Socket & { _httpMessage?: ServerResponse | null };
   const isResponding = response?.headersSent === true && !response.writableEnded;
-  if (error.code === 'ECONNRESET' || !socket.writable || isResponding) {
+  if (!socket.writable || isResponding) {
     socket.destroy();
     return;
   }
-  // The parser would go on, and a request that was refused as late would still be executed once it is complete.
-  if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') socket.removeAllListeners('data').on('data', () => undefined);
   // A client that never closes its side would otherwise keep the received data in memory.
   const cut = setTimeout(() => socket.destroy(), LINGER_MS).unref();
   socket.once('close', () => clearTimeout(cut));
-  const { status, code, message, hint } = protocolFaults[error.code ?? ''] ?? notHttp;
   const body = JSON.stringify({ error: errorFields(new EngramError(code, message, { hint }), requestId) });
   socket.end(
     [

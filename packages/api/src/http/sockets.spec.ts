@@ -246,3 +246,15 @@ test.each([
   expect((await server.inject(`/api/v1/spaces/${space}`)).statusCode).toBe(404);
   socket.destroy();
 });
+
+test('a request that waited for a paused node gets 503, not the 408 of a slow client', async () => {
+  const socket = connect(impatientPort, '127.0.0.1');
+  await Promise.all([once(socket, 'connect'), once(impatient.server.server, 'connection')]);
+  await new Promise(setImmediate);
+
+  socket.write('GET /livez HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n');
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+
+  expect(answerOf(String(await once(socket, 'data')))).toMatchObject({ status: 503, error: { retryable: true } });
+  socket.destroy();
+});
