@@ -18,7 +18,7 @@ export const faultsFromMs = membershipCalmMs / pace;
 export const yearMs = 365 * 86_400_000;
 
 /** Each of these dominates a storm, so fewer seeds have them. */
-const partialFaults: readonly Habit[] = ['zones', 'broken-link', 'bad-disk', 'surge', 'haste'];
+const partialFaults: readonly Habit[] = ['zones', 'broken-link', 'bad-disk', 'surge', 'haste', 'long-texts'];
 const someHabits = (random: Random): readonly Habit[] =>
   allHabits.filter((habit) => habit !== 'takeovers' && !partialFaults.includes(habit) && random.chance(0.5));
 /** These need faults of their own, or would change the nodes that a fixed schedule names. */

@@ -2,6 +2,9 @@ import type { Random } from '@engram/kernel';
 import { landmark, markNumbered, type Draft, type Filter } from './api.js';
 import type { Habit } from './habits.js';
 
+/** The first leaves a small space packed. The second is indexed in many steps. */
+const fillers = [' word'.repeat(120), ' word'.repeat(2_400)];
+
 /** Makes the memories that clients store, and the filters that forget them. */
 export class Drafts {
   readonly #random: Random;
@@ -26,7 +29,7 @@ export class Drafts {
   next(space: string, earlierId: string | undefined): Draft {
     const random = this.#random;
     const does = (habit: Habit, chance: number): boolean => this.#habits.includes(habit) && random.chance(chance);
-    const { content } = this.plain();
+    const content = this.plain().content + (does('long-texts', 0.1) ? random.pick(fillers) : '');
     const user = random.pick(this.#usersOf(space));
     // A deletion frees ids, so they are used again as well.
     const isShared = earlierId !== undefined && (does('contests', 0.15) || does('deletes', 0.05));

@@ -32,6 +32,7 @@ export const habits = {
   'broken-link': 'the link between two nodes fails for the whole storm, in one direction or both',
   'bad-disk': 'the disk of one node is very slow, or hangs, for the whole storm',
   surge: 'crowds of clients send more than the nodes admit, so requests wait in their queues or are refused',
+  'long-texts': 'some texts take several turns to index, so writes, recalls and purges wait for their index',
 } as const;
 
 export type Habit = keyof typeof habits;

@@ -133,7 +133,7 @@ class SpaceJudge {
   }
 
   replicas([first, ...others]: readonly Read[]): void {
-    const contents = ({ memories }: Read) => new Set(memories.map(({ id, content }) => `${id} "${content}"`));
+    const contents = ({ memories }: Read) => new Set(memories.map(({ id, content }) => `${id} ${quoted(content)}`));
     for (const other of others) {
       const [ours, theirs] = [contents(first!), contents(other)];
       const odd = [...ours, ...theirs].find((each) => !ours.has(each) || !theirs.has(each));
@@ -167,7 +167,7 @@ class SpaceJudge {
         this.#report(
           'nothing-invented',
           read.endMs,
-          `${where(read)} has "${content}" as ${this.#space}/${id}; ${wasSent ? 'it has another id' : 'no request that could store it was made'}`,
+          `${where(read)} has ${quoted(content)} as ${this.#space}/${id}; ${wasSent ? 'it has another id' : 'no request that could store it was made'}`,
         );
     }
     return versions;
@@ -222,13 +222,15 @@ class SpaceJudge {
     this.#reported.add(version);
     const { id = '?', draft, stores, hasKey } = version;
     const sent = `sent ${hasKey ? 'with' : 'without'} a key to ${stores.slice(0, attemptsShownMax).map(attempt).join(', ')}`;
-    this.#report(check, endMs, `${this.#space}/${id} "${draft.content}" ${text} (${sent})`);
+    this.#report(check, endMs, `${this.#space}/${id} ${quoted(draft.content)} ${text} (${sent})`);
   }
 }
 
 /** A node may have repeated a write by itself, and then found it forgotten. */
 const mayStore = (store: Store): boolean => mayAct(store) || store.code === 'id_forgotten';
 
+const quoted = (content: string): string =>
+  content.length > 60 ? `"${content.slice(0, 20)}…" of ${content.length} characters` : `"${content}"`;
 const attemptsShownMax = 6;
 const attempt = ({ node, startMs, endMs, outcome, code, reached }: Store): string =>
   `${node} from ${seconds(startMs)} to ${seconds(endMs)}: ${reached ?? `${outcome} ${code}`}`;

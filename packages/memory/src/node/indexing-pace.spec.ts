@@ -10,7 +10,7 @@ import { openMemoryStore } from './memory-store.js';
 
 function paced() {
   const due: (() => void)[] = [];
-  const clock = Object.assign(new ManualClock(), { soon: (run) => due.push(run) });
+  const clock = Object.assign(new ManualClock(), { schedule: (_at, run) => due.push(run) });
   return { pace: new IndexingPace(clock), turn: () => due.splice(0).forEach((run) => run()) };
 }
 
@@ -21,11 +21,11 @@ function readerOf(weight: number) {
 
 test('indexes share the steps of a turn, and catch up in turns', async () => {
   const { pace, turn } = paced();
-  const readers = [readerOf(200), readerOf(500), readerOf(10)];
+  const readers = [readerOf(10), readerOf(30), readerOf(5)];
   const left = () => readers.map(({ texts }) => texts.weight).join();
   for (const reader of readers) pace.read(reader);
   const caughtUp = pace.allCaughtUp();
-  expect([left(), (turn(), left()), (turn(), left())]).toEqual(['0,444,10', '0,188,10', '0,0,0']);
+  expect([left(), (turn(), left()), (turn(), left())]).toEqual(['0,24,5', '0,8,5', '0,0,0']);
   await caughtUp;
 });
 
@@ -37,9 +37,9 @@ test('the texts that wait are bounded', () => {
 
 test('an index catches up although each turn brings more than its steps', () => {
   const { pace, turn } = paced();
-  const reader = readerOf(1_000);
+  const reader = readerOf(100);
   for (let turns = 0; turns < 400 && reader.texts.weight > 0; turns++) {
-    reader.texts.weight += 300;
+    reader.texts.weight += 19;
     pace.read(reader);
     turn();
   }
@@ -123,7 +123,7 @@ test('long cues are read in turns, and each finds its own memory', async () => {
 
 test('a step that throws does not stop the other indexes', () => {
   const { pace, turn } = paced();
-  const [broken, other] = [readerOf(300), readerOf(100)];
+  const [broken, other] = [readerOf(30), readerOf(10)];
   for (const reader of [broken, other]) pace.read(reader);
   broken.texts.step = () => expect.unreachable();
 
@@ -138,7 +138,7 @@ async function storeThatIsBehind() {
   const store = await openMemoryStore({ directory: 'none', database, clock: systemClock });
   onTestFinished(() => store.close());
   const content = 'harbor '.repeat(10_000);
-  store.merge(Array.from({ length: 20 }, (_, at) => ({ kind: 'store', memory: memoryWith(`long-${at}`, content) })));
+  store.merge(Array.from({ length: 2 }, (_, at) => ({ kind: 'store', memory: memoryWith(`long-${at}`, content) })));
   return store;
 }
 

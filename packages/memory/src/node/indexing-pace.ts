@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers';
-import type { Clock } from '@engram/kernel';
+import { plusMs, type Clock } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
 import { textWeights } from '../core/text-changes.js';
 import type { ReadingPace, SteppedReader } from '../core/unread-texts.js';
@@ -7,7 +7,7 @@ import type { ReadingPace, SteppedReader } from '../core/unread-texts.js';
 /** How long the requests of one turn may index. Catching up takes as long again. */
 const turnMs = 6;
 /** In virtual time work has no duration, so a step counts as this long. */
-const virtualStepMs = turnMs / 256;
+const virtualStepMs = turnMs / 16;
 /** Less is carried over to the next turn, which saves most turns a callback. */
 const carriedMsMax = turnMs / 4;
 /** Bounds the RAM of texts that wait: 32 long ones, or 8 192 short ones. Beyond it, whoever adds a text reads as much. */
@@ -107,7 +107,8 @@ export class IndexingPace implements ReadingPace {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    if (this.#clock) this.#clock.soon(() => this.#turn());
+    // Virtual time must pass, or no request or fault would ever meet a table that is behind.
+    if (this.#clock) this.#clock.schedule(plusMs(this.#clock.now(), turnMs), () => this.#turn());
     else realImmediate(() => this.#turn());
   }
 
