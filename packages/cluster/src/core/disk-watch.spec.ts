@@ -83,3 +83,11 @@ test.each([
   disk.run(5, 5);
   expect(disk.watch.isBottleneck(plusMs(instant(0), disk.nowMs))).toBe(expected);
 });
+
+test('a short lull in a busy process does not make its disk the bottleneck', () => {
+  const disk = Object.assign(new Disk(), { lateMs: 50 });
+  disk.run(5, 5);
+  disk.lateMs = 0;
+  const after = (seconds) => (disk.run(5, seconds), disk.watch.isBottleneck(plusMs(instant(0), disk.nowMs)));
+  expect([after(4), after(4)]).toEqual([false, true]);
+});

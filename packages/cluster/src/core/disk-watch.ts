@@ -17,8 +17,6 @@ const usualSyncMs = 25;
 const farSlower = 10;
 /** Long enough for the other nodes to announce that their disks have become slow as well. */
 const confirmMs = 8_000;
-/** After a tick that is this late, the process counts as short of CPU for a while. */
-const [busyLateMs, busyForMs] = [20, 1_000];
 
 /** What a node knows about its own disk. */
 export interface DiskCondition {
@@ -46,7 +44,6 @@ export class DiskWatch {
   readonly #log = new LogWatch();
   readonly #times = new SyncTimes();
   #appendSince: Instant | undefined;
-  #busyUntil: Instant | undefined;
   #watchedAt: Instant | undefined;
   /** Set while the log is stalled, and for a while after. */
   #stalledAt: Instant | undefined;
@@ -75,7 +72,7 @@ export class DiskWatch {
 
   /** Whether writes wait mostly for this disk, and not for the CPU. */
   isBottleneck(now: Instant): boolean {
-    return now >= (this.#busyUntil ?? now) && !this.#times.isFast(now);
+    return this.#times.isBottleneck(now);
   }
 
   appendBegan(now: Instant): void {
@@ -96,7 +93,7 @@ export class DiskWatch {
    */
   watch(map: ClusterMap, lateMs: number, now: Instant): boolean {
     if (this.#appendSince !== undefined) this.#times.late(lateMs);
-    if (lateMs > busyLateMs) this.#busyUntil = plusMs(now, busyForMs);
+    this.#times.ticked(lateMs, now);
     const others = map.roster.flatMap(({ id }) => (id !== this.#ports.id && this.#ports.canLead(id) ? [id] : []));
     const fasterThan = (ms: number): NodeId[] =>
       others.filter((id) => farSlower * (this.#ports.syncMsOf(id) ?? usualSyncMs) <= ms);

@@ -13,6 +13,11 @@ const fastMs = 1;
 /** A disk counts as fast until both so much time and so many appends have passed without a short one. */
 const fastForMs = 600_000;
 const fastForAppends = 16;
+/** After a timer that is this late, the process counts as short of CPU. */
+const busyLateMs = 20;
+const busyForMs = 1_000;
+/** For this long after such a timer, a long append says nothing about the disk. */
+const doubtfulForMs = 5_000;
 
 /** How long an append to the log typically takes, without the time in which it waited for a busy process. */
 export class SyncTimes {
@@ -22,13 +27,14 @@ export class SyncTimes {
   #appendedAt: Instant | undefined;
   #fastAt: Instant | undefined;
   #appendsSinceFast = 0;
+  #busyAt: Instant | undefined;
 
   /** An append has ended after `ms`. */
   appended(ms: number, now: Instant): void {
     if (this.#isStale(now)) [this.#means, this.#windowSince] = [[], undefined];
     this.#appendedAt = now;
     if (ms < fastMs) [this.#fastAt, this.#appendsSinceFast] = [now, 0];
-    else this.#appendsSinceFast += 1;
+    else if (!this.#wasBusy(doubtfulForMs, now)) this.#appendsSinceFast += 1;
     const window = this.#window;
     window.sumMs += ms;
     window.appends += 1;
@@ -48,10 +54,19 @@ export class SyncTimes {
     return this.#isStale(now) ? 0 : Math.max(0, this.#means.toSorted((a, b) => b - a)[Math.floor(windows / 2)] ?? 0);
   }
 
-  /** Whether a sync is so short that a write gains little by overlapping those of its replicas. */
-  isFast(now: Instant): boolean {
-    if (this.#appendsSinceFast < fastForAppends) return true;
-    return this.#fastAt !== undefined && msBetween(this.#fastAt, now) < fastForMs;
+  /** Must be called with each tick, also between appends. */
+  ticked(lateMs: number, now: Instant): void {
+    if (lateMs > busyLateMs) this.#busyAt = now;
+  }
+
+  /** Whether a write gains by overlapping the syncs of its replicas. */
+  isBottleneck(now: Instant): boolean {
+    if (this.#appendsSinceFast < fastForAppends || this.#wasBusy(busyForMs, now)) return false;
+    return this.#fastAt === undefined || msBetween(this.#fastAt, now) >= fastForMs;
+  }
+
+  #wasBusy(withinMs: number, now: Instant): boolean {
+    return this.#busyAt !== undefined && msBetween(this.#busyAt, now) < withinMs;
   }
 
   #isStale(now: Instant): boolean {
