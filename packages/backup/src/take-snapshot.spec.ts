@@ -156,3 +156,17 @@ test('a second backup of another node is refused, and the first goes on', async 
   expect(outcomes).toEqual([refused]);
   expect(outcomes[0]).toBeInstanceOf(EngramError);
 });
+
+test('a snapshot fails if the state of a node is interrupted every time', async () => {
+  let hasChunk = false;
+  const forgetful = cluster((ask) => async (node, method, request, options) => {
+    if (node !== ids[1] || method !== 'BackupState') return ask(node, method, request, options);
+    if (hasChunk) await ask(node, 'BackupEnd', request);
+    hasChunk = false;
+    const answer = await ask(node, method, request, options);
+    hasChunk = answer.chunk !== undefined;
+    return answer;
+  });
+
+  await expect(snapshotUnderLoad('restarted', forgetful)).rejects.toThrow('partition 1 was interrupted 10 times');
+});

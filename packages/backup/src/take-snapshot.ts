@@ -76,6 +76,8 @@ export class Snapshot {
   readonly #logStarts = new Map<NodeId, number>();
   /** Up to where each partition is written. */
   readonly #written = new Map<number, Position>();
+  /** How many reads of the state of each partition have written something. */
+  readonly #stateReads = new Map<number, number>();
   /** The end of the log of each node at the last cut. */
   #cutLsns = new Map<NodeId, number>();
   #progressAtMs: number;
@@ -184,6 +186,8 @@ export class Snapshot {
     const missing = new Map<NodeId, number[]>();
     for (let partition = 0; partition < nodes.partitions; partition++) {
       if (this.#written.has(partition)) continue;
+      // Each read looks like progress, and would go on until the backup has filled its disk.
+      if (this.#stateReads.get(partition) === roundsMax) throw keepsRestarting(partition);
       const primary = nodes.primaryOf(partition);
       if (primary === undefined) throw withoutPrimary(partition);
       const others = missing.get(primary);
@@ -203,10 +207,15 @@ export class Snapshot {
     const { nodes, backup, onProgress } = this.#options;
     if (!this.#logStarts.has(node)) throw new EngramError('unavailable', `Node ${node} cannot be reached.`);
     const { positions } = await nodes.ask(node, 'BackupScan', { backup, partitions, bytesMax: nodes.chunkBytes });
+    const uncounted = [...positions];
     for (;;) {
       this.#options.signal.throwIfAborted();
       const { chunk, isEnd, share, lost } = await nodes.ask(node, 'BackupState', { backup });
-      if (chunk !== undefined) await this.#write(chunk);
+      if (chunk !== undefined) {
+        for (const [partition] of uncounted.splice(0))
+          this.#stateReads.set(partition, (this.#stateReads.get(partition) ?? 0) + 1);
+        await this.#write(chunk);
+      }
       if (!isEnd) {
         onProgress?.(this.#written.size + Math.floor(share * partitions.length));
         continue;
@@ -330,4 +339,10 @@ function mayPass({ code }: EngramError): boolean {
 
 function withoutPrimary(partition: number): EngramError {
   return new EngramError('unavailable', `Partition ${partition} has no primary.`);
+}
+
+function keepsRestarting(partition: number): EngramError {
+  return new EngramError('precondition_failed', `Reading partition ${partition} was interrupted ${roundsMax} times.`, {
+    hint: 'Check whether its primary keeps restarting, loses its connections or has a full disk. Then make another backup.',
+  });
 }
