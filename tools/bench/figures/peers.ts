@@ -157,7 +157,8 @@ async function comparePostgres(world: BenchContext): Promise<Rows> {
   const measure = async (callers: number, ...loads: Load[]): Promise<Series[]> => {
     for (const load of new Set(loads)) await new Series(load, callers).round(2 * warmUpMs);
     const all = loads.map((load) => new Series(load, callers));
-    await inTurns(world, all, rounds, (one) => one.round(roundMs * 0.4));
+    // With fewer rounds, Engram differs from itself by as much as from PostgreSQL.
+    await inTurns(world, all, 3 * rounds, (one) => one.round(roundMs * 0.4));
     return all;
   };
   return withPostgresLoads(world, engram.system.writes.bodies, async (theirs) => {
