@@ -11,7 +11,7 @@ import {
   type Target,
   type WriteTerms,
 } from './api.js';
-import { Drafts } from './drafts.js';
+import { Drafts, isLong } from './drafts.js';
 import type { Habit } from './habits.js';
 import {
   settle,
@@ -125,6 +125,7 @@ export class Clients {
     // Without an id or a key, a retry is another memory.
     const isRepeatable = this.#has('repeats') && (hasKey || versions.every(({ draft }) => draft.id !== undefined));
     const sending = this.#send(request, node);
+    if (versions.some(({ draft }) => isLong(draft))) await this.#recallMeanwhile(space);
     if (random.chance(0.25)) await this.#pileOn(sending, space, node);
     let { outcome } = await sending;
     if (isRepeatable && count < 10) this.#repeatable.push(request);
@@ -136,6 +137,15 @@ export class Clients {
       await this.#pause(500);
       ({ outcome } = await this.#send(request, this.#anyNode()));
     }
+  }
+
+  /** An index is behind only briefly after a store, so a recall at a random time would seldom meet that. */
+  async #recallMeanwhile(space: string): Promise<void> {
+    const recallSoon = async (): Promise<void> => {
+      await this.#pause(25);
+      await this.#recall(space, this.#anyNode(), this.#recent(space)!, 'primary');
+    };
+    await Promise.all(Array.from({ length: 4 }, recallSoon));
   }
 
   /** A store that hangs may have found a primary that is cut off and does not know it yet. Another kind of write follows it. */
@@ -321,7 +331,11 @@ export class Clients {
     if (dice < 0.08) return this.#list(space, node, consistency);
     if (dice < 0.2 || version?.id === undefined) return this.readPolicy(space, node);
     if (dice < 0.75) return this.#get(space, node, version.id, consistency);
-    const { content, embedding } = version.draft;
+    return this.#recall(space, node, version, consistency);
+  }
+
+  async #recall(space: string, node: string, { draft }: Version, consistency: Consistency): Promise<void> {
+    const { content, embedding } = draft;
     const cue = embedding ? { embedding } : { text: markOf(content) };
     const scope = { kind: 'recall', word: markOf(content) } as const;
     await this.#record([space], node, scope, consistency, this.#target.api(node, consistency).recall(space, cue));

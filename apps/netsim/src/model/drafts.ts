@@ -3,7 +3,9 @@ import { landmark, markNumbered, type Draft, type Filter } from './api.js';
 import type { Habit } from './habits.js';
 
 /** The first leaves a small space packed. The second is indexed in many steps. */
-const fillers = [' word'.repeat(120), ' word'.repeat(2_400)];
+const fillers = [' word'.repeat(120), ' word'.repeat(4_000)] as const;
+
+export const isLong = ({ content }: Draft): boolean => content.length > fillers[1].length;
 
 /** Makes the memories that clients store, and the filters that forget them. */
 export class Drafts {
