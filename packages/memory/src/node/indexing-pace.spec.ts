@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { longText, shapes } from '../../test/long-texts.js';
 import { indexOf, memoryWith, someSpace } from '../../test/memory-fixtures.js';
 import { knowsSearchableLength } from '../core/text/searchable-lengths.js';
-import { simulatedDatabase, SimulatedTables } from '../testing/index.js';
+import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../testing/index.js';
 import { backlogWeightMax, IndexingPace } from './indexing-pace.js';
 import { openMemoryStore } from './memory-store.js';
 
@@ -61,9 +61,9 @@ test('a later step without RAM drops the index, and ends the wait', async () => 
 });
 
 /** With a clock, the store counts steps instead of time. */
-async function open() {
+async function open(options = {}) {
   const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
-  const store = await openMemoryStore({ directory: 'none', database, clock: systemClock });
+  const store = await openMemoryStore({ directory: 'none', database, clock: systemClock, ...options });
   onTestFinished(() => store.close());
   return store;
 }
@@ -133,10 +133,8 @@ test('a step that throws does not stop the other indexes', () => {
   expect(other.texts.weight).toBe(0);
 });
 
-async function storeThatIsBehind() {
-  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
-  const store = await openMemoryStore({ directory: 'none', database, clock: systemClock });
-  onTestFinished(() => store.close());
+async function storeThatIsBehind(options = {}) {
+  const store = await open(options);
   const content = 'harbor '.repeat(10_000);
   store.merge(Array.from({ length: 2 }, (_, at) => ({ kind: 'store', memory: memoryWith(`long-${at}`, content) })));
   return store;
@@ -151,6 +149,16 @@ test('a recall stops waiting for its index at its deadline', async () => {
 
   expect((await recalling).missed).toEqual([someSpace]);
   expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+});
+
+test('a recall that is meant for a thread leaves the texts that wait to later turns', async () => {
+  const recallThreads = { ...simulatedThreads({ clock: systemClock }), memoriesMin: 1 };
+  const store = await storeThatIsBehind({ recallThreads });
+
+  const recalling = store.recallConcurrently([someSpace], { text: 'harbor' }, { limit: 10 }, () => true);
+
+  expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+  expect([...(await recalling).hits]).toHaveLength(2);
 });
 
 test('a memory that waits is indexed with the tags that it was stored with', async () => {

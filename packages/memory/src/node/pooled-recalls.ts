@@ -77,7 +77,7 @@ export class PooledRecalls {
 
   /**
    * Returns undefined if the caller is to recall by itself. The promise has no result if the time is up before the recall
-   * begins, or if the index is dropped.
+   * begins, or if the index is dropped or behind.
    */
   recall(
     { space, index, cue }: Search,

@@ -47,7 +47,7 @@ export interface PoolRequest {
   readonly table: GuardedTable;
   readonly task: Task;
   inTime(): boolean;
-  /** Undefined if the time was up before its turn, or the table was released. */
+  /** Undefined if the time was up before its turn, or the table was released or is behind. */
   resolve(result: RecallResult | undefined): void;
   reject(error: unknown): void;
 }
@@ -242,7 +242,7 @@ export class RecallPool implements TableWatcher {
     const { table, task } = request;
     try {
       const read = table.applied < after ? table.forReading() : table.asApplied;
-      request.resolve(table.isReleased ? undefined : perform(read, task));
+      request.resolve(table.isReleased || read.isBehind ? undefined : perform(read, task));
     } catch (error) {
       request.reject(error);
     }
