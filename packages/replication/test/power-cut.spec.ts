@@ -2,7 +2,7 @@ import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { lsn, openWriteAheadLog, type WriteAheadLog } from '../src/index.js';
 import { entryOf } from './log-fixtures.js';
-import { SimulatedFileSystem, type BrokenPromise } from '../src/testing/index.js';
+import { SimulatedFileSystem, systemError, type BrokenPromise } from '../src/testing/index.js';
 
 const options = {
   directory: '/log',
@@ -118,6 +118,29 @@ test('after a power cut at any disk operation, the log holds a prefix with every
   // Ensures that the script is long enough to be meaningful.
   expect(cuts).toBeGreaterThan(120);
   expect(tornTails).toBeGreaterThan(20);
+});
+
+test('a power cut brings back no entry that a full disk has refused in the middle of its group', async () => {
+  const fileSystem = new SimulatedFileSystem();
+  const open = fileSystem.openForWriting.bind(fileSystem);
+  fileSystem.openForWriting = async (path) => {
+    const file = await open(path);
+    const write = async (bytes, offset) => {
+      await file.write(bytes.subarray(0, -1), offset);
+      throw systemError('ENOSPC');
+    };
+    return { ...file, write };
+  };
+  const log = await openWriteAheadLog({ ...options, fileSystem });
+  const refusals = [1, 2].map((number) => log.append([entryOf(number, 20)]).catch(({ code }) => code));
+  expect(await Promise.all(refusals)).toEqual(['disk_full', 'disk_full']);
+  const disks = Array.from({ length: 20 }, (_, seed) => fileSystem.afterPowerCut(Random.fromSeed(seed)));
+  await log.close();
+  for (const disk of disks) {
+    const again = await openWriteAheadLog({ ...options, fileSystem: disk });
+    await again.close();
+    expect(again.recovery.entries).toBe(0);
+  }
 });
 
 test.each<[BrokenPromise, RegExp]>([

@@ -79,6 +79,16 @@ test.each([true, false])('a first deadline ends older copies, but no later deadl
   expect([a.value('key'), b.value('key')]).toEqual([9, 9]);
 });
 
+test('a renewal and a concurrent change under the old deadline both hold', () => {
+  const [a, b] = [replica('a'), replica('b')];
+  a.set('key', 1, 10);
+  exchange(a, b);
+  a.set('key', 1, 100);
+  b.set('key', 2);
+  exchange(b, a);
+  for (const map of [a, b]) expect([map.advance(99), map.value('key'), map.advance(100)]).toEqual([[], 2, ['key']]);
+});
+
 test('a delete wins over a renewal that arrives after the old deadline', () => {
   const [a, b] = [replica('a', false), replica('b', false)];
   a.set('key', 1, 10);

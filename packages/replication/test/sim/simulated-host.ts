@@ -7,6 +7,7 @@ import type { Sockets } from '../../src/node/log/sockets.js';
 
 class Socket extends EventEmitter {
   stream!: SimStream;
+  breaksAt: ((bytes: Uint8Array) => boolean) | undefined;
   readonly handlers: StreamHandlers = {
     // In two pieces, because TCP keeps no boundaries.
     onData: (bytes) => {
@@ -18,7 +19,7 @@ class Socket extends EventEmitter {
   };
 
   write(bytes: Uint8Array): void {
-    if (!this.stream.write(bytes)) this.destroy();
+    if (this.breaksAt?.(bytes) || !this.stream.write(bytes)) this.destroy();
   }
 
   destroy(): void {
@@ -26,12 +27,12 @@ class Socket extends EventEmitter {
   }
 }
 
-/** The parts of a simulated machine that a log uses. */
-export function simulatedHost(env: SimEnv, files: LogFileSystem): ServiceHost {
+/** The parts of a simulated machine that a log uses. A connection that it opens is reset at a write that `breaksAt` picks. */
+export function simulatedHost(env: SimEnv, files: LogFileSystem, breaksAt?: Socket['breaksAt']): ServiceHost {
   const { clock, random, streams } = env;
   const sockets: Sockets = {
     connect(address) {
-      const socket = new Socket();
+      const socket = Object.assign(new Socket(), { breaksAt });
       socket.stream = streams.connect(address, socket.handlers);
       return socket;
     },

@@ -86,6 +86,14 @@ describe('deleting a space', () => {
     expect(node.ids()).toEqual(left);
   });
 
+  test('that another primary has begun is completed by a node that leads for the second time', async () => {
+    const { parts, replicas, store, ids, wallClockMs } = await filled();
+    parts.state.merge(0, encodeChunk([{ kind: 'forget', space: notes, id: ':deleting:1', atMs: -wallClockMs() }]));
+    replicas.epoch += 2;
+    await expect.poll(() => store('later'), { interval: 1 }).toMatchObject({ outcome: 'stored' });
+    expect(ids()).toEqual(['later']);
+  });
+
   test('is not completed from an intent that may have diverged', async () => {
     const { engine, replicas, store, ids } = await filled();
     replicas.answers = (call) => !call.startsWith('intent');

@@ -102,6 +102,30 @@ test('a node purges by itself after the stated time, however often it crashes be
   expect([machine.ids, machine.engine.purge.owedSeconds]).toEqual([['kept'], 0]);
 });
 
+test.each([
+  ['a request', (machine) => machine.run(5_000, machine.engine.purge.request())],
+  [
+    'the debt',
+    async (machine) => {
+      await machine.run(100);
+      expect(machine.engine.purge.owedSeconds).toBeGreaterThan(0);
+      await machine.finish(machine.engine.purge.runIfOwed());
+    },
+  ],
+])('a purge that began before a forget does not settle %s', async (_, purge) => {
+  const machine = await new Machine().start();
+  let resume;
+  machine.engine.purge.include(async () => resume ?? new Promise((resolve) => (resume = resolve)));
+  machine.engine.purge.request();
+  await machine.run(5_000, () => resume !== undefined);
+  await machine.forgetSecret();
+  await machine.finish(machine.engine.checkpoint());
+  const purged = purge(machine);
+  resume();
+  await purged;
+  expect(await machine.placesWithSecret()).toEqual([]);
+});
+
 test('a node that has forgotten nothing keeps its log', async () => {
   const machine = await new Machine().start();
   await machine.store('kept', 'the ferry');

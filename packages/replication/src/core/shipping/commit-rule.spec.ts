@@ -344,6 +344,17 @@ describe('diverged entries', () => {
     expect(coreOf(cluster, 'a').progress(7)!.hasDiverged).toBe(false);
   });
 
+  test('are recorded before others take their positions, also if a fence has made the promise durable', () => {
+    const cluster = deposed(three);
+    cluster.dispatch('a', { kind: 'fence-replicas', partition: 7, epoch: 2, nodes: [id('a')] });
+    cluster.pause = (name, effect) => name === 'a' && effect.kind === 'persist-replica';
+    heal(cluster);
+    expect(cluster.position('a')).toBe('1/1');
+    expect(cluster.takeEffects('a', 'persist-replica').at(-1)!.record.setAside).toMatchObject([{ from: 2, to: 2 }]);
+    cluster.release();
+    expect(cluster.position('a')).toBe(cluster.position('b'));
+  });
+
   test('are not reappended on the strength of a review from an earlier epoch', () => {
     const cluster = deposed(three);
     cluster.pause = (_, effect) => effect.kind === 'review-entries';

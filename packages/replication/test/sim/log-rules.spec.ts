@@ -1,0 +1,142 @@
+/** The rules of `openLog` with replicas, one scripted fault at a time. */
+import { after } from '@engram/kernel';
+import { runAsync } from '@engram/kernel/node';
+import { SimWorld } from '@engram/kernel/sim';
+import { expect, test } from 'vitest';
+import { openLog } from '../../src/index.js';
+import { SimulatedFileSystem, slowFileSystem } from '../../src/testing/index.js';
+import { take } from '../open-logs.js';
+import { simulatedHost } from './simulated-host.js';
+
+const replicas = { a: '10.0.0.1:7950', b: '10.0.0.2:7950', c: '10.0.0.3:7950' };
+const key = Buffer.alloc(32).toString('base64');
+
+function replicaIn(world: SimWorld, id: string) {
+  let clock, log;
+  const replica = {
+    files: new SimulatedFileSystem(),
+    /** The kind of request that this replica cannot get through. */
+    loses: undefined,
+    status: () => log.status(),
+    /** Resolves to the result, or to the code of the error. */
+    async call(use) {
+      let outcome = 'pending';
+      after(clock, 0, async () => (outcome = await use(log).catch((error) => error.code)));
+      await runAsync(world, { untilMs: world.nowMs + 30_000, until: () => outcome !== 'pending' });
+      return outcome;
+    },
+    append: (text, ack = 'quorum') => replica.call(() => log.append(text, { ack })),
+    promote: () => replica.call(() => log.promote().then(() => 'promoted')),
+    read: (count) => replica.call(() => take(log, count)),
+    kill: () => node.kill('power'),
+    async start(files = replica.files.afterPowerCut(world.random(`cut ${world.nowMs}`))) {
+      replica.files = files;
+      node.restart();
+      await runAsync(world, { untilMs: world.nowMs + 1_000 });
+    },
+  };
+  const boot = async (env) => {
+    clock = env.clock;
+    const files = slowFileSystem(replica.files, clock, () => 1);
+    const host = simulatedHost(env, files, (bytes) => Buffer.from(bytes).includes(`"kind":"${replica.loses}"`));
+    log = await openLog({ directory: '/log', id, replicas, key, host });
+  };
+  const node = world.addNode(id, (env) => (void boot(env), {}), { address: replicas[id] });
+  return replica;
+}
+
+/** `a` is the primary, and all have the entry `one`. */
+async function founded() {
+  const world = new SimWorld({ seed: 1, link: { delay: 1 } });
+  const [a, b, c] = Object.keys(replicas).map((id) => replicaIn(world, id));
+  await runAsync(world, { untilMs: 200 });
+  expect(await a.append('one', 'all')).toBe(1);
+  return { a, b, c };
+}
+
+/** `c` has missed the committed entry `two`, and the primary is down. */
+async function withOneBehind() {
+  const { a, b, c } = await founded();
+  c.kill();
+  expect(await a.append('two')).toBe(2);
+  a.kill();
+  await c.start();
+  return { a, b, c };
+}
+
+test('a candidate that is behind gets every committed entry at its position', async () => {
+  const { c } = await withOneBehind();
+  expect(await c.promote()).toBe('promoted');
+  expect(await c.call((log) => log.follow(2).next())).toMatchObject({ value: { position: 2 } });
+  expect(await c.read(2)).toEqual(['one', 'two']);
+});
+
+test('a candidate that a majority has answered is not promoted until a majority is fenced', async () => {
+  const { c } = await withOneBehind();
+  c.loses = 'fence';
+  expect(await c.promote()).toBe('unavailable');
+  expect(c.status()).toMatchObject({ role: 'follower', last: 1 });
+});
+
+test('a restart does not open the epoch that a candidate has failed to win', async () => {
+  const { c } = await withOneBehind();
+  c.loses = 'fence';
+  await c.promote();
+  c.kill();
+  await c.start();
+  expect(await c.append('three')).toBe('not_primary');
+  expect(c.status().last).toBe(1);
+});
+
+test('a replica that cannot save its promise does not count as fenced', async () => {
+  const { a, b, c } = await founded();
+  a.kill();
+  b.files.isFull = true;
+  expect(await c.promote()).toBe('unavailable');
+  expect(c.status()).toMatchObject({ role: 'follower', last: 1 });
+});
+
+test('a replica that has lost its disk has no vote until it has caught up, also after a restart', async () => {
+  const { a, b, c } = await withOneBehind();
+  await a.start(new SimulatedFileSystem());
+  b.kill();
+  expect(await c.promote()).toBe('unavailable');
+  a.kill();
+  await a.start();
+  expect(await c.promote()).toBe('unavailable');
+  await b.start();
+  expect(await c.promote()).toBe('promoted');
+  await c.append('three', 'all');
+  expect([a.status().role, await a.read(3)]).toEqual(['follower', ['one', 'two', 'three']]);
+});
+
+test('an entry that only a deposed primary has is read after it has returned, and not before', async () => {
+  const { a, b, c } = await founded();
+  for (const each of [b, c]) each.kill();
+  await a.append('alone', 'local');
+  expect(await a.read(2)).toBe('pending');
+  a.kill();
+  for (const each of [b, c]) await each.start();
+  await b.promote();
+  await b.append('two');
+  await a.start();
+  for (const each of [a, b]) expect(await each.read(3)).toEqual(['one', 'two', 'alone']);
+});
+
+test('a trim keeps the entries that a replica lacks, and is refused while one is away', async () => {
+  const { a, c } = await founded();
+  c.kill();
+  await a.append('two');
+  expect(await a.call((log) => log.trim(2))).toBe('unavailable');
+  a.loses = c.loses = 'stream';
+  await c.start();
+  expect(await a.call((log) => log.trim(2))).toBeLessThanOrEqual(2);
+});
+
+test('a saved cursor outlasts a power cut', async () => {
+  const { a } = await founded();
+  await a.call((log) => log.saveCursor('reader', 1));
+  a.kill();
+  await a.start();
+  expect(await a.call(async (log) => log.cursor('reader'))).toBe(1);
+});
