@@ -11,6 +11,8 @@ const MiB = 2 ** 20;
 const LIMIT = 512 * MiB;
 /** Too little for the data that fitted into `LIMIT`. */
 const LOWER_LIMIT = 400 * MiB;
+/** The rlimit also counts the addresses that V8 reserves for code. */
+const CODE_RANGE = Number.parseInt(process.versions.node, 10) >= 24 ? 512 * MiB : 0;
 const RESTARTS = 3;
 const SPACE = 'bench';
 
@@ -44,7 +46,7 @@ export async function measureRamLimit(world: BenchContext): Promise<Figure> {
     world.progress(`ram-limit, ${load.name}`);
     const directory = world.directory();
     const start = (limit: number): Promise<ServerProcess> =>
-      world.startNode(directory, { launcher: ['prlimit', '--core=0', `--data=${limit}`] });
+      world.startNode(directory, { launcher: ['prlimit', '--core=0', `--data=${limit + CODE_RANGE}`] });
     let node = await start(LIMIT);
     const stored = await fill(node, load, 0);
     const share = await usedShare(node);

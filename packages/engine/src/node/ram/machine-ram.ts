@@ -10,6 +10,7 @@ import { isNearlyFull, type RamReading } from '../../core/ram/ram-budget.js';
 import type { RamHost } from './ram-guard.js';
 import {
   cgroupLimit,
+  codeRangeBytes,
   limitIn,
   processUsage,
   readingsOf,
@@ -37,6 +38,7 @@ const releasedHeapBytesMax = 64 * MiB;
  * @param read A test can pass its own files.
  */
 export function machineRam(configuredBytes = Infinity, log?: Pick<Log, 'warn'>, read: ReadText = readText): RamHost {
+  const codeBytes = codeRangeBytes(read);
   let limits: ProcessLimits;
   let limitsAtMs = -Infinity;
   const readings = (): RamReading[] => {
@@ -45,7 +47,7 @@ export function machineRam(configuredBytes = Infinity, log?: Pick<Log, 'warn'>, 
       limits = { configured: configuredBytes, cgroup, physical: limitIn(totalmem()), ...resourceLimits(read) };
       limitsAtMs = performance.now();
     }
-    return readingsOf(limits, processUsage(read) ?? estimatedUsage());
+    return readingsOf(limits, processUsage(read) ?? estimatedUsage(), codeBytes);
   };
   if (resourceLimits(read).address_rlimit < Infinity) avoidWebAssembly();
   const logged = new Set<string>();

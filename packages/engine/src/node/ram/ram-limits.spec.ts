@@ -65,3 +65,16 @@ test('without the files of Linux, the limit is that of the machine, and buffers 
   expect(usedBytes() - before).toBeGreaterThan(buffer.length / 2);
   expect(ram.limitBytes).toBeLessThanOrEqual(totalmem());
 });
+
+test('the range that V8 reserves for code is neither used nor available under a data rlimit', () => {
+  const files = {
+    '/proc/self/status': status,
+    '/proc/self/limits': rlimits(`${400 * MiB}`, 'unlimited'),
+    '/proc/self/maps':
+      '7f8700000000-7f8708000000 rwxp 00000000 00:00 0\n7f8708000000-7f8709000000 rw-p 00000000 00:00 0\n',
+  };
+
+  const readings = machineRam(Infinity, undefined, reader(files)).read({ ramBytes: 0 });
+
+  expect(readings).toContainEqual({ kind: 'data_rlimit', limitBytes: 272 * MiB, usedBytes: 72 * MiB });
+});

@@ -75,14 +75,22 @@ export function processUsage(read: ReadText): ProcessUsage | undefined {
   return { anonymous: anonymous + (swapped ?? 0), data: data ?? anonymous, addressSpace: addressSpace ?? anonymous };
 }
 
-/** Pairs each limit with the usage that the system compares with it. */
-export function readingsOf(limits: ProcessLimits, { anonymous, data, addressSpace }: ProcessUsage): RamReading[] {
+/** From Node.js 24 on, V8 maps 512 MiB for compiled code as writable. Hardly any of it is touched, but the rlimits count it as data. */
+export function codeRangeBytes(read: ReadText): number {
+  const ranges = [...(read('/proc/self/maps') ?? '').matchAll(/^(\w+)-(\w+) rwxp/gm)];
+  return ranges.reduce((sum, [, from, to]) => sum + Number.parseInt(to!, 16) - Number.parseInt(from!, 16), 0);
+}
+
+/** Pairs each limit with the usage that the system compares with it, both without the range for code. */
+export function readingsOf(limits: ProcessLimits, usage: ProcessUsage, codeBytes = 0): RamReading[] {
+  const { anonymous, addressSpace } = usage;
+  const data = usage.data - codeBytes;
   const kind = (['configured', 'cgroup', 'physical'] as const).reduce((a, b) => (limits[b] < limits[a] ? b : a));
   // Reserved addresses and mapped files are no RAM that could be freed, but they leave less of the address space.
   const addressesLeft = Math.max(1, limits.address_rlimit - (addressSpace - data));
   const readings: RamReading[] = [
     { kind, limitBytes: limits[kind], usedBytes: anonymous },
-    { kind: 'data_rlimit', limitBytes: limits.data_rlimit, usedBytes: data },
+    { kind: 'data_rlimit', limitBytes: Math.max(1, limits.data_rlimit - codeBytes), usedBytes: data },
     { kind: 'address_rlimit', limitBytes: addressesLeft, usedBytes: data },
   ];
   return readings.filter(({ limitBytes }) => limitBytes < Infinity);
