@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -11,6 +11,7 @@ import { decrypt, encrypt } from './encryption.js';
 import { exportBackup } from './export-backup.js';
 import { manifestName } from './manifest.js';
 import { PartWriter } from './part-writer.js';
+import { syncBackups } from './sync-backups.js';
 import { verifyBackup } from './verify-backup.js';
 
 const part = 'part-000001';
@@ -82,4 +83,21 @@ test('an encrypted file opens only unchanged, with its key, under its name and i
   expect(decrypt(key, 'id', 'part-000002', sealed)).toBeUndefined();
   for (const [at, byte] of sealed.entries())
     expect(decrypt(key, 'id', part, Buffer.from(sealed.with(at, byte ^ 1)))).toBeUndefined();
+});
+
+test('an export does not take another backup of the same id for its own', async () => {
+  const other = backupAt(10, [[0, 1, 2, 5]], { description: 'another' });
+  await expect(exportBackup(backup(), async () => other)).rejects.toThrow('another backup');
+});
+
+test('a sync copies and encrypts both the backups and the archive', async () => {
+  const [from, to, keyFile] = [openShelf(temporary(), undefined), temporary(), join(temporary(), 'key')];
+  const parts = ['backups', 'archive'] as const;
+  writeFileSync(keyFile, key.toString('base64'));
+  for (const each of parts) await exportBackup(backup(), (id) => from.open(each, id));
+  await syncBackups(from, openShelf(to, keyFile));
+  for (const each of parts) {
+    await verifyBackup(await openShelf(to, keyFile).open(each, idAt(10)));
+    await expect(verifyBackup(await openShelf(to, undefined).open(each, idAt(10)))).rejects.toThrow('is encrypted');
+  }
 });

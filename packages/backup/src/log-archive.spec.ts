@@ -1,12 +1,15 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { EngramError, ManualClock, Random } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
-import { backupAt, chunkOf, timeAt, type Entry } from '../test/backup-fixtures.js';
+import { backupAt, chunkOf, idAt, timeAt, type Entry } from '../test/backup-fixtures.js';
 import { archiveName, untilName } from './archive-names.js';
 import { BackupDirectory } from './backup-directory.js';
+import { Backups } from './backups.js';
 import { LogArchive } from './log-archive.js';
+import { manifestName } from './manifest.js';
 import { Snapshot } from './take-snapshot.js';
 
 /** A node with one partition, whose log has the entries from `first` to `last`. */
@@ -14,6 +17,8 @@ function scriptedNode() {
   const state = { first: 1, last: 0, seconds: 10, changes: {} as Record<string, () => object>, asked: [] as string[] };
   const answers: Record<string, () => object> = {
     BackupBegin: () => ({ firstLsn: state.first }),
+    BackupScan: () => ({ positions: [[0, 1, 0]] }),
+    BackupState: () => ({ isEnd: true, lost: [] }),
     BackupCut: () => ({ positions: [[0, 1, state.last]], nextLsn: state.last + 1, map: 1 }),
     BackupRelease: () => ({ isWhole: true, map: 1 }),
     BackupLog: () => ({
@@ -39,11 +44,15 @@ function scriptedNode() {
     clock: new ManualClock(),
     wallClockMs: () => Date.parse(timeAt(state.seconds)),
     bytesPerSecondMax: 2 ** 30,
+    version: 'test',
+    clusterId: () => undefined,
+    random: Random.fromSeed('archive'),
+    log: { info: () => {}, warn: () => {} },
   };
   return { state, options };
 }
 
-async function archiving() {
+async function archiving(prepare?: (parts: BackupDirectory, backups: object[]) => Promise<unknown>) {
   const { state, options } = scriptedNode();
   const root = mkdtempSync(join(tmpdir(), 'engram-archive-'));
   const [directory, dataDirectory] = [join(root, 'backups'), join(root, 'data')];
@@ -57,13 +66,11 @@ async function archiving() {
     dataDirectory,
     backups: { make, complete: async () => backups } as never,
     everyMs: 1_000,
-    version: 'test',
-    clusterId: () => undefined,
-    random: Random.fromSeed('archive'),
-    log: { info: () => {}, warn: () => {} },
   });
   onTestFinished(() => archive.close().then(() => rmSync(root, { recursive: true })));
   const rested = () => expect.poll(() => options.clock.pending, { interval: 1 }).toBe(1);
+  const parts = new BackupDirectory(join(directory, archiveName), dataDirectory);
+  await prepare?.(parts, backups);
   archive.start();
   await rested();
   /** Ten seconds pass, in which the log grows to `last`. Returns where each part of the archive begins and ends. */
@@ -71,7 +78,7 @@ async function archiving() {
     Object.assign(state, { last, seconds: state.seconds + 10 });
     options.clock.advance(1_000);
     await rested();
-    const found = await new BackupDirectory(join(directory, archiveName), dataDirectory).list();
+    const found = await parts.list();
     return found.map(
       (each) => each.kind === 'complete' && [each.manifest.continues_at, each.manifest.positions[0]![2]],
     );
@@ -142,4 +149,86 @@ test.each([
   options.clock.advance(200);
   await taken;
   expect(state.asked.filter((asked) => asked === 'BackupCut')).toHaveLength(2);
+});
+
+test('an archive does not continue the backup of another cluster', async () => {
+  const { backups } = await archiving(async (_, backups) =>
+    backups.push(backupAt(5, [], { partitions: 1, cluster_id: 'other' }).manifest),
+  );
+  expect(backups).toHaveLength(2);
+});
+
+test('an archive keeps the parts that its oldest backup needs', async () => {
+  const { backups, round } = await archiving();
+  backups.push(backupAt(100).manifest);
+  for (const last of [1, 2, 3, 4]) await round(last);
+  expect(await round(5)).toHaveLength(5);
+});
+
+/** Leaves an unfinished backup of this node, one that another node is making, and one with a damaged manifest. */
+async function leaveIncomplete(directory: BackupDirectory): Promise<string[]> {
+  const paths: string[] = [];
+  for (const [at, node] of ['one', 'other'].entries())
+    paths.push(await directory.create(backupAt(at, [], { node }).manifest));
+  const damaged = join(directory.path, idAt(-100_000));
+  mkdirSync(damaged);
+  writeFileSync(join(damaged, manifestName), '{');
+  return [...paths, damaged];
+}
+
+test('an archive clears away its own unfinished part, but no damaged one and none of another node', async () => {
+  let paths: string[] = [];
+  await archiving(async (directory) => (paths = await leaveIncomplete(directory)));
+  expect(paths.map(existsSync)).toEqual([false, true, true]);
+});
+
+function backingUp() {
+  const { state, options } = scriptedNode();
+  const root = mkdtempSync(join(tmpdir(), 'engram-backups-'));
+  const [directory, dataDirectory] = [join(root, 'backups'), join(root, 'data')];
+  mkdirSync(dataDirectory);
+  const backups = new Backups({ ...options, directory, dataDirectory });
+  onTestFinished(() => backups.close().then(() => rmSync(root, { recursive: true })));
+  return { state, backups, dataDirectory, directory: new BackupDirectory(directory, dataDirectory) };
+}
+
+test('a backup clears away its own unfinished one, but no damaged one and none of another node', async () => {
+  const { backups, directory } = backingUp();
+  const paths = await leaveIncomplete(directory);
+  await backups.make('new');
+  expect(paths.map(existsSync)).toEqual([false, true, true]);
+});
+
+test('of two backups that begin together, one is made and has the positions of its cut', async () => {
+  const { backups, state } = backingUp();
+  state.last = 1;
+  expect(await Promise.allSettled([backups.make('one'), backups.make('two')])).toMatchObject([
+    { value: { positions: [[0, 1, 1]] } },
+    { reason: { code: 'precondition_failed' } },
+  ]);
+});
+
+test('nothing but a backup can be removed', async () => {
+  const { backups, dataDirectory } = backingUp();
+  await expect(backups.remove('../data')).rejects.toThrow('has no backup');
+  expect(existsSync(dataDirectory)).toBe(true);
+});
+
+test.each([
+  ['its primary lost it during the scan', 'BackupState', { lost: [0] }],
+  ['its log has a gap', 'BackupLog', { chunk: chunkOf([[0, 1, 2, 0]]) }],
+  ['its log ends before the cut', 'BackupLog', { chunk: chunkOf([[0, 1, 1, 0]]) }],
+])('a partition is read again if %s', async (_, method, change) => {
+  const { state, options } = scriptedNode();
+  const scans = () => state.asked.filter((asked) => asked === 'BackupScan').length;
+  state.last = 2;
+  state.changes[method] = () => (scans() === 1 ? change : {});
+  const taken = new Snapshot({
+    ...options,
+    backup: 'backup',
+    write: async () => {},
+    signal: new AbortController().signal,
+  }).take();
+  while (!(await Promise.race([taken, nextTurn()]))) options.clock.advance(200);
+  expect(scans()).toBe(2);
 });

@@ -1,10 +1,15 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { encodeChunk, operationsOfChunk } from '@engram/engine/node';
 import { restoreRecordNames } from '@engram/engine/internal/open-node';
-import { describe, expect, test } from 'vitest';
+import { EngramError, ManualClock } from '@engram/kernel';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { forgetOf, idAt } from '../test/backup-fixtures.js';
+import { NodesOfCluster } from './backup-nodes.js';
 import { frameOf } from './frames.js';
 import { RestoreFence } from './restore-fence.js';
-import { agreedRecord, type RestoreState } from './restore-record.js';
+import { agreedRecord, recordOfNode, type RestoreState } from './restore-record.js';
 import { Restores } from './restores.js';
 
 const [id, otherId] = [idAt(10), idAt(20)];
@@ -51,7 +56,7 @@ function cluster() {
     record: agreedRecord(driver),
     partitionOf: (space) => (space === 'notes' ? 0 : 1),
   });
-  return { state, restores, written, fence: new RestoreFence(driver) };
+  return { state, nodes, restores, written, fence: new RestoreFence(driver) };
 }
 
 describe('a restore does not begin', () => {
@@ -113,4 +118,57 @@ test.each([
       () => false,
     ),
   ).toBe(takes);
+});
+
+test('a restore does not begin while a node cannot say whether it has deleted a space', async () => {
+  const { restores, nodes } = cluster();
+  vi.spyOn(nodes, 'ask').mockRejectedValue(new EngramError('unavailable', 'no answer'));
+  await expect(restores.begin(id, undefined, empty)).rejects.toThrow('no answer');
+});
+
+test('a restore to a moment is continued only to that moment', async () => {
+  const { restores } = cluster();
+  await restores.begin(id, 'noon', empty);
+  await restores.advance(id, 1, false);
+  await expect(restores.begin(id, undefined, empty)).rejects.toThrow('not finished');
+  expect(await restores.begin(id, 'noon', empty)).toMatchObject({ partsDone: 1 });
+});
+
+test('a single node learns of a restore once it is recorded, and no other replaces it', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-restore-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const learned: unknown[] = [];
+  const record = recordOfNode(directory, undefined, async () => void learned.push(await record.read()));
+  const begun = { backup: id, partsDone: 0, isDone: false };
+  await record.change(undefined, begun);
+  await expect(record.change(undefined, { ...begun, backup: otherId })).rejects.toThrow('Another restore');
+  expect(learned).toEqual([begun]);
+});
+
+describe('a node of a cluster', () => {
+  /** It leads partition 0, has restored two parts, and fails to write. */
+  function ask(method: string, request: object) {
+    const values = { [restoreRecordNames.value]: JSON.stringify({ backup: id, partsDone: 2, isDone: false }) };
+    const driver = { map: () => ({ version: 7, values }), leads: (partition: number) => partition === 0, links: {} };
+    const backup = { restore: () => Promise.reject(new Error('no quorum')), cut: () => ({}), release: () => false };
+    const nodes = new NodesOfCluster(
+      { nodeId: 'one', backup } as never,
+      { partitions: 2, messageBytesMax: 4_096 },
+      { driver: driver as never, clock: new ManualClock() },
+    );
+    return nodes.ask(nodes.self, method as never, request as never, { chunk: encodeChunk([forgetOf('one')]) });
+  }
+
+  test('restores only the present part of its own partitions, and answers after the write', async () => {
+    await expect(ask('RestoreOperations', { partition: 0, partsDone: 1 })).rejects.toThrow('not of the part');
+    await expect(ask('RestoreOperations', { partition: 1, partsDone: 2 })).rejects.toThrow('takes no writes');
+    await expect(ask('RestoreOperations', { partition: 0, partsDone: 2 })).rejects.toThrow('no quorum');
+  });
+
+  test('names its map at both ends of a cut, and says whether the cut held', async () => {
+    expect([await ask('BackupCut', {}), await ask('BackupRelease', {})]).toEqual([
+      { map: 7 },
+      { map: 7, isWhole: false },
+    ]);
+  });
 });

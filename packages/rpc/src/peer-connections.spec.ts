@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import {
   connectTo,
   frame,
@@ -231,4 +231,24 @@ describe('in a cluster with keys', () => {
       code: 'deadline_exceeded',
     });
   });
+});
+
+test('a caller cannot take another name than that of its certificate', async () => {
+  const n2 = await peer({ certified: identity('n3').nodeId });
+  const outcomes = ['n1', 'n3'].map((name) => {
+    const { events } = n2.call(identity(name), 'n2');
+    return Promise.race([
+      events.opened_.promise.then(() => 'open'),
+      events.closed_.promise.then(({ reason }) => reason),
+    ]);
+  });
+  expect(await Promise.all(outcomes)).toEqual([expect.stringContaining('certificate is that of n3'), 'open']);
+});
+
+test('each end puts a new challenge into every call', async () => {
+  const keys = new PeerKeys([new Uint8Array(32)]);
+  const prove = vi.spyOn(keys, 'prove');
+  const n2 = await peer({ self: () => ({ ...identity('n2'), keys }) });
+  for (let calls = 0; calls < 2; calls++) await n2.call({ ...identity('n1'), keys }, 'n2').events.opened_.promise;
+  expect(new Set(prove.mock.calls.flatMap(([said]) => [said.callerNonce, said.calledNonce])).size).toBe(4);
 });

@@ -95,6 +95,7 @@ export async function startPeer(
       self,
       accept: (_channel, peer, stream) => (options.accept ?? accept)(peer, stream),
       stream: () => limits,
+      certified: options.certified,
       ...(onRefused && { onRefused }),
     });
   });

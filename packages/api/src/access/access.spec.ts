@@ -1,15 +1,18 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clientHeader, ownRequest, type Caller, type MemoryOperations } from '@engram/engine/node';
-import { ManualClock, parseSpaceId } from '@engram/kernel';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { ManualClock, parseNodeId, parseSpaceId, plusMs } from '@engram/kernel';
+import { backgroundClock } from '@engram/kernel/node';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Access, forNodes } from './access.js';
 import { AuditLog } from './audit-log.js';
 import { Client } from './client.js';
 import { KeyAdmin, type NewKeyRequest } from './key-admin.js';
 import { KeyFile } from './key-store.js';
+import { isOwn } from './local-access.js';
 import { newLocalKey } from './local-key.js';
+import { openAccess } from './open-access.js';
 import { newSecretKey } from './secret-key.js';
 
 const hourMs = 3_600_000;
@@ -148,4 +151,51 @@ describe('a forwarded request', () => {
     expect(() => forNodes(() => operations, needed.access)(callerWith({}))).toThrow('without a key');
     expect(forNodes(() => operations, optional.access)(callerWith({}))).toBe(operations);
   });
+});
+
+test('a key of a cluster ends when it is revoked in the map, or when the node has long had no majority', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-access-'));
+  let values: Record<string, string> = {};
+  const replicated = {
+    map: () => ({ values }),
+    hasQuorum: () => true,
+    async execute({ name, value }: { name?: string; value?: string }) {
+      if (name === undefined) return;
+      values = { ...values, [name]: value! };
+      if (value === undefined) delete values[name];
+    },
+  };
+  const { access, close } = await openAccess({
+    mode: 'keys',
+    nodeId: parseNodeId('one'),
+    dataDirectory,
+    replicated: replicated as never,
+    onWithoutKey: () => {},
+    onRefused: () => {},
+  });
+  onTestFinished(() => close().then(() => rmSync(dataDirectory, { recursive: true })));
+  const admin = new KeyAdmin(access.store, Date.now);
+  const keys = await Promise.all(
+    ['revoked', 'kept'].map((name) => admin.create({ name, roles: ['reader'], spaces: ['*'] })),
+  );
+  const valid = () => keys.map(({ secret }) => access.isValid(`Bearer ${secret.text}`));
+  expect(valid()).toEqual([true, true]);
+  await admin.revoke(keys[0]!.key.id);
+  expect(valid()).toEqual([false, true]);
+  replicated.hasQuorum = () => false;
+  const later = plusMs(backgroundClock.now(), hourMs);
+  const now = vi.spyOn(backgroundClock, 'now').mockReturnValue(later);
+  const whenCutOff = valid();
+  now.mockRestore();
+  expect(whenCutOff).toEqual([false, false]);
+});
+
+test('a path that others may change is not trusted', async ({ skip }) => {
+  skip(process.platform === 'win32', 'Windows has no file modes');
+  const path = mkdtempSync(join(tmpdir(), 'engram-access-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  for (const mode of [0o755, 0o720, 0o702]) {
+    chmodSync(path, mode);
+    expect(await isOwn(path)).toBe(mode === 0o755);
+  }
 });

@@ -1,9 +1,11 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ManualClock, parseNodeId } from '@engram/kernel';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { AuditLog, latestMax, verifyAudit } from './audit-log.js';
+import { AuditSeal, type SealedAudit } from './audit-seal.js';
 
 let directory: string;
 beforeEach(() => (directory = mkdtempSync(join(tmpdir(), 'engram-audit-'))));
@@ -120,4 +122,23 @@ test('an action whose entry cannot be written is refused', async () => {
     code: 'disk_full',
     message: expect.stringContaining('audit log') as string,
   });
+});
+
+test('the seal finds a record that was replaced, and reports it until that is accepted', async () => {
+  let sealed: SealedAudit = await record('createKey');
+  rmSync(file());
+  const log = await AuditLog.open(directory, now);
+  const value = {
+    read: async () => sealed,
+    change: async (next: (present: SealedAudit) => SealedAudit) => (sealed = next(sealed)),
+  };
+  const seal = new AuditSeal(log, { named: () => value as never }, parseNodeId('one'), new ManualClock());
+  for (const what of ['drainNode', 'shutdown']) {
+    await log.record({ key: 'k1', what, result: 'done' });
+    await seal.seal();
+    expect(sealed.problem).toContain('not the one that was recorded');
+  }
+  await seal.accept();
+  expect(sealed).toEqual(log.mark);
+  await log.close();
 });

@@ -112,3 +112,19 @@ test('a level that is not reached in time is an error instead of a lower level, 
   }
   await end();
 });
+
+test('a stream reports each draft in its own place, and a session that covers it', async () => {
+  const drafts = [
+    { ...draft, memorySpace: 'No Space' },
+    { ...draft, id: 'second' },
+    { ...draft, id: 'third' },
+  ];
+  const answers = [];
+  for await (const answer of cluster.clients.primary.storeStream([drafts])) answers.push(answer);
+  expect(answers[0]!.results.map(({ result }) => result?.$case === 'stored' && result.value.id)).toEqual([
+    false,
+    'second',
+    'third',
+  ]);
+  expect(answers[0]!.session).toBeTruthy();
+});

@@ -1,16 +1,25 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseNodeId } from '@engram/kernel';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { PassThrough } from 'node:stream';
+import { forwardedByHeader, operationsAlone, type Caller } from '@engram/engine/node';
+import { parseNodeId, parseSpaceId } from '@engram/kernel';
+import { createMemoryClient, MemoryDefinition } from '@engram/rpc';
+import { Client, credentials, Metadata } from '@grpc/grpc-js';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { FakeMembership } from '../../test/fake-membership.js';
+import { FakePlacement } from '../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
 import { KeyAdmin } from '../access/key-admin.js';
 import { openAccess, type OpenedAccess } from '../access/open-access.js';
 import { concernsSpaces, permissions, roleNames, rolesWith, type Permission, type Role } from '../access/roles.js';
+import { clusterService } from '../grpc/cluster-service.js';
+import { startGrpcServer } from '../grpc/grpc-server.js';
 import { faultOfMcpOrigin, rejectCrossOrigin } from './cross-origin.js';
 import { permissionOf, resources } from './resources.js';
 
 const headersOf = {} as Record<Role, { authorization: string }>;
+const [membership, placement] = [new FakeMembership(), new FakePlacement()];
 let dataDirectory: string;
 let keys: OpenedAccess;
 let node: HttpNode;
@@ -33,7 +42,7 @@ beforeAll(async () => {
     });
     headersOf[role] = { authorization: `Bearer ${secret.text}` };
   }
-  node = await httpNode({}, {}, () => ({ access: keys.access }));
+  node = await httpNode({}, { membership, placement }, () => ({ access: keys.access }));
 });
 afterAll(async () => {
   await node.close();
@@ -126,4 +135,81 @@ test.each([
   const request = { headers: { origin, host: 'localhost:7432' }, routeOptions: { url: '/mcp' } } as never;
   expect(faultOfMcpOrigin(request) !== undefined).toBe(isForeign);
   if (isForeign) expect(() => rejectCrossOrigin(request)).toThrow('cross-origin');
+});
+
+test('a backup is not read unless the audit log has recorded it', async () => {
+  const record = vi.spyOn(keys.access.audit, 'record').mockRejectedValue(new Error('the disk has failed'));
+  onTestFinished(() => record.mockRestore());
+  const url = '/api/v1/cluster/backup/snapshot/20260101T000000Z-000000/files/manifest.json';
+  expect((await node.server.inject({ url, headers: headersOf.operator })).statusCode).toBe(500);
+});
+
+test('the description of a node names no space to a key that only monitors', async () => {
+  await node.engine.store({ space: parseSpaceId('secret'), content: 'tea', tags: [] });
+  const namesSpace = async (role: Role) =>
+    (await node.server.inject({ url: '/api/v1/cluster/nodes/node-1', headers: headersOf[role] })).body.includes(
+      'secret',
+    );
+  expect([await namesSpace('operator'), await namesSpace('monitor')]).toEqual([true, false]);
+});
+
+async function revocableKey() {
+  const admin = new KeyAdmin(keys.access.store, Date.now);
+  const { key, secret } = await admin.create({ name: 'revocable', roles: ['writer', 'monitor'], spaces: ['*'] });
+  return { key: secret.text, revoke: () => admin.revoke(key.id) };
+}
+
+test('an open stream of events ends when its key is revoked', async () => {
+  const { key, revoke } = await revocableKey();
+  const response = await node.server.inject({
+    url: '/api/v1/cluster/events',
+    headers: { authorization: `Bearer ${key}` },
+    payloadAsStream: true,
+  });
+  expect(response.statusCode).toBe(200);
+  await revoke();
+  membership.happen('joined', 'newcomer', 'alive');
+  for await (const chunk of response.stream()) expect(String(chunk)).not.toContain('newcomer');
+});
+
+test('an open stream of stores ends when its key is revoked', async () => {
+  const { key, revoke } = await revocableKey();
+  const operationsFor = keys.access.forClients(operationsAlone(node.engine));
+  const server = await startGrpcServer({ bind: '127.0.0.1:0', engine: node.engine, operationsFor, log: console });
+  const client = createMemoryClient({ address: server.address, key });
+  onTestFinished(() => (client.close(), server.close(0)));
+  const batches = new PassThrough({ objectMode: true });
+  const answers = client.storeStream(batches)[Symbol.asyncIterator]();
+  batches.write([{ memorySpace: 'streamed', content: 'before' }]);
+  await answers.next();
+  await revoke();
+  batches.end([{ memorySpace: 'streamed', content: 'after' }]);
+  await expect(answers.next()).rejects.toMatchObject({ code: 'unauthenticated' });
+  expect(node.engine.space(parseSpaceId('streamed')).memories).toBe(1);
+});
+
+test('over gRPC, the cluster is shown to monitors, and changed by operators once the audit log has recorded it', async () => {
+  const execute = vi.fn();
+  const service = clusterService({ membership, placement, operator: { execute }, access: keys.access });
+  const as = (role: Role) => ({ header: () => headersOf[role].authorization }) as never;
+  const request = { nodeId: 'node-1', force: false };
+  expect(() => service.getClusterHealth({}, as('admin'))).toThrow('may not');
+  expect(service.getClusterHealth({}, as('monitor'))).toHaveProperty('nodes');
+  for (const change of [service.addNode, service.removeNode]) {
+    await expect(change(request, as('monitor'))).rejects.toThrow('may not');
+    vi.spyOn(keys.access.audit, 'record').mockRejectedValueOnce(new Error('the disk has failed'));
+    await expect(change(request, as('operator'))).rejects.toThrow('the disk has failed');
+  }
+  expect(execute).not.toHaveBeenCalled();
+});
+
+test('a client of gRPC cannot pass for a node', async () => {
+  const operationsFor = vi.fn((caller: Caller) => operationsAlone(node.engine)(caller));
+  const server = await startGrpcServer({ bind: '127.0.0.1:0', engine: node.engine, operationsFor, log: console });
+  const client = new Client(server.address, credentials.createInsecure());
+  onTestFinished(() => (client.close(), server.close(0)));
+  const [path, same] = [`/${MemoryDefinition.fullName}/ListSpaces`, (bytes: Buffer) => bytes];
+  const metadata = Metadata.fromHttp2Headers({ [forwardedByHeader]: 'node-2' });
+  await new Promise((resolve) => client.makeUnaryRequest(path, same, same, Buffer.alloc(0), metadata, resolve));
+  expect(operationsFor.mock.calls.map(([caller]) => caller.header(forwardedByHeader))).toEqual([undefined]);
 });

@@ -124,3 +124,60 @@ test('a write that fails is reported, and made up for when the disk works again'
 test('without a directory, saved says that nothing is saved', async () => {
   await expect((await start({})).saved()).rejects.toThrow('directory is needed');
 });
+
+test('a map keeps its actor over a restart', async () => {
+  const map = await start({ directory, saveDeltas: true });
+  const actor = map.actorFor('key');
+  map.set('key', 1);
+  await map.close();
+  expect((await start()).actorFor('key')).toBe(actor);
+});
+
+test('the first deadline raises the format of the file', async () => {
+  const map = await start();
+  map.set('key', 1, { ttlMs: 3_600_000 });
+  await map.saved();
+  expect(await readFile(path, 'utf8')).toMatch(/^engram-gossip 2 /);
+});
+
+test('wherever a crash cuts off the write that gives keys their first deadline, they keep their values', async () => {
+  const map = await start({ directory, collectDeletes: true });
+  const lines = () => map.saved().then(async () => (await readFile(path, 'utf8')).split(/^/m));
+  for (const key of ['a', 'b']) map.set(key, 9);
+  const before = await lines();
+  for (const key of ['a', 'b']) map.set(key, 1, { ttlMs: 3_600_000 });
+  const after = await lines();
+  await map.close();
+  for (let count = before.length + 1; count <= after.length; count++) {
+    await writeFile(path, after.slice(0, count).join(''));
+    const restarted = await start();
+    expect(Object.fromEntries(restarted)).toEqual({ a: 9, b: 9 });
+    await restarted.close();
+  }
+});
+
+/** A text that grows at its end. Each delta builds on the one before. */
+class Growing {
+  constructor(readonly text: string) {}
+  static empty = (): Growing => new Growing('');
+  static from = (text: string): Growing => new Growing(text);
+  merge = (other: Growing): Growing => (other.text > this.text ? other : this);
+  toJSON = (): string => this.text;
+  deltaSince = ({ text }: Growing) => [text.length, this.text.slice(text.length)];
+  mergeDelta = ([at, added]: [number, string]) =>
+    at > this.text.length ? undefined : this.merge(new Growing(this.text.slice(0, at) + added));
+  [Symbol.for('engram.digest')] = (): bigint => BigInt(this.text.length);
+}
+
+test('deltas are all saved, whether they share a write with their value, with each other or with nothing', async () => {
+  const map = await openSharedMap(Growing, { directory, saveDeltas: true });
+  const long = 'x'.repeat(600);
+  for (const turn of [[long, 'a'], ['b', 'c'], ['d']]) {
+    for (const added of turn) map.update('key', ({ text }) => new Growing(text + added));
+    await map.saved();
+  }
+  await map.close();
+  expect(await readFile(path, 'utf8')).not.toContain('xabcd');
+  maps.push(await openSharedMap(Growing, { directory }));
+  expect(maps[0]!.get('key')).toMatchObject({ text: `${long}abcd` });
+});

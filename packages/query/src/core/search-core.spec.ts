@@ -71,3 +71,19 @@ test('an answer that is cut short counts for the usual time of its replica', () 
   run(times, 1, 100, () => [7, 'hits']);
   expect(times.expectedMs('a')).toBe(7);
 });
+
+test('the first complete answer of a shard stands, whatever its other replica has sent or sends later', () => {
+  const start = new ManualClock().now();
+  const shards = [
+    { name: 's', replicas: ['a', 'b'] },
+    { name: 'slow', replicas: ['c'] },
+  ];
+  const terms = { shards, limit: 9, deadline: plusMs(start, 1_000), order: () => 0, key: String };
+  const [core, now] = [new SearchCore<string>(terms, usualTimes(true)), plusMs(start, 500)];
+  for (const at of [start, now]) core.handle({ kind: 'wake' }, at);
+  core.handle({ kind: 'hits', replica: 'a', hits: ['cut', 'off'] }, now);
+  core.handle({ kind: 'complete', replica: 'b', hits: ['whole'] }, now);
+  // A cancelled stream may end without an error.
+  core.handle({ kind: 'complete', replica: 'a' }, now);
+  expect(core.answerSoFar(now).hits).toEqual(['whole']);
+});

@@ -1,3 +1,4 @@
+import { parseSpaceId } from '@engram/kernel';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
 
@@ -138,4 +139,29 @@ test('pages of spaces add up to the whole list, which is long enough to be writt
   expect(whole.json()).toEqual({ spaces: paged, partial: false, missing: [] });
   expect((await get(`/api/v1/spaces?limit=${paged.length}`)).body).not.toHaveProperty('next');
   expect((await get('/api/v1/spaces?limit=0')).status).toBe(400);
+});
+
+test('a filter forgets only what passes all its parts, once it is confirmed', async () => {
+  const space = parseSpaceId('filtered');
+  for (const tag of ['old', 'new'])
+    for (const user of ['ada', 'bo'])
+      await node.engine.store({ space, content: 'tea', tags: [tag], metadata: { user } });
+  const leftAfter = async (more: object) => {
+    const payload = { tag: 'old', metadata: { user: 'ada' }, ...more };
+    await node.server.inject({ method: 'POST', url: `/api/v1/spaces/${space}/forget`, payload });
+    return node.engine.space(space).memories;
+  };
+  expect(await leftAfter({})).toBe(4);
+  expect(await leftAfter({ confirm: true })).toBe(3);
+});
+
+test('a dry run deletes nothing, and a repeated deletion spares the new space of that name', async () => {
+  const space = parseSpaceId('reused');
+  const remove = (query: string) => node.server.inject({ method: 'DELETE', url: `/api/v1/spaces/${space}?${query}` });
+  await node.engine.store({ space, content: 'old', tags: [] });
+  const { generation } = (await remove('dry_run=true')).json();
+  expect((await remove(`generation=${generation}`)).json()).toMatchObject({ deleted: true, memories: 1 });
+  await node.engine.store({ space, content: 'new', tags: [] });
+  await remove(`generation=${generation}`);
+  expect(node.engine.space(space).memories).toBe(1);
 });

@@ -1,9 +1,10 @@
-import type { ChildProcess } from 'node:child_process';
+import childProcess, { type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { listenAlone } from './socket-lock.js';
 import { lockForWriting } from './writer-lock.js';
 
@@ -45,6 +46,26 @@ test('of several calls of one process one gets the lock, until it releases it', 
 });
 
 describe.skipIf(process.platform !== 'linux')('on Linux', { meta: { skipReason: 'this is not Linux' } }, () => {
+  test('a holder without flock keeps out a contender that has it', async () => {
+    const stop = await listenAlone(file);
+    await expect(lockForWriting(file, 'The log').finally(stop)).rejects.toMatchObject({
+      code: 'data_directory_locked',
+    });
+  });
+
+  test('a holder with flock keeps out a contender that lacks it, until it releases the lock', async () => {
+    const unlock = await lockForWriting(file, 'The log');
+    const spawn = vi.spyOn(childProcess, 'spawn').mockImplementation(() => {
+      throw new Error('flock is missing');
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => (spawn.mockRestore(), syncBuiltinESMExports()));
+    await expect(lockForWriting(file, 'The log').finally(unlock)).rejects.toMatchObject({
+      code: 'data_directory_locked',
+    });
+    await (await lockForWriting(file, 'The log'))();
+  });
+
   test('contenders without flock never hold a file together, and leave nothing behind', async () => {
     const other = await listenAlone(join(directory, 'other.lock'));
     const stops = (await Promise.all([1, 2, 3, 4].map(() => listenAlone(file)))).filter((stop) => stop !== undefined);

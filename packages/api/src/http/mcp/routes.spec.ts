@@ -1,0 +1,76 @@
+import { operationsAlone } from '@engram/engine/node';
+import { parseSpaceId, type SpaceId } from '@engram/kernel';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { httpNode, type HttpNode } from '../../../test/http-node.js';
+import { originKeys } from '../../origins.js';
+
+const [content, expires] = ['Deploys go through the blue pipeline', '2999-01-01T00:00:00Z'];
+let node: HttpNode;
+let space: SpaceId;
+let spaces = 0;
+/** Takes the place of the engine, if a test sets it. */
+let operations: object | undefined;
+
+beforeAll(async () => {
+  node = await httpNode({}, {}, (engine) => ({
+    operationsFor: (caller) => (operations as never) ?? operationsAlone(engine)(caller),
+  }));
+});
+beforeEach(() => {
+  space = parseSpaceId(`space-${spaces++}`);
+  operations = undefined;
+});
+afterAll(() => node.close());
+
+async function call(name: string, given: object) {
+  const headers = { accept: 'application/json, text/event-stream' };
+  const payload = { jsonrpc: '2.0', id: 1, method: 'tools/call', params: { name, arguments: given } };
+  const { body } = await node.server.inject({ method: 'POST', url: `/mcp?space=${space}`, headers, payload });
+  const { result } = JSON.parse(/^data: (.*)$/m.exec(body)?.[1] ?? body);
+  if (result.isError) throw new Error(result.content[0].text);
+  return result.structuredContent;
+}
+
+const remember = async (more: object = {}) => (await call('remember', { content, ...more })).id;
+const store = async (more: object = {}) => (await node.engine.store({ space, content, tags: [], ...more })).memory.id;
+const ids = async () => new Set((await node.engine.list(space, { limit: 9 })).memories.map(({ id }) => id));
+
+test('forget takes the copies of a text, but not those with other tags or of another project', async () => {
+  const [id] = [await store(), await store()];
+  const kept = [await store({ tags: ['mill'] }), await store({ metadata: { [originKeys.project]: 'mill' } })];
+  await call('forget', { id });
+  expect(await ids()).toEqual(new Set(kept));
+});
+
+test('a known text is stored again if it is to last longer, or has a new tag', async () => {
+  const stored = [await remember({ expires }), await remember(), await remember({ tags: ['pinned'] })];
+  expect(new Set(stored).size).toBe(3);
+  expect(stored).toContain(await remember());
+});
+
+test('a corrected text can be remembered anew, and outlives its old version', async () => {
+  const id = await remember();
+  const correction = await remember({ content: 'Deploys are made by hand', supersedes: id });
+  const again = await remember();
+  await call('forget', { id });
+  expect(await ids()).toEqual(new Set([correction, again]));
+});
+
+test('a correction does not expire with the memory that it corrects', async () => {
+  const id = await remember({ content: 'Deploys are made by hand', supersedes: await remember({ expires }) });
+  expect((await node.engine.get(space, id)).metadata).not.toHaveProperty(['engram.expires_at']);
+});
+
+test('a memory that would expire at once is refused', async () => {
+  await expect(remember({ expires: '2001-01-01' })).rejects.toThrow('has passed');
+});
+
+test('an agent is told that a recall or a list may lack memories', async () => {
+  operations = {
+    staleReason: 'behind',
+    recall: () => ({ memories: [], partial: true, missing: [{ reason: 'a node is down' }] }),
+    list: () => ({ memories: [] }),
+  };
+  expect((await call('recall', { query: 'deploys' })).missing).toBe('a node is down');
+  expect((await call('list_memories', {})).missing).toContain('latest writes');
+});
