@@ -118,7 +118,7 @@ export async function engineWithReplicas(name = 'one') {
       dataDirectory: paths.path,
       directory: { ...paths, nodeId: parseNodeId(name), release: async () => {} },
       wal: { fileSystem: files, layOutBytes: 0 },
-      memory: { database: simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 }) },
+      memory: { database: (node.database = simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 })) },
       version: 'test',
       random: Random.fromSeed(name),
       partitions: 1,
@@ -134,6 +134,8 @@ export async function engineWithReplicas(name = 'one') {
     jumpWallClock: (byMs: number) => void (jumpedMs += byMs),
     writeFile: (name: string, text: string) =>
       createWhole(files, paths.path, `${paths.path}/${name}`, Buffer.from(text)),
+    readFile: async (name: string) => Buffer.from(await files.readWhole(`${paths.path}/${name}`)).toString(),
+    database: undefined as unknown as ReturnType<typeof simulatedDatabase>,
     parts: undefined as unknown as CommitLogContext,
     engine: undefined as unknown as Awaited<ReturnType<typeof open>>,
     store: (id: string, more: Partial<MemoryDraft> = {}, options: WriteOptions = {}) =>

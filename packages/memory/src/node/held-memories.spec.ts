@@ -2,8 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { systemClock } from '@engram/kernel/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { completeDraft, openMemoryStore, type Operation } from '../index.js';
+import { simulatedDatabase, SimulatedTables } from '../testing/index.js';
+import { versionTombstoneOf } from './version-tombstones.js';
 
 const space = 'notes' as SpaceId;
 const [old, fresh] = ['old', 'fresh'] as [MemoryId, MemoryId];
@@ -76,4 +79,89 @@ test('a space that takes the name of a deleted one has none of its patterns', as
   expect(JSON.stringify(await store.patterns(space))).toContain('ferry');
   store.merge([{ ...dated('tea', 200), generation: 1 }]);
   expect(await store.patterns(space)).toEqual([]);
+});
+
+const deletion: Operation = { kind: 'delete-space', space, generation: 1, atMs: 5 };
+const forgetting = (id: MemoryId): Operation => ({ kind: 'forget', space, id, atMs: 2 });
+const version = (content: string) => completeDraft({ space, content, tags: [] }, old, 1);
+const [tea, coffee] = [version('tea'), version('coffee')];
+const conflict: Operation = { kind: 'conflict', memory: tea, others: [coffee] };
+const expiring: Operation = { kind: 'set-space-policy', space, policy: { ttlMs: 1_000 } };
+
+/** A store that has committed the operations. */
+async function committed(operations: Operation[], tables = new SimulatedTables()) {
+  const database = simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 });
+  const store = await openMemoryStore({ directory: 'none', database });
+  onTestFinished(() => store.close());
+  store.merge(operations);
+  await store.flush();
+  const restarted = async (): Promise<typeof store> => {
+    await store.close();
+    return (await committed([], tables)).store;
+  };
+  return { store, restarted };
+}
+
+test('a space that takes the name of a deleted one has none of its time to live, conflicts and tombstones', async () => {
+  const milk = version('milk');
+  const { store } = await committed([expiring, conflict, forgetting(versionTombstoneOf(milk))]);
+  const stored: Operation = { kind: 'store', memory: milk, generation: 1 };
+  store.merge([deletion, stored]);
+  expect([store.lifetimes.size, store.conflictCount]).toEqual([0, 0]);
+  expect(store.readSnapshot([space], '', Infinity).operations).toMatchObject([
+    deletion,
+    { kind: 'set-space-policy' },
+    stored,
+  ]);
+});
+
+test.each([
+  ['an earlier forget', [forgetting(old)], [deletion]],
+  ['the deletion', [deletion], []],
+])('a deleted space has no tombstones while %s is being committed', async (_, committing, later) => {
+  const { store } = await committed([forgetting(fresh)]);
+  store.merge(committing);
+  const flushed = store.flush();
+  store.merge(later);
+  expect([old, fresh].map((id) => store.lookup(space, id).kind)).toEqual(['absent', 'absent']);
+  await flushed;
+});
+
+test('a store that arrives after the deletion of its space leaves its key, and the debt of a purge', async () => {
+  const { store } = await committed([deletion]);
+  await store.purge.run();
+  expect(store.purge.isOwed).toBe(false);
+  store.merge([{ kind: 'store', memory: tea, idempotency: { key: 'key', fingerprint: 'f', expiresAtMs: 9 } }]);
+  await store.flush();
+  expect([store.purge.isOwed, store.findIdempotencyRecord('key', 0)?.fingerprint]).toEqual([true, 'f']);
+});
+
+test('a conflict about a forgotten id brings no text back', async () => {
+  const { store } = await committed([forgetting(old), conflict]);
+  expect(store.conflicts(9, 'all')).toEqual([]);
+});
+
+test('a forgotten version leaves readers and patterns although its id is held, and stays out after a restart', async () => {
+  const { store, restarted } = await committed([{ kind: 'store', memory: tea }]);
+  store.held.hold(space, old);
+  store.merge([forgetting(versionTombstoneOf(tea))]);
+  expect([store.list(space).memories, store.patternBasis.isForgotten(space, old)]).toEqual([[], true]);
+  const again = await restarted();
+  again.merge([{ kind: 'store', memory: tea }]);
+  expect(again.list(space).memories).toEqual([]);
+});
+
+test.each([false, true])(
+  'a time to live holds after a restart, unless its space was removed (%s)',
+  async (isRemoved) => {
+    const { store, restarted } = await committed([expiring]);
+    if (isRemoved) await store.removeSpace(space);
+    expect((await restarted()).lifetimes.get(space)).toBe(isRemoved ? undefined : 1_000);
+  },
+);
+
+test('a memory that is held is not listed again on a later page', async () => {
+  const { store } = await committed([storing(old, 'tea')]);
+  store.held.hold(space, old);
+  expect(store.list(space, { limit: 9, after: old }).memories).toEqual([]);
 });

@@ -78,3 +78,10 @@ function tableOf(keysMax: number) {
   };
   return { table, note, changes };
 }
+
+test.each(['logged', 'merged'])('a key that is %s again after a deletion belongs to the new generation', (how) => {
+  const table = new IdempotencyTable(10, [[1, { ...mark('a'), results: [stored('m1')] }]], () => 1);
+  if (how === 'logged') table.note(mark('a'), stored('m1'), 2, 0, () => {});
+  else table.merge(mark('a'), stored('m1'), () => {});
+  expect(table.find('a', 0)?.generation).toBe(1);
+});

@@ -110,3 +110,89 @@ test('a conflict has only its confirmed memories', async () => {
   for (const confirmed of [[storing('id')], [storing('id'), losing('first')]])
     expect(await snapshotOf(confirmed, [losing('second')])).toEqual(await snapshotOf(confirmed, []));
 });
+
+/** A follower that has applied entries of epoch 1, and knows of no quorum for them. */
+async function follower(operations: Operation[], limits: { bytesMax?: number } = {}) {
+  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
+  const store = await openMemoryStore({ directory: 'none', database });
+  onTestFinished(() => store.close());
+  const progressAt = (quorum: number): ReplicaProgress => ({
+    position: { epoch: 1, seq: operations.length },
+    primaryIn: undefined,
+    reached: { replica: quorum, quorum, all: quorum },
+    hasDiverged: false,
+    has: () => true,
+    seqOf: ({ seq }) => seq,
+  });
+  let progress = progressAt(0);
+  const writes = new UnconfirmedWrites({
+    held: store.held,
+    generationOf: () => store.generationOf(space),
+    partitionOf: () => 0,
+    progress: () => progress,
+    ...limits,
+  });
+  for (const [at, operation] of operations.entries()) {
+    const entries = [{ operation, lsn: at + 1, seq: at + 1, epoch: 1, partition: 0, hlc: 0n }];
+    writes.applying(entries, () => store.apply(entries));
+  }
+  /** The ids that readers see once a quorum has the log up to `seq`. */
+  const confirm = (seq: number, more: Partial<ReplicaProgress> = {}) => {
+    progress = { ...progressAt(seq), ...more };
+    writes.refresh();
+    return store.list(space).memories.map(({ id }) => id);
+  };
+  const snapshotAt = (seq: number) =>
+    new ConfirmedSnapshot(store, writes.pendingIn(0), seq).read([space], '', Infinity).operations;
+  return { writes, confirm, snapshotAt };
+}
+
+test('a store and its forget reach snapshots and readers one after the other', async () => {
+  const { confirm, snapshotAt } = await follower([storing('tea'), forgetting('tea', 1)]);
+  expect(snapshotAt(1)).toEqual([noPolicy, storing('tea')]);
+  expect([confirm(0), confirm(1), confirm(2)]).toEqual([[], ['tea'], []]);
+});
+
+test('a store that is shown early does not show an unconfirmed forget before it', async () => {
+  const { writes, confirm } = await follower([storing('tea'), forgetting('tea', 1)]);
+  writes.show(storing('tea'));
+  expect(confirm(1)).toEqual(['tea']);
+});
+
+test('a snapshot keeps an entry whose place in the log is unknown', async () => {
+  const { confirm, snapshotAt } = await follower([storing('tea')]);
+  confirm(0, { seqOf: () => undefined });
+  expect(snapshotAt(1)).toEqual([noPolicy, storing('tea')]);
+});
+
+test('a snapshot has a conflict without its unconfirmed decision', async () => {
+  const open: Operation = { kind: 'conflict', memory: memory('id'), others: [memory('id', 'first')] };
+  const decision = { number: 1, strategy: 'manual', atMs: 3, others: 1, made: [] } as const;
+  const decided = { ...open, others: [memory('id', 'second')], decision };
+  expect(await snapshotOf([open], [decided])).toEqual(await snapshotOf([open], []));
+});
+
+test('a diverged write is shown when a quorum has it at its new position, not at its old one', async () => {
+  const { confirm } = await follower([storing('tea')]);
+  const endingAt = (seq: number): Partial<ReplicaProgress> => ({
+    position: { epoch: 2, seq },
+    has: ({ epoch }) => epoch === 2,
+  });
+  expect(confirm(3, { ...endingAt(3), hasDiverged: true })).toEqual([]);
+  expect([confirm(3, endingAt(4)), confirm(4, endingAt(4))]).toEqual([[], ['tea']]);
+});
+
+test('an unconfirmed deletion puts every id in doubt, and an earlier store shows no later one of its id', async () => {
+  const { writes, confirm } = await follower([storing('tea'), deleting(1), storing('tea', 1)]);
+  expect(writes.doubts(space, 'other' as MemoryId)).toHaveLength(1);
+  expect([confirm(2), confirm(3)]).toEqual([[], ['tea']]);
+});
+
+test('entries that are too many to hide stay in doubt until a quorum has the last, and none has diverged', async () => {
+  const { writes, confirm } = await follower([storing('tea'), storing('cake')], { bytesMax: 0 });
+  const doubtsAt = (seq: number, hasDiverged = false) => {
+    confirm(seq, { hasDiverged });
+    return writes.doubts(space).length;
+  };
+  expect([doubtsAt(1), doubtsAt(2, true), doubtsAt(2)]).toEqual([1, 1, 0]);
+});

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { engineWithReplicas, notes, type ScriptedReplicas } from '../../../test/scripted-replicas.js';
 import { RestoreWatch, restoreRecordNames } from '../backup/restore-watch.js';
 import { Expiry } from './expiry.js';
+import { encodeChunk } from './snapshot-chunk.js';
 import { expireEveryMs } from './upkeep.js';
 
 /** A space whose memory `old` is due in the next round. */
@@ -150,4 +151,14 @@ test('no idempotency key expires by a clock that has jumped ahead, before other 
   await expect(node.store('jam', {}, { idempotencyKey: 'first' })).rejects.toMatchObject({
     code: 'idempotency_conflict',
   });
+});
+
+test('a memory that is handed over with an earlier time expires in the next round', async () => {
+  const node = await expiring();
+  await node.engine.setSpacePolicy(notes, { ttlMs: 100 * expireEveryMs });
+  await node.round();
+  const memory = { ...node.engine.get(notes, parseMemoryId('old')), id: parseMemoryId('older'), storedAtMs: 1 };
+  await node.parts.state.contents.append(0, encodeChunk([{ kind: 'store', memory }]));
+  await node.round();
+  expect(node.ids()).toEqual(['old']);
 });

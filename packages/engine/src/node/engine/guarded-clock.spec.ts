@@ -31,3 +31,13 @@ test('a clock that jumps ahead expires nothing and tells others so, also across 
   expect([await clock.expiryMs(), clock.tell().isSteady]).toEqual([undefined, false]);
   expect(await (await start()).expiryMs()).toBeUndefined();
 });
+
+test('a comparison during which the clock jumps decides nothing', async () => {
+  const { time, start } = await machine();
+  const clock = await start();
+  clock.join(async () => {
+    time.wallMs += yearMs;
+    return [{ offsetMs: startMs, isSteady: true }];
+  });
+  expect(await clock.compare()).toBe(false);
+});

@@ -246,3 +246,71 @@ test('a node whose store has refused a durable entry takes no further write', as
   await expect(store('cake')).rejects.toMatchObject({ code: 'log_failed' });
   expect(engine.health().status).toBe('failed');
 });
+
+test('a forget waits for the store of its id', async () => {
+  const { engine, store, ids } = await engineWithReplicas();
+  await Promise.all([store('tea'), engine.forget(notes, tea)]);
+  expect(ids()).toEqual([]);
+});
+
+test('a retry under a key is refused if its memory has lost the id, or is being forgotten', async () => {
+  const { engine, parts, store } = await engineWithReplicas();
+  const send = (id: string) => store(id, {}, { idempotencyKey: id });
+  const { memory } = await send('cake');
+  parts.state.merge(0, encodeChunk([{ kind: 'store', memory: { ...memory, content: 'other' } }]));
+  await expect(send('cake')).rejects.toMatchObject({ code: 'id_conflict' });
+  await send('tea');
+  await Promise.all([engine.forget(notes, tea), expect(send('tea')).rejects.toMatchObject({ code: 'id_forgotten' })]);
+});
+
+test('a later policy of another replica replaces the present one, at the level of the cluster', async () => {
+  const { engine, parts, replicas, store } = await engineWithReplicas();
+  await store('tea');
+  replicas.defaultLevel = 'quorum';
+  const policy = { ack: 'all' } as const;
+  await parts.state.contents.append(0, encodeChunk([{ kind: 'set-space-policy', space: notes, policy }]), true);
+  expect([engine.space(notes).policy, replicas.calls.at(-1)]).toEqual([policy, expect.stringMatching(/at quorum$/)]);
+});
+
+test('a replica is repaired with no policy that has reached no quorum', async () => {
+  const { engine, parts, replicas } = await engineWithReplicas();
+  const repairs = () => decodeChunk(parts.state.contents.read(0, ['notes !policy']));
+  await engine.setSpacePolicy(notes, { ttlMs: 9_000 });
+  expect(repairs()).toHaveLength(1);
+  replicas.answers = () => false;
+  await engine.setSpacePolicy(notes, { ttlMs: 1_000 }).catch(() => {});
+  expect(repairs()).toEqual([]);
+});
+
+test('a checkpoint keeps the entries that are applied while the store is flushed', async () => {
+  const { engine, parts, store, database } = await engineWithReplicas();
+  await store('tea');
+  const commit = database.commit.bind(database);
+  vi.spyOn(database, 'commit').mockImplementationOnce(async (overlay) => {
+    await store('cake');
+    await commit(overlay);
+  });
+  const released: [upTo: number, durable: number][] = [];
+  parts.log.checkpoint = async (lsn) => void released.push([lsn, engine.status().durableAppliedLsn]);
+  await engine.checkpoint();
+  expect(released.map(([upTo, durable]) => upTo <= durable)).toEqual([true]);
+});
+
+test.each([undefined, '{"next":99,"partitions":[]}'])(
+  'a failed write stays hidden after a crash before the first checkpoint (record of an earlier log: %s)',
+  async (record) => {
+    const node = await engineWithReplicas();
+    if (record) {
+      await node.engine.close();
+      await node.writeFile('unconfirmed.json', record);
+      await node.restart();
+    }
+    const atStart = await node.readFile('unconfirmed.json');
+    node.replicas.answers = () => false;
+    await node.store('tea', {}, { ack: 'quorum' }).catch(() => {});
+    await node.engine.close();
+    await node.writeFile('unconfirmed.json', atStart);
+    await node.restart();
+    expect(node.ids()).toEqual([]);
+  },
+);

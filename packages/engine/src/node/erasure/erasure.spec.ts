@@ -1,8 +1,9 @@
-import { parseMemoryId } from '@engram/kernel';
+import { EngramError, parseMemoryId } from '@engram/kernel';
 import { fingerprintOf, type Operation } from '@engram/memory';
 import { describe, expect, test } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import { encodeChunk } from '../engine/snapshot-chunk.js';
+import { expireEveryMs } from '../engine/upkeep.js';
 
 async function filled() {
   const node = await engineWithReplicas();
@@ -237,4 +238,125 @@ test('after a restart, the time of day tells whether a retry began before a dele
   node.clock.advance(5_000);
   await expect(node.store('kept', {}, { retryAgeMs: () => 5_500 })).rejects.toThrow('deleted');
   expect((await node.store('kept', {}, { retryAgeMs: () => 100 })).outcome).toBe('stored');
+});
+
+describe.each(['store', 'batch'])('a %s that waits for the first comparison of clocks', (kind) => {
+  async function waiting() {
+    const { engine, ids } = await filled();
+    let answer!: () => void;
+    engine.wallClock.join(() => new Promise((resolve) => (answer = () => resolve([]))));
+    const draft = { space: notes, content: 'late', tags: ['private'] };
+    const stored = kind === 'store' ? engine.store(draft).catch((error) => [{ error }]) : engine.storeBatch([draft]);
+    return { engine, ids, answer, stored };
+  }
+
+  test('is refused if its space is deleted meanwhile', async () => {
+    const { engine, answer, stored } = await waiting();
+    await engine.erasure.deleteSpace(notes);
+    answer();
+    expect(await stored).toMatchObject([{ error: { message: expect.stringContaining('deleted') } }]);
+  });
+
+  test('is taken by a filter', async () => {
+    const { engine, ids, answer, stored } = await waiting();
+    const filter = engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true });
+    await new Promise(setImmediate);
+    answer();
+    await Promise.all([stored, filter]);
+    expect(ids()).toEqual(['kept']);
+  });
+});
+
+describe('an intent to delete a space', () => {
+  const intent = (atMs: number) => ({ kind: 'forget', space: notes, id: ':deleting:1', atMs: -atMs }) as Operation;
+
+  test('makes a later refusal indeterminate, and is completed without a further write', async () => {
+    const { engine, replicas, clock } = await filled();
+    const write = replicas.write.bind(replicas);
+    replicas.write = async (writes, level) => {
+      if (writes[0]!.operation.kind === 'delete-space') throw new EngramError('overloaded', 'The log is busy.');
+      return write(writes, level);
+    };
+    await expect(engine.erasure.deleteSpace(notes)).rejects.toMatchObject({ details: { indeterminate: true } });
+    replicas.write = write;
+    clock.advance(expireEveryMs);
+    await expect.poll(() => replicas.calls, { interval: 1 }).toContain('delete-space at quorum');
+  });
+
+  test('deletes nothing when it is restored from a backup, and does not disarm the next one', async () => {
+    const { engine, replicas, store, ids, wallClockMs } = await filled();
+    await engine.backup.restore([intent(wallClockMs())]);
+    replicas.epoch++;
+    await store('spared');
+    replicas.answers = (call) => !call.startsWith('intent');
+    await expect(engine.erasure.deleteSpace(notes)).rejects.toThrow('quorum');
+    await expect.poll(() => store('later'), { interval: 1 }).toMatchObject({ outcome: 'stored' });
+    expect(ids()).toEqual(['later']);
+  });
+
+  test('is cancelled if it has diverged on the primary itself', async () => {
+    const { parts, replicas, store, ids, wallClockMs } = await filled();
+    const chunk = encodeChunk([intent(wallClockMs())]);
+    parts.state.merge(0, chunk);
+    replicas.hasDiverged = true;
+    await parts.state.contents.append(0, chunk);
+    Object.assign(replicas, { hasDiverged: false, epoch: 2 });
+    await store('later');
+    expect(ids()).toEqual(['kept', 'later', 'tagged']);
+  });
+
+  test('is not completed on the strength of a quorum of an earlier epoch', async () => {
+    const { parts, replicas, store, wallClockMs } = await filled();
+    parts.state.merge(0, encodeChunk([intent(wallClockMs())]));
+    replicas.epoch = 2;
+    replicas.answers = () => ((replicas.epoch = 4), true);
+    await expect.poll(() => store('later'), { interval: 1 }).toMatchObject({ outcome: 'stored' });
+    expect(replicas.calls.slice(0, 3)).toEqual(['confirm at quorum', 'confirm at quorum', 'delete-space at quorum']);
+  });
+
+  test.each([
+    ['readers do not see yet', 0, 'quorum'],
+    ['follows many earlier ones', 70, 'local'],
+  ] as const)('is dropped after an hour for a later memory that %s', async (_, length, ack) => {
+    const { engine, parts, replicas, store, ids, clock, wallClockMs, jumpWallClock } = await filled();
+    await engine.storeBatch(Array.from({ length }, () => ({ space: notes, content: 'early', tags: [] })));
+    const chunk = encodeChunk([intent(wallClockMs())]);
+    jumpWallClock(3_600_000);
+    replicas.answers = () => false;
+    await store('young', {}, { ack }).catch(() => {});
+    parts.state.merge(0, chunk);
+    Object.assign(replicas, { answers: () => true, epoch: 2 });
+    await expect.poll(() => (clock.advance(1), store('next')), { interval: 1 }).toMatchObject({ outcome: 'stored' });
+    expect(ids()).toContain('young');
+  });
+});
+
+test('a retry is compared with the last deletion of a generation, whatever its time of day', async () => {
+  const { engine, parts, clock, store } = await filled();
+  await engine.erasure.deleteSpace(notes);
+  clock.advance(1_000);
+  await parts.state.contents.append(0, encodeChunk([{ kind: 'delete-space', space: notes, generation: 1, atMs: 5 }]));
+  await expect(store('kept', {}, { retryAgeMs: () => 100 })).rejects.toThrow('deleted');
+});
+
+test('a snapshot deletes a space, durably, on a replica that has missed the deletion', async () => {
+  const [primary, { engine, parts }] = [await filled(), await filled()];
+  await primary.engine.erasure.deleteSpace(notes);
+  parts.state.merge(0, primary.parts.state.openSnapshot(0).read('', 10_000).bytes);
+  await parts.state.storage.flush();
+  expect(engine.status()).toMatchObject({ memories: 0, store: { backlog: { operations: 0 } } });
+});
+
+test('a replica that is removed leaves no memory', async () => {
+  const { engine, parts } = await filled();
+  await parts.state.remove(0);
+  expect(engine.status().memories).toBe(0);
+});
+
+test('a purge keeps the entries that no quorum has', async () => {
+  const { engine, replicas } = await filled();
+  replicas.neededFrom = 2;
+  engine.purge.request();
+  await expect.poll(() => engine.purge.heldBy, { interval: 1 }).toContain('no quorum');
+  expect(engine.status().log.firstLsn).toBe(1);
 });

@@ -214,3 +214,11 @@ test('what a salvage has set aside is named, and not deleted', async () => {
   await machine.run(6_000, undefined, 500);
   expect(machine.engine.warnings.byName().get('purge')).toBeUndefined();
 });
+
+test('a damaged note counts as a debt', async () => {
+  const machine = await new Machine().start();
+  await createWhole(machine.files, '/data', '/data/purge.json', Buffer.from('{"owed'));
+  await machine.crash();
+  machine.wallClockMs += 1_000;
+  expect(machine.engine.purge.owedSeconds).toBeGreaterThan(0);
+});

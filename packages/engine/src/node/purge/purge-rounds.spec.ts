@@ -66,3 +66,22 @@ test('the barrier of a filter names each node that has not passed it', async () 
   for (const step of ['hand-over', 'settle', 'apply'] as const) expect(await missing(step, 'waiting')).toEqual([b]);
   expect(await missing(undefined, undefined, false)).toEqual([b]);
 });
+
+test('a purge is done only when a second round agrees, because a replica may have moved during the first', async () => {
+  const { purges, asked } = cluster();
+  await purges.run(0);
+  expect(asked.filter(({ step }) => step === 'purge')).toHaveLength(2);
+});
+
+test('a purge and a barrier each take the positions anew when they settle for the second time', async () => {
+  const { purges, asked } = cluster();
+  await purges.run(0);
+  await purges.collect(parseSpaceId('notes'), b, 0);
+  expect(new Set(asked.filter(({ step }) => step === 'settle').map(({ purge }) => purge)).size).toBe(4);
+});
+
+test('the disks are purged again when a node comes back, because it may bring forgets along', async () => {
+  const [without, whole] = [cluster(undefined, undefined, false), cluster()];
+  await whole.purges.run(0, (await without.purges.run(0)).id);
+  expect(whole.asked.at(-1)!.purge).not.toBe(without.asked.at(-1)!.purge);
+});

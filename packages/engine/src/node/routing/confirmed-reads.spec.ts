@@ -121,3 +121,16 @@ test.each([
     await expect(erasing(context, space, async () => notFound())).rejects.toMatchObject({ code });
   },
 );
+
+test('a forget that finds nothing reckons with missing nodes if the policy cannot be read, and stays indeterminate', async () => {
+  const map = () => ({ table: [], policies: { ack: 'quorum', partitionPolicy: 'majority' } });
+  const context = {
+    isOfClient: true,
+    budgetMs: () => 1_000,
+    space: () => Promise.reject(new EngramError('unavailable', 'No primary.')),
+    parts: { collect: async () => ['away'], router: { cluster: { map }, partitionOf: () => 0 } },
+  } as unknown as ErasingContext;
+  const details = { indeterminate: true };
+  const erase = () => Promise.reject(new EngramError('memory_not_found', 'There is no such memory.', { details }));
+  await expect(erasing(context, space, erase)).rejects.toMatchObject({ code: 'unavailable', details });
+});

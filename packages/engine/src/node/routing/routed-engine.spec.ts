@@ -286,3 +286,52 @@ describe.each(['one', 'two'] as const)('an erasure through %s', (name) => {
     await expect(at(name).forget(notes, parseMemoryId('elsewhere'))).rejects.toMatchObject(unavailable);
   });
 });
+
+describe('an attempt whose outcome is unknown', () => {
+  const unknown = { details: { indeterminate: true } };
+
+  test('is not repeated after a deletion of its space, also if it is linearizable', async () => {
+    const { at, one, state } = await cluster();
+    state.instead = () => one.engine.erasure.deleteSpace(notes);
+    await expect(at('two', { [consistencyHeader]: 'linearizable' }).store(draft)).rejects.toThrow('deleted');
+  });
+
+  test('of a batch is not repeated after a deletion of its space', async () => {
+    const { at, one } = await cluster();
+    vi.spyOn(one.replicas, 'write').mockImplementationOnce(async () => {
+      await one.engine.erasure.deleteSpace(notes);
+      throw new EngramError('not_primary', 'Deposed.', unknown);
+    });
+    expect(await at('one').storeBatch([draft])).toMatchObject([
+      { error: { message: expect.stringContaining('deleted') } },
+    ]);
+  });
+
+  test('of a batch stays unknown if the next one is refused', async () => {
+    const { at, one } = await cluster();
+    vi.spyOn(one.replicas, 'write')
+      .mockRejectedValueOnce(new EngramError('not_primary', 'Deposed.', unknown))
+      .mockRejectedValue(new EngramError('disk_full', 'No room.'));
+    expect(await at('one').storeBatch([draft])).toMatchObject([{ error: { code: 'disk_full', ...unknown } }]);
+  });
+
+  test('stays unknown if the write is then refused as a provisional one', async () => {
+    const { at, two, state } = await cluster('available');
+    state.instead = () => (state.isCut = true);
+    const store = vi
+      .spyOn(two.engine.withoutPrimary!, 'store')
+      .mockRejectedValue(new EngramError('disk_full', 'No room.'));
+    await expect(at('two').store(draft)).rejects.toMatchObject(unknown);
+    expect(store).toHaveBeenCalled();
+  });
+});
+
+test('a replica that has the write of a session, but hides it, refuses the read', async () => {
+  const { at, one } = await cluster();
+  one.replicas.answers = () => false;
+  const writer = at('one');
+  await writer.store(draft);
+  vi.spyOn(one.engine.unconfirmed, 'doubts').mockReturnValue([{ target: {} }] as never);
+  const reader = at('one', { [sessionHeader]: writer.session, [noForwardHeader]: '1' });
+  await expect(reader.list(notes, { limit: 9 })).rejects.toMatchObject({ code: 'copy_behind' });
+});
