@@ -162,3 +162,10 @@ test('a memory that is handed over with an earlier time expires in the next roun
   await node.round();
   expect(node.ids()).toEqual(['old']);
 });
+
+test('a policy cannot be changed while parts of a restore could undo that', async () => {
+  const { engine, writeFile } = await engineWithReplicas();
+  await writeFile(restoreRecordNames.file, '{"isDone":false}');
+  await engine.restoreWatch.refresh();
+  await expect(engine.setSpacePolicy(notes, {})).rejects.toMatchObject({ code: 'precondition_failed' });
+});

@@ -36,3 +36,12 @@ test('writes survive a restart until a log has them, and a later write to the sa
   expect([all(empty), empty.has(space)]).toEqual([[], false]);
   await empty.close();
 });
+
+test('a purge spares a write that still waits for the disk', async () => {
+  const writes = await open();
+  await Promise.all([writes.add(store('a')), expect(writes.purge()).rejects.toThrow('wait')]);
+  await writes.close();
+  const again = await open();
+  expect(all(again)).toEqual([store('a')]);
+  await again.close();
+});

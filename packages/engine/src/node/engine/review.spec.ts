@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { openMemoryStore, type Memory, type MemoryStore, type Operation } from '@engram/memory';
+import { markedDimension } from '@engram/memory/internal/node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { intentTime, newIntent } from '../erasure/deletion-intent.js';
 import { KeyLocks } from './key-locks.js';
@@ -110,4 +111,20 @@ test('a diverged decision about a conflict loses to the present one, unless it m
   store.merge([conflict('manual', 1)]);
   expect((await review(conflict('merge', 4))).also).toMatchObject({ decision: { strategy: 'manual', number: 5 } });
   expect((await review(conflict('merge', 4), true)).also).toMatchObject({ decision: { strategy: 'merge', number: 4 } });
+});
+
+test('the same request that another node has stored at another time is no conflict', async () => {
+  expect(
+    (await review({ kind: 'store', memory: { ...memory('tea'), whenMs: 9, storedAtMs: 9 } })).also,
+  ).toBeUndefined();
+});
+
+test('a diverged vector gives every replica the dimension of the primary', async () => {
+  const storing = (id: string, ...vector: number[]): Operation => ({
+    kind: 'store',
+    memory: { ...memory(id, id, parseSpaceId('vectors')), embedding: Float32Array.from(vector) },
+  });
+  store.merge([storing('own', 1, 0)]);
+  const answers = [await review(storing('foreign', 1, 0, 0)), await review(storing('own', 1, 0), false, true)];
+  expect(answers.map(({ also }) => also && markedDimension(also))).toEqual([2, 2]);
 });

@@ -314,3 +314,12 @@ test.each([undefined, '{"next":99,"partitions":[]}'])(
     expect(node.ids()).toEqual([]);
   },
 );
+
+test('a replica with diverged entries takes the dimension of a vector that its primary has accepted', async () => {
+  const { engine, parts, replicas, store } = await engineWithReplicas();
+  const { memory } = await store('diverged', { embedding: Float32Array.of(1, 0) });
+  replicas.hasDiverged = true;
+  const operation = { kind: 'store', memory: { ...memory, id: tea, embedding: Float32Array.of(1, 0, 0) } } as const;
+  parts.state.applyOperations([{ lsn: 2, hlc: 0n, partition: 0, epoch: 2, seq: 1, operation }]);
+  expect(engine.space(notes).dimension).toBe(3);
+});

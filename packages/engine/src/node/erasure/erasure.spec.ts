@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import { encodeChunk } from '../engine/snapshot-chunk.js';
 import { expireEveryMs } from '../engine/upkeep.js';
+import { nextMatching } from './matching.js';
 
 async function filled() {
   const node = await engineWithReplicas();
@@ -359,4 +360,18 @@ test('a purge keeps the entries that no quorum has', async () => {
   engine.purge.request();
   await expect.poll(() => engine.purge.heldBy, { interval: 1 }).toContain('no quorum');
   expect(engine.status().log.firstLsn).toBe(1);
+});
+
+test('a filter goes on after a step that hidden stores have filled, and passes no damaged memory over', () => {
+  const step = (damaged: object[]) => {
+    const store = {
+      list: () => ({ memories: [{ id: 'c' }] }),
+      held: { matching: () => ['b', 'a'] },
+      integrity: { damaged: () => damaged },
+      versionTombstones: { losers: () => [] },
+    };
+    return nextMatching(store as never, notes, { limit: 2 });
+  };
+  expect(step([])).toEqual({ ids: ['a', 'b'], next: 'b' });
+  expect(() => step([{ id: 'aa' }])).toThrow('damaged');
 });

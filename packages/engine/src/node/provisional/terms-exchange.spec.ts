@@ -1,7 +1,10 @@
-import { ManualClock, parseSpaceId, type SpaceId } from '@engram/kernel';
+import { ManualClock, parseNodeId, parseSpaceId, type SpaceId } from '@engram/kernel';
 import { SimulatedFileSystem } from '@engram/replication/testing';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { HeardListings } from './heard-listings.js';
+import { ListingOutbox } from './listing-outbox.js';
+import { PeerCalls } from './peer-calls.js';
+import { ProvisionalCluster } from './provisional-cluster.js';
 import { listingOf, termsIn, type SpaceTerms } from './space-terms.js';
 import { TermsExchange } from './terms-exchange.js';
 
@@ -43,4 +46,67 @@ test('a node takes a listing only from the present primary, confirms it once it 
   ]);
   expect([termsIn((await open()).get(0)!, notes), deleted]).toEqual([{ generation: 2 }, [[notes, 2]]]);
   await exchange.close();
+});
+
+test('listings that the disk has refused are saved again, and damaged ones are not believed', async () => {
+  const files = new SimulatedFileSystem();
+  const open = () => HeardListings.open('/data', files, { warn: () => {} } as never);
+  const heard = await open();
+  heard.set(0, listingOf([[notes, { generation: 1 }]], 'available', 9));
+  vi.spyOn(files, 'rename').mockRejectedValueOnce(new Error('no room'));
+  expect([await heard.save(), await heard.save(), (await open()).get(0)]).toEqual([false, true, heard.get(0)]);
+  const bytes = Buffer.from(await files.readWhole('/data/space-terms'));
+  bytes.write('3', bytes.lastIndexOf('1'));
+  files.readWhole = async () => bytes;
+  expect((await open()).get(0)).toBeUndefined();
+});
+
+test('a primary with a lease offers its listing again after a change of a space, its epoch, the policy or the disk of the peer', () => {
+  const [terms, peer] = [{ generation: 1 }, { id: 'c', storageId: 'first' }];
+  const map = { table: [{ primary: 'a', followers: [], epoch: 1 }], policies: { partitionPolicy: 'available' } };
+  const outbox = new ListingOutbox(parseNodeId('a'), { spacesOf: () => [notes], termsOf: () => ({ ...terms }) });
+  const owed = (leads = true) => outbox.owedTo(peer as never, map as never, () => leads).offers;
+  expect(owed(false)).toEqual([]);
+  const [first] = owed();
+  for (const change of [
+    () => (terms.generation++, outbox.changed(0, notes)),
+    () => map.table[0]!.epoch++,
+    () => (map.policies.partitionPolicy = 'majority'),
+    () => (peer.storageId = 'second'),
+  ]) {
+    outbox.taken(peer as never, owed()[0]!);
+    expect(owed()).toEqual([]);
+    change();
+    expect(owed()).toHaveLength(1);
+    // A late confirmation of an earlier listing does not count.
+    outbox.taken(peer as never, first!);
+    expect(owed()).toHaveLength(1);
+  }
+});
+
+/** Node `c`, which is no replica of the only partition, and has its log up to `seq`. */
+function outsider(seq: number, moving?: { to: string }) {
+  const driver = {
+    card: { id: 'c' },
+    map: () => ({ table: [{ primary: 'a', followers: [], moving }] }),
+    mapChanged: () => new Promise(() => {}),
+    position: () => ({ seq }),
+    answerCall: () => {},
+    links: {},
+  };
+  return new ProvisionalCluster({ driver, clock: new ManualClock() } as never);
+}
+
+test('a node keeps the memories of a partition that is moving to it, or whose log it still has', () => {
+  expect([outsider(0), outsider(0, { to: 'c' }), outsider(5)].map((node) => node.keeps(0))).toEqual([
+    false,
+    true,
+    true,
+  ]);
+});
+
+test('the silence of a primary does not mean that no space was deleted', async () => {
+  const ask = vi.spyOn(PeerCalls.prototype, 'ask').mockResolvedValue({ kind: 'silent' });
+  onTestFinished(() => ask.mockRestore());
+  await expect(outsider(0).deletionsOf(0, [notes])).rejects.toMatchObject({ code: 'unavailable' });
 });
