@@ -1,13 +1,15 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { getEventListeners } from 'node:events';
+import { EventEmitter, getEventListeners } from 'node:events';
 import { appendFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Random } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
 import { openWriteAheadLog, type DurableLog } from '../src/index.js';
+import { Connection } from '../src/node/log/connection.js';
 import { LogHandle } from '../src/node/log/log-handle.js';
 import { settingsOf } from '../src/node/log/settings.js';
 import { SimulatedFileSystem } from '../src/testing/index.js';
-import { open, take } from './open-logs.js';
+import { addresses, keyOf, open, take } from './open-logs.js';
 import { temporaryDirectory } from './temporary-directory.js';
 
 const replicas = { a: '127.0.0.1:1', b: '127.0.0.1:2' };
@@ -135,4 +137,79 @@ test('wrong options and arguments are named', async () => {
   await expect(log.append({} as never)).rejects.toThrow('bytes or a string');
   await expect(log.append('x', { ack: 'most' as never })).rejects.toThrow('option ack');
   await expect(log.saveCursor('mailer', 1)).rejects.toThrow('a committed position');
+});
+
+test.for([
+  [{ key: keyOf(2) }, 'the same key'],
+  [{ key: undefined }, 'the same key'],
+  [{ primary: 'b' }, 'its option primary is'],
+] as const)('replicas that differ in %o do not join, and say why', async ([difference, why]) => {
+  const shared = { replicas: await addresses('a', 'b'), key: keyOf(1) };
+  const logs = [await open({ ...shared, id: 'a' }), await open({ ...shared, id: 'b', ...difference })];
+
+  for (const log of logs)
+    await expect
+      .poll(() => log.status())
+      .toMatchObject({ role: 'joining', peers: [{ problem: expect.stringContaining(why) }] });
+});
+
+test('replicas with the same key join', async () => {
+  const shared = { replicas: await addresses('a', 'b'), key: keyOf(1) };
+  const logs = [await open({ ...shared, id: 'a' }), await open({ ...shared, id: 'b' })];
+  await expect.poll(() => logs.map((log) => log.status().role)).toEqual(['primary', 'follower']);
+});
+
+test('a connection whose first message is too long is closed before it is buffered', () => {
+  const [socket, connections] = [Object.assign(new EventEmitter(), { destroy() {} }), new Set<Connection>()];
+  const connection = new Connection(socket as never, connections);
+  socket.emit('data', Buffer.of(0, 1, 0, 0));
+  expect(connections.has(connection)).toBe(false);
+});
+
+async function withManySegments() {
+  const files = new SimulatedFileSystem();
+  const log = await openInMemory(files);
+  for (let at = 1; at <= 30; at++) await log.append(`${at}`.padEnd(1_000));
+  return { files, log, afterPowerCut: () => files.afterPowerCut(Random.fromSeed(1)) };
+}
+
+test('a trim outlasts a power cut, and no cursor can be saved before it', async () => {
+  const { log, afterPowerCut } = await withManySegments();
+  await log.trim(20);
+  const again = await openInMemory(afterPowerCut());
+  expect(again.status()).toMatchObject({ first: 21, last: 30 });
+  await expect(again.saveCursor('late', 19)).rejects.toThrow('from 20 to 30');
+});
+
+test('a log that has lost its oldest segment, or an end that was durable, is refused', async () => {
+  const { log, afterPowerCut } = await withManySegments();
+  await log.saveCursor('reader', 30);
+  const [withoutOldest, withoutEnd] = [afterPowerCut(), afterPowerCut()];
+  const directory = join('/log', 'segments');
+  const segments = (await withoutEnd.list(directory)).toSorted().map((name) => join(directory, name));
+  await withoutOldest.remove(segments[0]!);
+  const { length } = await withoutEnd.readWhole(segments.at(-1)!);
+  await (await withoutEnd.openForWriting(segments.at(-1)!)).truncate(length - 500);
+  for (const files of [withoutOldest, withoutEnd])
+    await expect(openInMemory(files)).rejects.toMatchObject({ code: 'log_damaged' });
+});
+
+test('a cursor that is saved while another one is written outlasts a power cut', async () => {
+  const { files, log, afterPowerCut } = await withManySegments();
+  const rename = files.rename.bind(files);
+  let second: Promise<void> | undefined;
+  files.rename = (from, to) => {
+    second ??= log.saveCursor('second', 2);
+    return rename(from, to);
+  };
+  await log.saveCursor('first', 1);
+  await second;
+  expect((await openInMemory(afterPowerCut())).cursor('second')).toBe(2);
+});
+
+test('a log of a later format is refused', async () => {
+  const files = new SimulatedFileSystem();
+  await (await openInMemory(files)).close();
+  await (await files.openForWriting('/log/state')).write(Buffer.from('engram-log 9'), 0);
+  await expect(openInMemory(files)).rejects.toThrow('has format 9');
 });

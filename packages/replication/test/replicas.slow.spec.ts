@@ -1,20 +1,10 @@
 import { once } from 'node:events';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { connect, createServer, type AddressInfo } from 'node:net';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { open, take } from './open-logs.js';
+import { addresses, keyOf, open, take } from './open-logs.js';
 import { temporaryDirectory } from './temporary-directory.js';
-
-const keyOf = (byte: number): string => Buffer.alloc(32, byte).toString('base64');
-
-async function addresses(...ids: string[]): Promise<Record<string, string>> {
-  const servers = ids.map(() => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${ports[at]}`]));
-}
 
 test('a replica that is behind is promoted with all entries, and an empty one gets those that are not trimmed', async () => {
   const shared = { replicas: await addresses('a', 'b', 'c'), key: keyOf(1) };
@@ -36,20 +26,6 @@ test('a replica that is behind is promoted with all entries, and an empty one ge
 
   for (const read of [take(empty, 2), take(b, 2), take(c, 2, 2)]) expect(await read).toEqual([large, 'three']);
   await expect(c.append('four')).rejects.toMatchObject({ code: 'not_primary', details: { primary: 'b' } });
-});
-
-test.for([
-  [{ key: keyOf(2) }, 'the same key'],
-  [{ key: undefined }, 'the same key'],
-  [{ primary: 'b' }, 'its option primary is'],
-] as const)('replicas that differ in %o do not join, and say why', async ([difference, why]) => {
-  const shared = { replicas: await addresses('a', 'b'), key: keyOf(1) };
-  const logs = [await open({ ...shared, id: 'a' }), await open({ ...shared, id: 'b', ...difference })];
-
-  for (const log of logs)
-    await expect
-      .poll(() => log.status())
-      .toMatchObject({ role: 'joining', peers: [{ problem: expect.stringContaining(why) }] });
 });
 
 test('a replica refuses the directory of another log, and a client of another protocol', async () => {

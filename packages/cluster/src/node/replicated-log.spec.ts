@@ -1,5 +1,6 @@
 import { hlcZero } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { readAsPrimary } from './current-reads.js';
 import { ReplicatedLog } from './replicated-log.js';
 
 /** A log whose replication answers every request in this way. */
@@ -50,3 +51,24 @@ test('an epoch is confirmed, and a token satisfied, only if replication says so'
     { fresh: false },
   ]);
 });
+
+/** Reads a byte that a write changes from 1 to 2 while the epoch is checked. */
+function read({ isConfirmed = true, ...progress }) {
+  const state = Uint8Array.of(1);
+  const driver = {
+    progress: () => ({ primaryIn: 1, ...progress }),
+    checkEpoch: async () => (state.fill(2), isConfirmed),
+  };
+  return readAsPrimary(driver as never, { readKey: () => state } as never, 'key', 7);
+}
+
+test('a read has the state from before the check of its epoch, which vouches for no later write', async () => {
+  expect(await read({})).toEqual(Buffer.of(1));
+});
+
+test.each([{ isConfirmed: false }, { hasDiverged: true }, { isProvisional: true }])(
+  'a primary with %o refuses a read',
+  async (doubt) => {
+    await expect(read(doubt)).rejects.toMatchObject({ code: 'unavailable' });
+  },
+);

@@ -1,6 +1,7 @@
-import { ManualClock } from '@engram/kernel';
+import { ManualClock, nowMs, plusMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { settleMs, TurnCalls } from './turn-calls.js';
+import { TurnChannel } from './turn-channel.js';
 import type { Turn } from './turn.js';
 
 const settled = () => new Promise(setImmediate);
@@ -91,4 +92,23 @@ test('a function that ignores its signal keeps the turn for three seconds, and n
   give(8);
   await settled();
   expect([turns.length, finished]).toEqual([1, [7, 8]]);
+});
+
+test('the sleeps of a machine count against the whole lease of a turn, although its clock stands still', () => {
+  const clock = new ManualClock();
+  const until = plusMs(clock.now(), 60_000);
+  let sleptMs = 0;
+  const channel = new TurnChannel({
+    clock,
+    wallClockMs: () => nowMs(clock) + sleptMs,
+    core: () => ({ hasTurn: (_name: string, _token: number, now: number) => now < until }) as never,
+    dispatch: () => {},
+  });
+  channel.want('jobs', true, 1, 60_000);
+  const held = [1, 2, 3, 4].map(() => {
+    sleptMs += 10_000;
+    clock.advance(5_000);
+    return channel.has('jobs', 7);
+  });
+  expect(held).toEqual([true, true, true, false]);
 });

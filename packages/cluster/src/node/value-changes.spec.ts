@@ -63,3 +63,8 @@ test('a change without an answer is indeterminate once too many others have foll
   });
   await expect(unanswered.change(increment)).rejects.toMatchObject({ details: { indeterminate: true } });
 });
+
+test('a change that the node stops in is indeterminate', async () => {
+  const stopping = cluster()(() => Promise.reject(new EngramError('shutting_down', 'This node has stopped.')));
+  await expect(stopping.change(increment)).rejects.toMatchObject({ details: { indeterminate: true } });
+});

@@ -155,5 +155,7 @@ describe('a failover', () => {
     expect(core.handle({ kind: 'change-refused', map: moved }, at(3))).toEqual(
       [b, c].map((to) => ({ kind: 'fence-replica', to, partitions: [{ partition: 0, epoch: 7 }] })),
     );
+    // The positions of the first round may be out of date.
+    expect(core.handle(fenced(b, 10), at(4))).toEqual([]);
   });
 });

@@ -4,6 +4,8 @@ import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
 import { openLog } from '../../src/index.js';
+import { ReplicaLinks } from '../../src/node/log/replica-links.js';
+import { settingsOf } from '../../src/node/log/settings.js';
 import { SimulatedFileSystem, slowFileSystem } from '../../src/testing/index.js';
 import { take } from '../open-logs.js';
 import { simulatedHost } from './simulated-host.js';
@@ -12,7 +14,7 @@ const replicas = { a: '10.0.0.1:7950', b: '10.0.0.2:7950', c: '10.0.0.3:7950' };
 const key = Buffer.alloc(32).toString('base64');
 
 function replicaIn(world: SimWorld, id: string) {
-  let clock, log;
+  let clock, log, options;
   const replica = {
     files: new SimulatedFileSystem(),
     /** The kind of request that this replica cannot get through. */
@@ -28,6 +30,12 @@ function replicaIn(world: SimWorld, id: string) {
     append: (text, ack = 'quorum') => replica.call(() => log.append(text, { ack })),
     promote: () => replica.call(() => log.promote().then(() => 'promoted')),
     read: (count) => replica.call(() => take(log, count)),
+    /** Sends one request, as a replica that differs in this way. Resolves to the report, or to the reason of the refusal. */
+    ask(to, request, { logId, ...difference } = {}) {
+      const links = new ReplicaLinks(settingsOf({ ...options, ...difference }), { report: () => ({ logId }) });
+      return replica.call(async () => (await links.ask(to, request)) ?? links.problems.get(to));
+    },
+    reopenAs: (other) => replica.call(() => log.close().then(() => openLog({ ...options, id: other }))),
     kill: () => node.kill('power'),
     async start(files = replica.files.afterPowerCut(world.random(`cut ${world.nowMs}`))) {
       replica.files = files;
@@ -39,7 +47,8 @@ function replicaIn(world: SimWorld, id: string) {
     clock = env.clock;
     const files = slowFileSystem(replica.files, clock, () => 1);
     const host = simulatedHost(env, files, (bytes) => Buffer.from(bytes).includes(`"kind":"${replica.loses}"`));
-    log = await openLog({ directory: '/log', id, replicas, key, host });
+    options = { directory: '/log', id, replicas, key, host };
+    log = await openLog(options);
   };
   const node = world.addNode(id, (env) => (void boot(env), {}), { address: replicas[id] });
   return replica;
@@ -139,4 +148,67 @@ test('a saved cursor outlasts a power cut', async () => {
   a.kill();
   await a.start();
   expect(await a.call(async (log) => log.cursor('reader'))).toBe(1);
+});
+
+test('a replica is not fenced by another log, by another set of replicas, or in the place of another replica', async () => {
+  const { c } = await founded();
+  const { promised } = await c.ask('a', { kind: 'report' });
+  const fence = { kind: 'fence', epoch: promised + 64 };
+  expect(await c.ask('a', fence, { logId: 'other' })).toBe('its directory holds another log');
+  expect(await c.ask('a', fence, { replicas: { a: replicas.a, c: replicas.c } })).toBe('its replicas are a, b, c');
+  expect(await c.ask('b', fence, { replicas: { ...replicas, a: replicas.b, b: replicas.a } })).toBe(
+    'replica a listens there',
+  );
+  expect(await c.ask('a', { kind: 'report' })).toMatchObject({ promised, isPrimary: true });
+});
+
+test('the directory of one replica does not open as another', async () => {
+  const { b } = await founded();
+  expect(await b.reopenAs('c')).toBe('invalid_options');
+});
+
+test('a late request of an earlier candidate does not depose the primary', async () => {
+  const { a, c } = await founded();
+  await c.ask('b', { kind: 'ship', epoch: 1 });
+  expect(await a.append('two')).toBe(2);
+});
+
+test('a replica that has lost its disk takes over the promises of the others', async () => {
+  const { a, c } = await withOneBehind();
+  await a.start(new SimulatedFileSystem());
+  const { promised } = await c.ask('b', { kind: 'report' });
+  expect(await c.ask('a', { kind: 'report' })).toMatchObject({ promised, isPrimary: false });
+});
+
+test('an empty replica neither skips the entries that its primary cannot read, nor votes without them', async () => {
+  const { a, b } = await founded();
+  b.kill();
+  a.files.openForReading = () => Promise.reject(new Error('unreadable'));
+  await b.start(new SimulatedFileSystem());
+  expect(a.status().problem).toContain('unreadable');
+  expect(b.status()).toMatchObject({ role: 'joining', first: 1, last: 0 });
+});
+
+test('an empty replica of a trimmed log begins where that does, also after a restart', async () => {
+  const { a, b } = await founded();
+  await a.append('two', 'all');
+  expect(await a.call((log) => log.trim(1))).toBe(2);
+  b.kill();
+  await b.start(new SimulatedFileSystem());
+  b.kill();
+  await b.start();
+  expect([b.status().first, await b.read(1)]).toEqual([2, ['two']]);
+});
+
+test('an append without a quorum is indeterminate, and is not read from the disk after a restart', async () => {
+  const { a, b, c } = await founded();
+  for (const each of [b, c]) each.kill();
+  expect(await a.call((log) => log.append('alone').catch(({ details }) => details))).toMatchObject({
+    indeterminate: true,
+  });
+  // This saves the committed position too.
+  await a.call((log) => log.saveCursor('reader', 1));
+  a.kill();
+  await a.start();
+  expect([await a.read(1), await a.read(2)]).toEqual([['one'], 'pending']);
 });

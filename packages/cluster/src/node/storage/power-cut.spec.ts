@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { hlcZero, parseNodeId, Random } from '@engram/kernel';
 import { lsn, openWriteAheadLog } from '@engram/replication';
 import { SimulatedFileSystem } from '@engram/replication/testing';
@@ -96,4 +97,39 @@ test('the log is released only below what no quorum has, and after the replica r
     defaultLevel: 'quorum',
   });
   expect([await log.retainFrom(), stored]).toEqual([4, [record]]);
+});
+
+/** What a restart finds once the log is released. */
+async function inCheckpoints(files: SimulatedFileSystem): Promise<number[]> {
+  const [cut, wal] = [cutsOf(files)[0]!, join('/data', 'wal')];
+  for (const name of await cut.list(wal)) await cut.remove(join(wal, name));
+  return [...(await stateOn(cut)).bytes];
+}
+
+test('a checkpoint has the entries that a restart has replayed', async () => {
+  const before = new SimulatedFileSystem();
+  await (await stateOn(before)).logged(1);
+  const files = cutsOf(before)[0]!;
+  const { state } = await stateOn(files);
+  await state.flush();
+  expect([state.durableLsn, await inCheckpoints(files)]).toEqual([1, [1]]);
+});
+
+test('a checkpoint has the entries of one that has failed', async () => {
+  const files = new SimulatedFileSystem();
+  const { state, logged } = await stateOn(files);
+  state.apply([await logged(1)]);
+  files.isFull = true;
+  await expect(state.flush()).rejects.toThrow('ENOSPC');
+  files.isFull = false;
+  await state.flush();
+  expect(await inCheckpoints(files)).toEqual([1]);
+});
+
+test('a checkpoint does not end before the one that is writing its entries', async () => {
+  const files = new SimulatedFileSystem();
+  const { state, logged } = await stateOn(files);
+  state.apply([await logged(1)]);
+  await Promise.race([state.flush(), state.flush()]);
+  expect(await inCheckpoints(files)).toEqual([1]);
 });

@@ -355,6 +355,32 @@ describe('diverged entries', () => {
     expect(cluster.position('a')).toBe(cluster.position('b'));
   });
 
+  test('do not count as reappended while they wait for the disk, nor after it has refused them', () => {
+    const cluster = deposed(three);
+    stallDisks(cluster, 'b');
+    heal(cluster);
+    expect(coreOf(cluster, 'b').records()[0]!.takenUp).toEqual([]);
+    const { id: append } = cluster.takeEffects('b', 'append-log').at(-1)!;
+    stallDisks(cluster);
+    cluster.dispatch('b', { kind: 'log-append-failed', id: append, indeterminate: false, message: 'ENOSPC' });
+    cluster.advance(5_000);
+    expect(cluster.members.get('b')!.applied).toEqual(['alone']);
+  });
+
+  test('do not count as reappended in a snapshot that ends before them', () => {
+    const cluster = deposed(five);
+    stallDisks(cluster, 'a', 'c', 'd', 'e');
+    heal(cluster);
+    const begun: WireMessage[] = [];
+    tamper(cluster, (message) => (message.kind === 'snapshot-begin' ? void begun.push(message) : message));
+    cluster.dispatch('b', { kind: 'log-trimmed', first: lsn(2) });
+    for (const name of five) cluster.cut(name, 'e');
+    cluster.replace('e');
+    cluster.lead(entryOf(2, 'b', five));
+    cluster.advance(2_000);
+    expect([cluster.position('b'), begun[0]]).toMatchObject(['2/3', { seq: 2, takenUp: [] }]);
+  });
+
   test('are not reappended on the strength of a review from an earlier epoch', () => {
     const cluster = deposed(three);
     cluster.pause = (_, effect) => effect.kind === 'review-entries';

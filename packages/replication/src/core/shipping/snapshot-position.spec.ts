@@ -43,6 +43,16 @@ test.each(['finish-snapshot', 'persist-replica'])('a snapshot counts only once %
   expect(reached()).toBe(4);
 });
 
+test('a snapshot does not move a replica that has answered a fence meanwhile', () => {
+  const cluster = beforeSnapshot();
+  cluster.pause = (_, effect) => effect.kind === 'finish-snapshot';
+  cluster.advance(1_000);
+  expect(cluster.takeEffects('c', 'finish-snapshot')).toHaveLength(1);
+  cluster.dispatch('c', { kind: 'fence-replicas', partition: 7, epoch: 2, nodes: [id('c')] });
+  cluster.release();
+  expect(cluster.position('c')).toBe('0/0');
+});
+
 test.each([{ chunks: 9 }, { checksum: 1 }])('a snapshot whose end has %o does not count', (change) => {
   const cluster = beforeSnapshot();
   cluster.onWire = (_from, _to, bytes) => {
