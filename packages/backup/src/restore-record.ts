@@ -59,13 +59,19 @@ export function recordOfNode(
     const text = await readText(file, files);
     return text === undefined ? undefined : (JSON.parse(text) as RestoreState);
   };
+  // Two overlapping changes would both pass the comparison.
+  let latest: Promise<unknown> = Promise.resolve();
   return {
     read,
-    async change(before, after) {
-      if (JSON.stringify(await read()) !== JSON.stringify(before))
-        throw new EngramError('precondition_failed', 'Another restore has begun.');
-      await writeDurably(file, JSON.stringify(after), files);
-      await onChange?.();
+    change(before, after) {
+      const changed = latest.then(async () => {
+        if (JSON.stringify(await read()) !== JSON.stringify(before))
+          throw new EngramError('precondition_failed', 'Another restore has begun.');
+        await writeDurably(file, JSON.stringify(after), files);
+        await onChange?.();
+      });
+      latest = changed.catch(() => undefined);
+      return changed;
     },
   };
 }

@@ -140,8 +140,10 @@ test('a single node learns of a restore once it is recorded, and no other replac
   const learned: unknown[] = [];
   const record = recordOfNode(directory, undefined, async () => void learned.push(await record.read()));
   const begun = { backup: id, partsDone: 0, isDone: false };
-  await record.change(undefined, begun);
-  await expect(record.change(undefined, { ...begun, backup: otherId })).rejects.toThrow('Another restore');
+  await Promise.all([
+    record.change(undefined, begun),
+    expect(record.change(undefined, { ...begun, backup: otherId })).rejects.toThrow('Another restore'),
+  ]);
   expect(learned).toEqual([begun]);
 });
 
