@@ -223,6 +223,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       storageOf: (node) => this.#neighbours.storages.get(node),
       isActive: (node) => this.#neighbours.isActive(node) && !this.#signs.declines(node),
       isDecommissioning: (node) => this.#neighbours.isLeavingForGood(node),
+      mayReturn: (node) => this.#neighbours.mayReturn(node, this.#options.lostMs, this.#now),
       hasReplacementNode: (placement) => this.#neighbours.hasHeirBeside(replicasOf(placement)),
       haveLeasesExpired: (deposed) => this.#lease.haveExpired(deposed, this.#now),
       confirm: (request, partition, level) =>

@@ -67,9 +67,7 @@ export class ControllerDuties {
     const failed = failedPrimaries(map, (id) => signs.has(id) || neighbours.isLost(id, now));
     failovers.startFor(failed, map, now);
     // A live node removes itself, once no write exists only on it. One that went away in the meantime may only be restarting.
-    const removal = withoutDecommissioned(map, (id) =>
-      neighbours.isSilentLeaver(id) ? neighbours.isLost(id, now) : isLost(id),
-    );
+    const removal = withoutDecommissioned(map, (id) => !neighbours.mayReturn(id, this.#options.lostMs, now));
     if (removal) return writer.change(removal, undefined, now);
     this.#planMoves(map, isLost, now);
   }

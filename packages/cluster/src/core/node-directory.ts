@@ -176,6 +176,11 @@ export class NodeDirectory {
     return this.#silentLeavers.has(id);
   }
 
+  /** Whether a decommissioned node may only be restarting. One that has been silent ever since was given up by its operator. @internal */
+  mayReturn(id: NodeId, lostMs: number, now: Instant): boolean {
+    return !(this.isSilentLeaver(id) ? this.isLost(id, now) : this.isGoneFor(lostMs, id, now));
+  }
+
   isLeavingForGood(id: NodeId): boolean {
     return this.#roster.get(id)?.state === 'decommissioning';
   }

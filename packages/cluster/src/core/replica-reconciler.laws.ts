@@ -47,6 +47,7 @@ test('where no partition is looked at, none would have needed a step', () => {
           storageOf: (id) => `${id}-disk`,
           isActive: (id) => !leaving.includes(id),
           isDecommissioning: (id) => leaving.includes(id),
+          mayReturn: () => false,
           hasReplacementNode: () => hasReplacement,
           haveLeasesExpired: () => false,
           confirm: (...request) => asked.push(request),

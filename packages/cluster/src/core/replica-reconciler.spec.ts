@@ -14,6 +14,7 @@ class Bench {
   readonly leaving = new Set<string>();
   readonly storesAhead = new Set<string>();
   leads = true;
+  mayReturn = false;
   hasRecovered = false;
   hasUnconfirmed = false;
   now = 0 as Instant;
@@ -30,6 +31,7 @@ class Bench {
     storageOf: (id) => `${id}-disk`,
     isActive: (id) => !this.drained.has(id),
     isDecommissioning: (id) => this.leaving.has(id),
+    mayReturn: () => this.mayReturn,
     hasReplacementNode: () => false,
     haveLeasesExpired: () => false,
     confirm: (request, partition, level) => this.asked.push(['confirm', request, partition, level]),
@@ -269,4 +271,17 @@ test('a confirmation that fails changes no replica', () => {
   expect(bench.asked).toEqual([['confirm', -1, 0, 'quorum']]);
   bench.keeper.confirmed(-1, false, bench.now);
   expect(bench.tend(map)).toBeUndefined();
+});
+
+test.each([
+  ['stays while it may be restarting', true, 'quorum'],
+  ['is removed once it is given up', false, 'local'],
+])('without a quorum, a decommissioned replica that is away %s', (_, mayReturn, level) => {
+  const bench = Object.assign(new Bench(), { mayReturn });
+  bench.dead.add('b').add('c');
+  bench.leaving.add('c');
+
+  expect(bench.tend(mapOf(names, [placed('a', ['b', 'c'])]))).toBeUndefined();
+
+  expect(bench.asked).toEqual([['confirm', -1, 0, level]]);
 });

@@ -35,6 +35,8 @@ export interface ReconcilerPorts {
   isActive(node: NodeId): boolean;
   /** Whether a node is being decommissioned. */
   isDecommissioning(node: NodeId): boolean;
+  /** Whether a node that is away has been alive since it was decommissioned, and is not given up yet. */
+  mayReturn(node: NodeId): boolean;
   /** Whether a node without a replica of this partition takes one, now or after it is undrained. */
   hasReplacementNode(placement: PartitionPlacement): boolean;
   /** Whether the leases of these previous primaries have expired, so that the map need not name them any more. */
@@ -294,11 +296,7 @@ export class ReplicaReconciler {
         now,
       );
     // If a majority has failed permanently, no quorum can confirm entries. The primary has all that it acknowledged.
-    const abandoned = this.#isQuorumThere(placement)
-      ? undefined
-      : replicas.find(
-          (id) => this.#ports.isDecommissioning(id) && !this.#ports.isAlive(id) && !this.#ports.lackOfRoom(id),
-        );
+    const abandoned = this.#isQuorumThere(placement) ? undefined : replicas.find((id) => this.#isAbandoned(id));
     if (abandoned !== undefined) return this.#removeReplica(abandoned, 'local', 0, partition, placement, now);
     const isTooMany = replicas.length > map.policies.followersWanted;
     // A primary that must leave hands over instead.
@@ -358,6 +356,12 @@ export class ReplicaReconciler {
       };
     }
     return this.#moves.isHopeless(partition, now) ? still : undefined;
+  }
+
+  /** A node that is only restarting may have the only other copy of an acknowledged entry. */
+  #isAbandoned(node: NodeId): boolean {
+    const { isDecommissioning, isAlive, lackOfRoom, mayReturn } = this.#ports;
+    return isDecommissioning(node) && !isAlive(node) && !lackOfRoom(node) && !mayReturn(node);
   }
 
   /** The placement without one of the replicas, once all entries were confirmed at `level` at least `agoMs` ago. */
