@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
+import { nodeFileSystem } from '@engram/replication';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Engine } from './engine.js';
 import { openEngine } from './open-engine.js';
@@ -352,4 +353,21 @@ test('a closed engine refuses reads and writes with a retryable error', async ()
   expect(() => engine.spaces()).toThrow(code('shutting_down'));
   await expect(pending).resolves.toMatchObject({ outcome: 'stored' });
   await closing;
+});
+
+test('a node whose log does not fit into RAM beside its indexes starts without them', async () => {
+  const first = await open();
+  await first.store(draft('The ferry leaves at noon'));
+  await first.close();
+  let indexes;
+  const ram = { limitBytes: 2 ** 30, grown: (grown) => (indexes = grown) };
+  // A real limit would apply to the process of the test.
+  const readWhole = (path) =>
+    indexes?.missing === 0
+      ? Promise.reject(new RangeError('Array buffer allocation failed'))
+      : nodeFileSystem.readWhole(path);
+
+  await open({ memory: { ram }, wal: { fileSystem: { ...nodeFileSystem, readWhole } } });
+
+  expect(await indexes.rebuild(Infinity)).toBe(1);
 });

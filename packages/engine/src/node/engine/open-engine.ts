@@ -1,8 +1,9 @@
 import { EngramError, type Hlc, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isOutOfMemory, outOfMemory } from '@engram/kernel/internal/node';
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
 import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/internal/node';
 import { openMemoryStore, type MemoryStore } from '@engram/memory';
-import { nodeFileSystem, openWriteAheadLog } from '@engram/replication';
+import { nodeFileSystem, openWriteAheadLog, type WriteAheadLog } from '@engram/replication';
 import { makeRoomToStart } from '../disk/disk-reserve.js';
 import type { CommitLogFactory } from './commit-log.js';
 import type { EngineOptions } from './engine-types.js';
@@ -66,13 +67,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
       return open();
     });
     try {
-      const log = await openWriteAheadLog({
-        // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
-        skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },
-        ...options.wal,
-        directory: directory.walPath,
-        knownDurableLsn: store.applied.lsn,
-      });
+      const log = await openLog(directory.walPath, store, options);
       try {
         await replay(log, store, options.log);
         const engine = new Engine(options, directory, log, store, partitions);
@@ -95,5 +90,28 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
   } catch (error) {
     await directory.release();
     throw error;
+  }
+}
+
+/** Recovery reads a whole segment, for which the indexes may have left no RAM. The RAM guard rebuilds those that fit afterwards. */
+async function openLog(directory: string, store: MemoryStore, options: EngineOptions): Promise<WriteAheadLog> {
+  for (;;) {
+    try {
+      return await openWriteAheadLog({
+        // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
+        skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },
+        ...options.wal,
+        directory,
+        knownDurableLsn: store.applied.lsn,
+      });
+    } catch (error) {
+      if (!isOutOfMemory(error instanceof EngramError ? error.cause : error)) throw error;
+      if (options.memory?.ram === undefined || store.indexes.drop(Infinity) === 0)
+        throw outOfMemory('reading the log', error);
+      options.log?.warn(
+        { spaces: store.indexes.missing },
+        'dropped recall indexes, because the log did not fit beside them',
+      );
+    }
   }
 }
