@@ -106,7 +106,7 @@ async function openLog(directory: string, store: MemoryStore, options: EngineOpt
       });
     } catch (error) {
       if (!isOutOfMemory(error instanceof EngramError ? error.cause : error)) throw error;
-      if (options.memory?.ram === undefined || store.indexes.drop(Infinity) === 0)
+      if (options.memory?.ram === undefined || !store.indexes?.drop(Infinity))
         throw outOfMemory('reading the log', error);
       options.log?.warn(
         { spaces: store.indexes.missing },
