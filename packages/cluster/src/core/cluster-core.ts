@@ -631,6 +631,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const silentAt = this.#signs.update(this.#map, now);
     if (silentAt !== undefined && silentAt < this.#ticks.next) this.#ticks.dueAt(silentAt);
     this.#neighbours.watch(now);
+    this.#neighbours.watchLeavers((id) => this.#replication?.silentForMs(id, now), now);
     this.#commands.expire(now);
     const unwritable = this.#toAbdicate(this.#map);
     if (unwritable.size > 0) this.#failovers.abdicate(this.#id, unwritable, this.#map, now);

@@ -20,8 +20,8 @@ export class NodeDirectory {
   readonly #otherDisks = new Map<NodeId, Instant>();
   /** Failed nodes of the roster, and since when. */
   readonly #gone = new Map<NodeId, Instant>();
-  /** Nodes that have given no sign of life since this node saw them decommissioned. */
-  readonly #silentLeavers = new Set<NodeId>();
+  /** Nodes that have given no sign of life since this node saw them decommissioned, with the first tick after that. */
+  readonly #silentLeavers = new Map<NodeId, Instant | undefined>();
   #since: Instant;
   /** When membership last changed. Undefined while `skipStabilization` is in effect. */
   #calmSince: Instant | undefined;
@@ -114,12 +114,19 @@ export class NodeDirectory {
     this.#storages = storagesOf(map);
     const staying = map.roster.filter(({ id }) => this.#roster.has(id) && !this.isLeavingForGood(id));
     this.#roster = new Map(map.roster.map((node) => [node.id, node]));
-    for (const { id } of staying) this.#silentLeavers.add(id);
-    for (const id of this.#silentLeavers) if (!this.isLeavingForGood(id)) this.#silentLeavers.delete(id);
+    for (const { id } of staying) this.#silentLeavers.set(id, undefined);
+    for (const id of this.#silentLeavers.keys()) if (!this.isLeavingForGood(id)) this.#silentLeavers.delete(id);
   }
 
   heardFrom(id: NodeId): void {
     this.#silentLeavers.delete(id);
+  }
+
+  /** Nodes that do not vote may hear from each other only through replication. Must be called with each tick. @internal */
+  watchLeavers(silentForMs: (id: NodeId) => number | undefined, now: Instant): void {
+    for (const [id, since] of this.#silentLeavers)
+      if (since === undefined) this.#silentLeavers.set(id, now);
+      else if (this.isAlive(id) && (silentForMs(id) ?? Infinity) < msBetween(since, now)) this.heardFrom(id);
   }
 
   /** Updates how long nodes have been failed or shown another disk. Must be called regularly. */

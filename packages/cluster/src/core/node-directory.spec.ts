@@ -1,0 +1,22 @@
+import { instant, plusMs } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { mapOf, node, rosterNode } from '../../test/maps.js';
+import { NodeDirectory } from './node-directory.js';
+
+const at = (ms) => plusMs(instant(0), ms);
+
+test.each([
+  ['is given up at once if its last message came before the command', 500, false],
+  ['gets time to return if it has replicated since the command', 50, true],
+])('a decommissioned node that fails %s', (_, silentForMs, mayReturn) => {
+  const directory = new NodeDirectory({ id: node('a'), storageId: 'a-disk' }, () => false, at(0));
+  directory.updateMembers([{ id: 'b', alive: true }], at(0));
+  directory.updateMap(mapOf(['a', 'b'], []));
+  directory.updateMap(mapOf([], [], { roster: [rosterNode('a'), rosterNode('b', { state: 'decommissioning' })] }));
+  for (const ms of [1_000, 1_100]) directory.watchLeavers(() => silentForMs, at(ms));
+
+  directory.updateMembers([{ id: 'b', alive: false }], at(2_000));
+  directory.watch(at(2_000));
+
+  expect([2_000, 12_000].map((ms) => directory.mayReturn('b', 10_000, at(ms)))).toEqual([mayReturn, false]);
+});
