@@ -2,12 +2,14 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { decodeLogChunk } from '@engram/engine/internal/node';
 import { EngramError, ManualClock, Random } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
 import { backupAt, chunkOf, idAt, timeAt, type Entry } from '../test/backup-fixtures.js';
 import { archiveName, untilName } from './archive-names.js';
 import { BackupDirectory } from './backup-directory.js';
 import { Backups } from './backups.js';
+import { framesOf } from './frames.js';
 import { LogArchive } from './log-archive.js';
 import { manifestName } from './manifest.js';
 import { Snapshot } from './take-snapshot.js';
@@ -84,7 +86,11 @@ async function archiving(prepare?: (parts: BackupDirectory, backups: object[]) =
     );
   };
   const quiet = () => JSON.parse(readFileSync(join(directory, archiveName, untilName), 'utf8'));
-  return { state, archive, backups, round, quiet };
+  const archivedSeqs = async () =>
+    (await parts.ids()).map((id) =>
+      [...framesOf(readFileSync(join(parts.path, id, 'part-000001')))].flatMap(decodeLogChunk).map(({ seq }) => seq),
+    );
+  return { state, archive, backups, round, quiet, parts, archivedSeqs };
 }
 
 test('each part of an archive continues at the cut before it, and a time without writes is recorded', async () => {
@@ -106,7 +112,7 @@ test('an archive whose next entries are gone from the log goes on from a new bac
 });
 
 test('after a failure an archive continues at its last complete part', async () => {
-  const { state, round } = await archiving();
+  const { state, round, archivedSeqs } = await archiving();
   await round(1);
   let reads = 0;
   state.changes['BackupLog'] = () => {
@@ -119,6 +125,20 @@ test('after a failure an archive continues at its last complete part', async () 
     [timeAt(10), 1],
     [timeAt(20), 3],
   ]);
+  expect(await archivedSeqs()).toEqual([[1], [2, 3]]);
+});
+
+test('the entries of a part whose manifest could not be written are in the next part', async () => {
+  const { state, round, parts, archivedSeqs } = await archiving();
+  let seq = 0;
+  state.changes['BackupLog'] = () => {
+    if (++seq === 2) rmSync(parts.path, { recursive: true });
+    return { isEnd: seq === 2, chunk: chunkOf([[0, 1, seq, 0]]) };
+  };
+  expect(await round(2)).toEqual([]);
+  state.changes = {};
+  await round(3);
+  expect(await archivedSeqs()).toEqual([[1, 2, 3]]);
 });
 
 test.each([

@@ -27,3 +27,13 @@ test('a memory is due from its own time on, in every round until it is removed, 
   times.spaceRemoved(space);
   expect(times.due(2_000).size).toBe(0);
 });
+
+test('restored times become due as the original ones do', () => {
+  const times = new ExpiryTimes();
+  times.restore(space, timesOf(['late', 2_000], ['early', 1_000]).of(space));
+  expect([999, 1_000, 2_000].map((nowMs) => times.due(nowMs).get(space))).toEqual([
+    undefined,
+    ['early'],
+    ['late', 'early'],
+  ]);
+});

@@ -50,7 +50,7 @@ async function opened(directory: string): Promise<MemoryStore> {
   return store;
 }
 
-const filesWith = (directory: string, text: string): string[] =>
+const filesWith = (directory: string, text: string | Buffer): string[] =>
   readdirSync(directory).filter((name) => readFileSync(join(directory, name)).includes(text));
 
 /** Three of four memories are secret, and share their pages with the others. */
@@ -197,4 +197,24 @@ test('the memories of one process can be purged', async () => {
   await memories.purge();
   expect(filesWith(directory, 'secret')).toEqual([]);
   expect(memories.recall('ferry').map(({ id }) => id)).toEqual(['kept']);
+});
+
+test('a purge removes the words of a forgotten memory from the segments', async () => {
+  const directory = newDirectory();
+  const options = { directory, segmentFromMemories: 50 };
+  const first = await openMemoryStore(options);
+  apply(
+    first,
+    range(0, 100).map((number) => stored(number, number === 7 ? 'xkcdzvbn' : 'public')),
+  );
+  await first.close();
+  const segmentsWithWord = () => filesWith(join(directory, 'segments'), Buffer.from('xkcdzvbn', 'utf16le'));
+  expect(segmentsWithWord()).toHaveLength(1);
+
+  const store = await openMemoryStore(options);
+  onTestFinished(() => store.close());
+  apply(store, [forgotten(7)]);
+  await store.purge.run();
+
+  expect(segmentsWithWord()).toEqual([]);
 });

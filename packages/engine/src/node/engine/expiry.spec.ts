@@ -253,3 +253,11 @@ test('a policy that waits for the deletion of its space holds in the next genera
   await Promise.all([engine.erasure.deleteSpace(notes), engine.setSpacePolicy(notes, { ttlMs: dayMs })]);
   expect(engine.space(notes)).toMatchObject({ memories: 0, policy: { ttlMs: dayMs } });
 });
+
+test('a memory expires in a space that was empty at the last visit', async () => {
+  const { state, expiry, store } = space(100);
+  await expiry.round();
+  store('one');
+  state.nowMs = 100;
+  expect(await expiry.round()).toBe(1);
+});
