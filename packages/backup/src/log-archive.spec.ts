@@ -16,7 +16,13 @@ import { Snapshot } from './take-snapshot.js';
 
 /** A node with one partition, whose log has the entries from `first` to `last`. */
 function scriptedNode() {
-  const state = { first: 1, last: 0, seconds: 10, changes: {} as Record<string, () => object>, asked: [] as string[] };
+  const state = {
+    first: 1,
+    last: 0,
+    seconds: 10,
+    changes: {} as Record<string, (request: { from?: number }) => object>,
+    asked: [] as string[],
+  };
   const answers: Record<string, () => object> = {
     BackupBegin: () => ({ firstLsn: state.first }),
     BackupScan: () => ({ positions: [[0, 1, 0]] }),
@@ -30,8 +36,8 @@ function scriptedNode() {
       isEnd: true,
     }),
   };
-  const ask = async (_: string, method: string) => (
-    state.asked.push(method), { ...answers[method]?.(), ...state.changes[method]?.() }
+  const ask = async (_: string, method: string, request: object) => (
+    state.asked.push(method), { ...answers[method]?.(), ...state.changes[method]?.(request) }
   );
   const nodes = {
     self: 'one',
@@ -251,4 +257,32 @@ test.each([
   }).take();
   while (!(await Promise.race([taken, nextTurn()]))) options.clock.advance(200);
   expect(scans()).toBe(2);
+});
+
+test('a part that meets a gap in the log is discarded with the entries that it has', async () => {
+  const { state, round, archivedSeqs } = await archiving();
+  state.changes['BackupLog'] = () => ({
+    chunk: chunkOf([
+      [0, 1, 1, 0],
+      [0, 1, 3, 0],
+    ]),
+  });
+  expect(await round(3)).toEqual([]);
+  state.changes = {};
+  await round(4);
+  expect(await archivedSeqs()).toEqual([[4]]);
+});
+
+test('an archive has the log kept from the cut before the last, and at first all of it', async () => {
+  const { state, options } = scriptedNode();
+  let keptFrom: number | undefined;
+  state.changes['BackupBegin'] = ({ from }) => ({ firstLsn: (keptFrom = from) });
+  const { signal } = new AbortController();
+  const snapshot = new Snapshot({ ...options, backup: 'archive', after: [], write: async () => {}, signal });
+  const kept = [];
+  for (state.last of [2, 4, 6, 8]) {
+    await snapshot.advance();
+    kept.push(keptFrom);
+  }
+  expect(kept).toEqual([0, 0, 3, 5]);
 });

@@ -44,6 +44,45 @@ describe('committer', () => {
     expect(committer.pending(space, parseMemoryId('m2'))).toBeDefined();
   });
 
+  test('a later change hides what a running commit has for the same id, and so does a deletion of the space', () => {
+    const { committer, apply } = committerOn();
+    const id = parseMemoryId('m1');
+    const seen = () => [
+      committer.pending(space, id),
+      committer.pendingOf(space, undefined),
+      committer.pendingConflict(space, id),
+    ];
+    apply(1);
+    committer.overlay.putConflict(space, id, Uint8Array.of(1));
+    void committer.flush();
+    expect(committer.pendingConflict(space, id)).toEqual({ known: true, bytes: Uint8Array.of(1) });
+    const forgotten = { kind: 'forgotten', atMs: 1 } as const;
+    committer.overlay.put(space, id, forgotten);
+    committer.overlay.putConflict(space, id, undefined);
+    expect(seen()).toEqual([forgotten, [[id, forgotten]], { known: true }]);
+    committer.overlay.clear(space);
+    expect(seen()).toEqual([{ kind: 'removed' }, [], { known: true }]);
+  });
+
+  test('the records of a deleted space stay hidden until the deletion is durable', async () => {
+    const { committer, disk, apply } = committerOn();
+    apply(1);
+    committer.overlay.clear(space);
+    void committer.flush();
+    expect(committer.isCleared(space)).toBe(true);
+    await disk.settle();
+    expect(committer.isCleared(space)).toBe(false);
+  });
+
+  test('a flush without new operations waits for the running commit, and fails with it', async () => {
+    const { committer, disk, apply } = committerOn();
+    apply(1);
+    await advance(200);
+    const flushed = committer.flush().catch((error: unknown) => error);
+    await disk.settle(full);
+    expect(await flushed).toBe(full);
+  });
+
   test('a flush during a commit also waits for the operations after that commit', async () => {
     const { committer, disk, apply } = committerOn();
     apply(1);

@@ -1,4 +1,13 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
@@ -217,4 +226,30 @@ test('a purge removes the words of a forgotten memory from the segments', async 
   await store.purge.run();
 
   expect(segmentsWithWord()).toEqual([]);
+});
+
+test('what is forgotten once the copy has it stays forgotten, and is owed to the next purge', async () => {
+  const directory = newDirectory();
+  const store = await opened(directory);
+  apply(store, [stored(1, 'secret'), stored(2, 'public')]);
+  const purged = store.purge.run();
+  const copy = join(directory, 'rewrite', 'data.mdb');
+  while (!existsSync(copy) || !readFileSync(copy).includes('secret')) await new Promise(setImmediate);
+  apply(store, [forgotten(1)]);
+  await Promise.all([store.flush(), purged]);
+  expect(store.purge.isOwed).toBe(true);
+  await store.close();
+  const again = await opened(directory);
+  expect([again.purge.isOwed, again.lookup(space, idOf(1)).kind]).toEqual([true, 'forgotten']);
+});
+
+test('purges that overlap run one after the other, also behind one that fails', async () => {
+  const directory = newDirectory();
+  const store = await opened(directory);
+  apply(store, [stored(1, 'secret'), stored(2, 'public')]);
+  await store.flush();
+  apply(store, [forgotten(1)]);
+  const runs = await Promise.allSettled([store.purge.run(AbortSignal.abort()), store.purge.run(), store.purge.run()]);
+  expect(runs.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled']);
+  expect([filesWith(directory, 'secret'), store.lookup(space, idOf(2)).kind]).toEqual([[], 'memory']);
 });

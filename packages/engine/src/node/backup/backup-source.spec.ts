@@ -1,7 +1,8 @@
-import { parseMemoryId } from '@engram/kernel';
+import { ManualClock, parseMemoryId } from '@engram/kernel';
 import type { Operation } from '@engram/memory';
 import { describe, expect, test } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
+import { BackupSource } from './backup-source.js';
 import { decodeLogChunk, operationsOfChunk } from './log-chunk.js';
 
 async function backingUp() {
@@ -96,5 +97,97 @@ describe('restored operations', () => {
     });
     replicas.isProvisional = true;
     await expect(backup.restore([forget('before')])).rejects.toMatchObject({ code: 'unavailable' });
+  });
+});
+
+test('a backup that was idle for too long keeps no log and cannot go on, and each request renews it', async () => {
+  const { backup, clock } = await backingUp();
+  for (let requests = 0; requests < 2; requests++) {
+    clock.advance(70_000);
+    backup.scan('backup', [0], 1_000);
+  }
+  clock.advance(120_001);
+  expect(() => backup.cut('backup', 500)).toThrow('takes no part');
+  expect(backup.retainFrom).toBeUndefined();
+});
+
+test('a part of the log whose response was lost is the same when it is asked for again', async () => {
+  const { backup, store, clock } = await backingUp();
+  for (const id of ['two', 'three']) await store(id);
+  const wanted = [{ partition: 0, after: { epoch: 1, seq: 0 }, until: { epoch: 1, seq: 3 } }];
+  const parts: number[][] = [];
+  for (const from of [1, 2, 2, 3]) {
+    const read = backup.readLog('backup', from, wanted, 1);
+    clock.advance(0);
+    const { chunk, next } = await read;
+    parts.push([decodeLogChunk(chunk!)[0]!.seq, next]);
+  }
+  expect(parts).toEqual([
+    [1, 2],
+    [2, 3],
+    [2, 3],
+    [3, 4],
+  ]);
+});
+
+describe('a scan', () => {
+  const memory = {
+    space: notes,
+    id: parseMemoryId('tea'),
+    content: 'tea',
+    tags: [],
+    confidence: 1,
+    whenMs: 0,
+    storedAtMs: 0,
+  };
+
+  /** Has read one part, which lacks the damaged memory. */
+  async function scanning() {
+    const [state, clock] = [{ epoch: 1, damaged: [memory] }, new ManualClock()];
+    const store = {
+      spaces: () => [{ space: notes }],
+      snapshotParts: () => [[]].values(),
+      integrity: { damaged: () => state.damaged },
+      lookup: () => ({ kind: state.damaged.length > 0 ? 'damaged' : 'memory' }),
+      conflict: () => undefined,
+      read: () => [{ kind: 'store', memory }],
+    };
+    const backup = new BackupSource({
+      store,
+      clock,
+      damage: { store, repair: async () => {} },
+      log: { status: () => ({ firstLsn: 1, nextLsn: 2 }) },
+      partitionOf: () => 0,
+      leads: () => true,
+      position: () => ({ epoch: state.epoch, seq: 1 }),
+    } as never);
+    const next = () => {
+      const part = backup.nextPart('backup');
+      clock.advance(0);
+      return part;
+    };
+    backup.begin('backup', { by: 'one' });
+    backup.scan('backup', [0], 1_000);
+    await next();
+    return { state, next };
+  }
+
+  test('adds a damaged memory that was repaired after its part was read', async () => {
+    const { state, next } = await scanning();
+    state.damaged = [];
+    expect(operationsOfChunk((await next()).chunk!)).toMatchObject([{ memory }]);
+    expect(await next()).toMatchObject({ isEnd: true, lost: [] });
+  });
+
+  test('does not end without a memory that stays damaged', async () => {
+    const { next } = await scanning();
+    await expect(next()).rejects.toThrow('is damaged');
+  });
+
+  test('reports a partition that its node has lost and leads again', async () => {
+    const { state, next } = await scanning();
+    Object.assign(state, { epoch: 3, damaged: [] });
+    await next();
+    expect((await next()).lost).toEqual([0]);
   });
 });

@@ -123,9 +123,9 @@ function space(ttlMs: number) {
     isRestoring: async () => false,
     believedMs: async () => state.nowMs,
   });
-  const store = (id: string): void => {
+  const store = (id: string, storedAtMs = state.nowMs): void => {
     const memory = { id: parseMemoryId(id), space: notes, content: id, tags: [], confidence: 1 };
-    memories.set(memory.id, { ...memory, whenMs: state.nowMs, storedAtMs: state.nowMs });
+    memories.set(memory.id, { ...memory, whenMs: state.nowMs, storedAtMs });
   };
   return { state, expiry, store, memories, lifetimes };
 }
@@ -260,4 +260,26 @@ test('a memory expires in a space that was empty at the last visit', async () =>
   store('one');
   state.nowMs = 100;
   expect(await expiry.round()).toBe(1);
+});
+
+test('a node that leads a space again finds the older memories that it received meanwhile', async () => {
+  const { state, expiry, store } = space(100);
+  state.nowMs = 100;
+  await expiry.round();
+  state.leads = false;
+  await expiry.round();
+  store('one', 0);
+  state.leads = true;
+  expect(await expiry.round()).toBe(1);
+});
+
+test('an older memory that arrives during a visit expires in the next round', async () => {
+  const { state, expiry, store } = space(100);
+  store('one');
+  state.nowMs = 100;
+  const round = expiry.round();
+  while (state.reads === 0) await Promise.resolve();
+  store('restored', 0);
+  expiry.revisit(notes);
+  expect([await round, await expiry.round()]).toEqual([1, 1]);
 });

@@ -222,3 +222,22 @@ test('a damaged note counts as a debt', async () => {
   machine.wallClockMs += 1_000;
   expect(machine.engine.purge.owedSeconds).toBeGreaterThan(0);
 });
+
+test('a purge waits for a follower that reads the log, but not for ever', async () => {
+  const machine = await withSecret();
+  machine.engine.purge.followers = { logRolled: () => {}, slowest: () => ({ node: 'two', lsn: 1 }) };
+  const hasEnded = machine.engine.purge.request();
+  await machine.run(2_000, hasEnded, 50);
+  expect([hasEnded(), await machine.placesWithSecret()]).toEqual([false, ['log']]);
+  await machine.run(600_000, hasEnded, 10_000);
+  expect([hasEnded(), await machine.placesWithSecret()]).toEqual([true, []]);
+});
+
+test('making room keeps the entries that the store could not commit', async () => {
+  const machine = await new Machine().start();
+  machine.isStoreFull = true;
+  await machine.store('kept', 'the ferry');
+  await machine.finish(machine.engine.purge.trimLog());
+  machine.isStoreFull = false;
+  expect((await machine.crash()).ids).toEqual(['kept']);
+});

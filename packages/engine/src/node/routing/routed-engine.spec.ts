@@ -26,6 +26,7 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
   }
   [two.replicas.isPrimary, one.replicas.calls.length] = [false, 0];
   const state = {
+    hasMap: true,
     isCut: false,
     isConfirmed: true,
     lacking: 1,
@@ -76,7 +77,7 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
     const { engine, replicas } = { one, two }[name];
     const hasApplied = ({ seq }: { seq: number }) => seq <= replicas.progress().position.seq;
     const view = {
-      map: () => map,
+      map: () => (state.hasMap ? map : undefined),
       mapChanged: async () => {},
       clusterId: () => clusterId,
       leads: () => replicas.isPrimary,
@@ -334,4 +335,29 @@ test('a replica that has the write of a session, but hides it, refuses the read'
   vi.spyOn(one.engine.unconfirmed, 'doubts').mockReturnValue([{ target: {} }] as never);
   const reader = at('one', { [sessionHeader]: writer.session, [noForwardHeader]: '1' });
   await expect(reader.list(notes, { limit: 9 })).rejects.toMatchObject({ code: 'copy_behind' });
+});
+
+describe('a recall of all spaces on a node that has restarted, and has no map yet,', () => {
+  test('is partial, and shows only the spaces that its caller may read', async () => {
+    const { at, state } = await cluster();
+    state.hasMap = false;
+    expect(await at('two').recall({ ...cue, spaces: '*' })).toMatchObject({
+      partial: true,
+      missing: [{ space: 'default' }, { space: notes }],
+    });
+    expect(await at('two').recall({ ...cue, spaces: '*', within: () => false })).toMatchObject({
+      memories: [],
+      missing: [],
+    });
+  });
+
+  test('is refused to another node, and to a session whose write it lacks', async () => {
+    const { at, state } = await cluster();
+    const writer = at('one');
+    await writer.store(draft);
+    const reader = at('two', { [sessionHeader]: writer.session });
+    state.hasMap = false;
+    await expect(at('two').recall({ ...cue, spaces: '*', partitions: [0] })).rejects.toMatchObject(unavailable);
+    await expect(reader.recall({ ...cue, spaces: '*' })).rejects.toMatchObject({ code: 'copy_behind' });
+  });
 });

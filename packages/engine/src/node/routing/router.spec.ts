@@ -337,3 +337,22 @@ test.each([
   await router.run(work([...refusals, 'done'], asked)).catch(() => undefined);
   expect(asked).toHaveLength(attempts);
 });
+
+test.each<[string, Partial<RoutedRequest<string>>]>([
+  ['a write', {}],
+  ['a read whose session the local replica lacks', { kind: 'read', lags: () => true }],
+  ['a linearizable read', { kind: 'read', consistency: 'linearizable' }],
+])('%s does not turn to the local replica when the primary hangs', async (_, changes) => {
+  const clock = new ManualClock();
+  const remote = (node: NodeId) =>
+    new Promise<string>((resolve) => after(clock, node === n2 ? 2_000 : 0, () => resolve('there')));
+  const running = routerOf([], n2, [n1, n3], { clock }).run(work([], [], { ...changes, remote }));
+  while (!(await Promise.race([running, nextTurn()]))) clock.advance(20);
+  expect(await running).toBe('there');
+});
+
+test('a node whose disk was replaced does not answer from its replica', async () => {
+  const cluster = { ...routerOf([], n2, [n1]).cluster, hasKnownDisk: () => false };
+  const read = work(['done'], [], { kind: 'read', consistency: 'any' });
+  expect(await routerOf([], n2, [n1], { cluster }).run(read)).toBe('there');
+});

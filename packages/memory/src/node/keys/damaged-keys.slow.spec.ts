@@ -1,92 +1,7 @@
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { open as openLmdb } from 'lmdb';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Memory } from '../../core/index.js';
-import { openMemoryStore } from '../memory-store.js';
-import type { Operation } from '../operation.js';
-import { appliedRecord, memoryRecord } from '../record-codec.js';
-import type { MemoryStore } from '../store-contract.js';
-import type { KeyRepair } from './key-guard.js';
+import { describe, expect, test } from 'vitest';
+import { filled, forgetting, id, memoryOf, space, storing } from '../../../test/damaged-key-fixtures.js';
 import { KeySums } from './key-sums.js';
-
-const space = 'notes' as SpaceId;
-const id = 'm150' as MemoryId;
-const memoryOf = (name: string, content = `text of ${name}.`): Memory => ({
-  space,
-  id: name as MemoryId,
-  content,
-  tags: [],
-  confidence: 1,
-  whenMs: 0,
-  storedAtMs: 0,
-});
-const storing = (name: string): Operation => ({ kind: 'store', memory: memoryOf(name) });
-const forgetting = (name: string): Operation => ({ kind: 'forget', space, id: name as MemoryId, atMs: 1 });
-
-/** A store with every kind of record, and the repairs that it reports. */
-async function filled(segmentFromMemories = 512) {
-  const directory = mkdtempSync(join(tmpdir(), 'engram-keys-'));
-  const file = join(directory, 'data.mdb');
-  const repairs: KeyRepair[] = [];
-  const open = () =>
-    openMemoryStore({
-      directory,
-      segmentFromMemories,
-      onDamagedMemory: () => undefined,
-      onKeysRepaired: (repair) => repairs.push(repair),
-    });
-  const story = {
-    directory,
-    repairs,
-    store: (await open()) as MemoryStore,
-    async restart(meanwhile?: () => unknown) {
-      await story.store.close();
-      await meanwhile?.();
-      story.store = await open();
-    },
-    async apply(...operations: Operation[]) {
-      const { lsn } = story.store.applied;
-      const logged = operations.map((operation, at) => ({ operation, lsn: lsn + at + 1, seq: lsn + at + 1 }));
-      story.store.apply(logged.map((entry) => ({ ...entry, hlc: 1n, partition: 0, epoch: 1 })));
-      await story.store.flush();
-    },
-    /** Overwrites a key wherever the file has it. */
-    damage(key: string, to: string) {
-      const [bytes, fd] = [readFileSync(file), openSync(file, 'r+')];
-      const isKey = (at: number): boolean => bytes.readUInt16LE(at - 2) === key.length;
-      let places = 0;
-      for (let at = bytes.indexOf(key); at >= 0; at = bytes.indexOf(key, at + 1))
-        if (isKey(at)) places += writeSync(fd, Buffer.from(to, 'latin1'), 0, to.length, at);
-      closeSync(fd);
-      expect(places).toBeGreaterThan(0);
-    },
-    hasText: (text: string): boolean => readFileSync(file).includes(text),
-    seen: () => [
-      story.store.readSnapshot([space, 'gone' as SpaceId], '', Infinity),
-      story.store.spaces(),
-      story.store.digests.of(0),
-      story.store.damaged(),
-      story.store.applied,
-    ],
-  };
-  onTestFinished(async () => {
-    await story.store.close();
-    rmSync(directory, { recursive: true });
-  });
-  await story.apply(
-    { kind: 'set-space-policy', space, policy: { ttlMs: 1_000 } },
-    ...Array.from({ length: 300 }, (_, index) => storing(`m${100 + index}`)),
-    { ...storing('keyed'), idempotency: { key: 'key', fingerprint: 'f', expiresAtMs: 2 ** 50 } } as Operation,
-    forgetting('t150'),
-    { kind: 'conflict', memory: memoryOf('c150'), others: [memoryOf('c150', 'the loser')] },
-    { kind: 'delete-space', space: 'gone' as SpaceId, generation: 1, atMs: 1 },
-  );
-  await story.restart();
-  return story;
-}
 
 const damages = [
   ['the id of a memory', 'notes\0m150', 'notes\0m15/'],
@@ -161,37 +76,10 @@ describe.each([damages[0], damages[1], damages[3], damages[4]])(
 );
 
 test('damage in a space with a segment is undone at the start', async () => {
-  const story = await filled(100);
+  const story = await filled({ segmentFromMemories: 100 });
   const before = story.seen();
   await story.restart(() => story.damage('notes\0m150', 'notes\0m151'));
   expect([story.seen(), story.repairs]).toEqual([before, [{ restored: 1, lost: 0 }]]);
-});
-
-test('memories that cannot be told apart count as damaged under their own ids, until they are stored again', async () => {
-  const story = await filled();
-  const before = story.seen();
-  await story.restart(() => {
-    story.damage('notes\0m150', 'notes\0x150');
-    story.damage('notes\0m250', 'notes\0x250');
-  });
-  expect(story.repairs).toEqual([{ restored: 0, lost: 2 }]);
-  await story.restart();
-  expect([...story.store.integrity!.damaged()].map((key) => key.id)).toEqual(['m150', 'm250']);
-  expect([story.store.lookup(space, 'x150' as MemoryId).kind, story.hasText('text of m150.')]).toEqual([
-    'absent',
-    false,
-  ]);
-  story.store.merge([storing('m150'), storing('m250')]);
-  expect(story.seen()).toEqual(before);
-});
-
-test('a new memory under the damaged key is not taken for the one that was there', async () => {
-  const story = await filled();
-  story.damage('notes\0m150', 'notes\0m15/');
-  await story.apply(storing('m15/'));
-  await story.restart();
-  expect(story.store.lookup(space, 'm15/' as MemoryId)).toEqual({ kind: 'memory', memory: memoryOf('m15/') });
-  expect(story.store.lookup(space, id).kind).toBe('damaged');
 });
 
 test('a store with too many damaged keys is refused', async () => {
@@ -202,24 +90,8 @@ test('a store with too many damaged keys is refused', async () => {
   await expect(story.restart(damageAll)).rejects.toMatchObject({ code: 'store_damaged' });
 });
 
-test('what an earlier release has written counts as it is, and is protected from then on', async () => {
-  const story = await filled();
-  await story.restart(async () => {
-    const root = openLmdb({ path: story.directory, maxDbs: 8 });
-    const [memories, state] = ['memories', 'state'].map((name) => root.openDB(name, { encoding: 'binary' }));
-    await memories!.remove([space, id]);
-    await memories!.put([space, 'other'], memoryRecord.encode(memoryOf('other')));
-    await state!.put('applied', appliedRecord.encode(appliedRecord.decode(state!.get('applied'))));
-    await root.close();
-  });
-  const kinds = () => [id, 'other' as MemoryId].map((each) => story.store.lookup(space, each).kind);
-  expect([kinds(), story.repairs]).toEqual([['absent', 'memory'], []]);
-  await story.restart(() => story.damage('notes\0other', 'notes\0otter'));
-  expect([kinds(), story.repairs]).toEqual([['absent', 'memory'], [{ restored: 1, lost: 0 }]]);
-});
-
 test('commits of every kind, also during a check and a purge, keep the sums right', async () => {
-  const story = await filled(100);
+  const story = await filled({ segmentFromMemories: 100 });
   const working = Promise.all([story.store.integrity!.verifyKeys!(), story.store.purge!.run()]);
   for (let round = 0; round < 20; round++)
     await story.apply(
