@@ -14,11 +14,24 @@ export function isShared({ buffer }: Column): boolean {
   return buffer[Symbol.toStringTag] === 'SharedArrayBuffer';
 }
 
+const largeBytes = 2 ** 20;
+let fits: ((bytes: number) => boolean) | undefined;
+
+/**
+ * For a process under an rlimit, which counts an array in full, used or not. V8 ends the process if an allocation succeeds and leaves
+ * no room for its heap. So a large array grows in smaller steps, and fails unless the check allows it.
+ */
+export function limitAllocations(check: typeof fits): void {
+  fits = check;
+}
+
 /** An array of zeros. @param shared Whether other threads can read it. */
 export function zeros<A extends Column>(type: ColumnType<A>, length: number, shared: boolean): A {
+  const bytes = length * type.BYTES_PER_ELEMENT;
+  if (bytes >= largeBytes && fits?.(bytes) === false) throw new RangeError('Array buffer allocation failed');
   if (!shared) return new type(length);
   const over = type as unknown as new (buffer: SharedArrayBuffer) => A;
-  return new over(new SharedArrayBuffer(length * type.BYTES_PER_ELEMENT));
+  return new over(new SharedArrayBuffer(bytes));
 }
 
 /** A copy with zeros behind it. It is in shared memory if the original is. */
@@ -29,11 +42,13 @@ export function longer<A extends Column>(array: A, length: number, shared = isSh
 }
 
 /**
- * Returns the array, or a longer copy of it, at least twice as long. Typed arrays hold columns of numbers without
+ * Returns the array, or a longer copy of it, usually twice as long. Typed arrays hold columns of numbers without
  * overhead; one object per row would need many times the memory and add work for the garbage collector. Columns begin
  * with a few rows, because most spaces are small.
  */
 export function grown<A extends Column>(array: A, lengthNeeded: number): A {
   if (lengthNeeded <= array.length) return array;
-  return longer(array, Math.max(lengthNeeded, array.length * 2, rowsAtFirst));
+  // It depends only on the length and is even, so that columns of one table stay equally long, and pairs stay whole.
+  const more = fits !== undefined && array.length >= largeBytes / 4 ? 2 * (array.length >>> 4) : array.length;
+  return longer(array, Math.max(lengthNeeded, array.length + more, rowsAtFirst));
 }

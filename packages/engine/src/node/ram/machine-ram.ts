@@ -5,8 +5,9 @@ import { setImmediate } from 'node:timers/promises';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Log } from '@engram/kernel';
+import { limitAllocations } from '@engram/memory/internal/node';
 import { avoidWebAssembly, webAssemblyUse } from '@engram/memory/internal/web-assembly';
-import { isNearlyFull, type RamReading } from '../../core/ram/ram-budget.js';
+import { isNearlyFull, ramShares, type RamReading } from '../../core/ram/ram-budget.js';
 import type { RamHost } from './ram-guard.js';
 import {
   cgroupLimit,
@@ -55,7 +56,7 @@ export function machineRam(configuredBytes = Infinity, log?: Pick<Log, 'warn'>, 
     if (!logged.has(line)) log?.warn({ reason: String(reason), node_js: process.version }, line);
     logged.add(line);
   };
-  return {
+  const host: RamHost = {
     limitBytes: Math.min(...readings().map(({ limitBytes }) => limitBytes)),
     read() {
       const { fallback } = webAssemblyUse();
@@ -75,6 +76,15 @@ export function machineRam(configuredBytes = Infinity, log?: Pick<Log, 'warn'>, 
         fellBack('V8 cannot be asked to shrink its heap; the node keeps that RAM', error),
       ),
   };
+  const rlimits = (): RamReading[] => readings().filter(({ kind }) => kind.endsWith('_rlimit'));
+  const fits = (bytes: number): boolean =>
+    rlimits().every(({ usedBytes, limitBytes }) => usedBytes + bytes <= ramShares.dropAlways * limitBytes);
+  if (rlimits().length > 0)
+    limitAllocations((bytes) => {
+      if (!fits(bytes)) host.collectGarbage();
+      return fits(bytes);
+    });
+  return host;
 }
 
 function readText(path: string): string | undefined {

@@ -1,7 +1,10 @@
 import { totalmem } from 'node:os';
-import { expect, test } from 'vitest';
+import { limitAllocations } from '@engram/memory/internal/node';
+import { afterEach, expect, test } from 'vitest';
 import { machineRam } from './machine-ram.js';
 import { cgroupLimit } from './ram-limits.js';
+
+afterEach(() => limitAllocations(undefined));
 
 const MiB = 2 ** 20;
 const reader = (files: Record<string, string>) => (path: string) => files[path];
