@@ -37,7 +37,7 @@ export interface StorePurge {
 export interface StorePurgeParts {
   readonly database: StoreDatabase;
   readonly spaces: SpaceTable;
-  readonly segments: Pick<SegmentKeeper, 'purge'> | undefined;
+  readonly segments: Pick<SegmentKeeper, 'purge' | 'hasRemains'> | undefined;
   readonly pace: Pick<IndexingPace, 'allCaughtUp'>;
   readonly clock: Clock | undefined;
   readonly pool?: Pick<PooledRecalls, 'endThreads' | 'withFileClosed'> | undefined;
@@ -65,7 +65,8 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
   };
   return {
     get isOwed() {
-      return database.hasRemains === true;
+      // A forget between the purge of the segments and the rewrite leaves its words only in a segment.
+      return database.hasRemains === true || parts.segments?.hasRemains === true;
     },
     usage: () => database.usage?.(),
     run(signal = new AbortController().signal, mustShrink = false) {

@@ -71,6 +71,11 @@ export class SegmentKeeper {
     return this.#kept.get(space)?.file !== undefined;
   }
 
+  /** Whether a file may have words of memories that are gone. */
+  get hasRemains(): boolean {
+    return [...this.#kept.values()].some(({ hasRemains }) => hasRemains);
+  }
+
   /** Must be called once all spaces are open. */
   start(): void {
     if (this.#unusedKeys.length > 0) this.#parts.askForCommit();
@@ -97,7 +102,8 @@ export class SegmentKeeper {
       kept.tail.push([this.#nextNumber, records.size]);
       kept.tailIds += records.size;
       written.set(tailKey(this.#nextNumber++), encodeSegmentRecord({ kind: 'tail', space, ids: [...records.keys()] }));
-      if (!overlay.leavesRemains || [...records.values()].every(({ kind }) => kind === 'memory')) continue;
+      // The record of a memory may have replaced that of another one.
+      if (!overlay.leavesRemains) continue;
       kept.hasRemains = true;
       if (this.#writing?.space === space) this.#writing.hasRemains = true;
     }

@@ -1,0 +1,34 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { apply, filesOf, filled, forgotten, idOf, opened, space, stored } from '../../../test/segment-fixtures.js';
+
+async function withSecret() {
+  const directory = await filled([stored(900, 'password xkcdzvbn')]);
+  const hasSecret = () => filesOf(directory).some((file) => readFileSync(file).includes('xkcdzvbn', 0, 'utf16le'));
+  expect(hasSecret()).toBe(true);
+  return { ...(await opened(directory)), directory, hasSecret };
+}
+
+test('a forget during a purge is owed until its words have left the segment, across a restart', async () => {
+  const { store, directory, hasSecret } = await withSecret();
+  const purging = store.purge.run();
+  await new Promise(setImmediate);
+  apply(store, [forgotten(900)]);
+  await Promise.all([store.flush(), purging]);
+  await store.close();
+
+  const { purge } = (await opened(directory)).store;
+  if (purge.isOwed) await purge.run();
+
+  expect([hasSecret(), purge.isOwed]).toEqual([false, false]);
+});
+
+test('a purge removes the words of a memory that was replaced within one commit', async () => {
+  const { store, hasSecret } = await withSecret();
+  store.withdraw(space, idOf(900));
+  apply(store, [stored(900, 'other')]);
+
+  await store.purge.run();
+
+  expect(hasSecret()).toBe(false);
+});
