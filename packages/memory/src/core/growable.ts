@@ -25,10 +25,12 @@ export function limitAllocations(check: typeof fits): void {
   fits = check;
 }
 
+export const canAllocate = (bytes: number): boolean => fits?.(bytes) ?? true;
+
 /** An array of zeros. @param shared Whether other threads can read it. */
 export function zeros<A extends Column>(type: ColumnType<A>, length: number, shared: boolean): A {
   const bytes = length * type.BYTES_PER_ELEMENT;
-  if (bytes >= largeBytes && fits?.(bytes) === false) throw new RangeError('Array buffer allocation failed');
+  if (bytes >= largeBytes && !canAllocate(bytes)) throw new RangeError('Array buffer allocation failed');
   if (!shared) return new type(length);
   const over = type as unknown as new (buffer: SharedArrayBuffer) => A;
   return new over(new SharedArrayBuffer(bytes));

@@ -10,4 +10,4 @@ export { completeDraft, fingerprintOf, sameMemory } from './draft.js';
 export { inTurns } from './in-turns.js';
 export { matchedWordsInSteps } from '../core/text/matched-words.js';
 export { knowsSearchableLength, learnSearchableLengths, searchableLength } from '../core/text/searchable-lengths.js';
-export { limitAllocations } from '../core/growable.js';
+export { canAllocate, limitAllocations } from '../core/growable.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
-import { nodeFileSystem } from '@engram/replication';
+import { limitAllocations } from '@engram/memory/internal/node';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Engine } from './engine.js';
 import { openEngine } from './open-engine.js';
@@ -362,12 +362,9 @@ test('a node whose log does not fit into RAM beside its indexes starts without t
   let indexes;
   const ram = { limitBytes: 2 ** 30, grown: (grown) => (indexes = grown) };
   // A real limit would apply to the process of the test.
-  const readWhole = (path) =>
-    indexes?.missing === 0
-      ? Promise.reject(new RangeError('Array buffer allocation failed'))
-      : nodeFileSystem.readWhole(path);
+  limitAllocations(() => indexes.missing > 0);
 
-  await open({ memory: { ram }, wal: { fileSystem: { ...nodeFileSystem, readWhole } } });
+  await open({ memory: { ram } }).finally(() => limitAllocations(undefined));
 
   expect(await indexes.rebuild(Infinity)).toBe(1);
 });

@@ -1,9 +1,9 @@
 import { EngramError, type Hlc, type MemoryId, type SpaceId } from '@engram/kernel';
-import { isOutOfMemory, outOfMemory } from '@engram/kernel/internal/node';
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
 import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/internal/node';
 import { openMemoryStore, type MemoryStore } from '@engram/memory';
-import { nodeFileSystem, openWriteAheadLog, type WriteAheadLog } from '@engram/replication';
+import { canAllocate } from '@engram/memory/internal/node';
+import { nodeFileSystem, openWriteAheadLog } from '@engram/replication';
 import { makeRoomToStart } from '../disk/disk-reserve.js';
 import type { CommitLogFactory } from './commit-log.js';
 import type { EngineOptions } from './engine-types.js';
@@ -67,7 +67,14 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
       return open();
     });
     try {
-      const log = await openLog(directory.walPath, store, options);
+      makeRoomForLog(store, options);
+      const log = await openWriteAheadLog({
+        // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
+        skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },
+        ...options.wal,
+        directory: directory.walPath,
+        knownDurableLsn: store.applied.lsn,
+      });
       try {
         await replay(log, store, options.log);
         const engine = new Engine(options, directory, log, store, partitions);
@@ -94,24 +101,9 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
 }
 
 /** Recovery reads a whole segment, for which the indexes may have left no RAM. The RAM guard rebuilds those that fit afterwards. */
-async function openLog(directory: string, store: MemoryStore, options: EngineOptions): Promise<WriteAheadLog> {
-  for (;;) {
-    try {
-      return await openWriteAheadLog({
-        // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
-        skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },
-        ...options.wal,
-        directory,
-        knownDurableLsn: store.applied.lsn,
-      });
-    } catch (error) {
-      if (!isOutOfMemory(error instanceof EngramError ? error.cause : error)) throw error;
-      if (options.memory?.ram === undefined || !store.indexes?.drop(Infinity))
-        throw outOfMemory('reading the log', error);
-      options.log?.warn(
-        { spaces: store.indexes.missing },
-        'dropped recall indexes, because the log did not fit beside them',
-      );
-    }
-  }
+function makeRoomForLog({ indexes }: MemoryStore, { memory, wal, log }: EngineOptions): void {
+  if (indexes === undefined || memory?.ram === undefined) return;
+  const bytes = wal?.segmentBytesMax ?? 64 * 2 ** 20;
+  while (!canAllocate(bytes) && indexes.drop(bytes) > 0)
+    log?.warn({ spaces: indexes.missing }, 'dropped recall indexes, because the log may not fit beside them');
 }
