@@ -79,6 +79,12 @@ describe('an acceptor', () => {
     ]);
   });
 
+  test('stores a rival state of the same version before it confirms it', () => {
+    const { send } = acceptor({ promised: ballot(5), accepted: later(4, 2) });
+    const rival = later(5, 2, { value: 'rival' });
+    expect(send(accept(rival))).toEqual([{ kind: 'persist', state: { promised: ballot(5), accepted: rival } }]);
+  });
+
   test('refuses a version below one that is chosen, whatever its ballot', () => {
     const { core, replyTo } = acceptor();
     for (const version of [5, 3]) core.handle({ kind: 'chosen', version }, at(0));

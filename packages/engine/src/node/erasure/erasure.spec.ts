@@ -375,3 +375,13 @@ test('a filter goes on after a step that hidden stores have filled, and passes n
   expect(step([])).toEqual({ ids: ['a', 'b'], next: 'b' });
   expect(() => step([{ id: 'aa' }])).toThrow('damaged');
 });
+
+test('a step of a filter includes the loser of a conflict at the id where its scan ends', () => {
+  const store = {
+    list: () => ({ memories: [], next: 'c' }),
+    held: { matching: () => [] },
+    integrity: { damaged: () => [] },
+    versionTombstones: { losers: () => [{ id: 'c' }, { id: 'd' }], idOf: ({ id }) => `loser of ${id}` },
+  };
+  expect(nextMatching(store as never, notes, { limit: 2 })).toEqual({ ids: ['loser of c'], next: 'c' });
+});
