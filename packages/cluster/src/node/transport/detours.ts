@@ -17,6 +17,10 @@ export interface DetourPorts {
   isGone(node: NodeId): boolean;
   /** The running nodes that can relay. */
   relays(): readonly NodeId[];
+  /** The address at which a peer is called now. */
+  addressOf(peer: NodeId): string | undefined;
+  /** The peer does not answer at this address. `addressOf` may then return another one. */
+  notReached(peer: NodeId, address: string): void;
   /** Tries a handshake with a peer, directly or through a relay. */
   probe(peer: NodeId, via: NodeId | undefined, done: (isReached: boolean) => void): void;
   /** A detour has begun or ended. */
@@ -25,6 +29,8 @@ export interface DetourPorts {
 
 interface BrokenLink {
   via: NodeId | undefined;
+  /** The address that the detour avoids. */
+  address?: string | undefined;
   failedAtMs: number;
   /** Infinity while a probe is under way. */
   probeAtMs: number;
@@ -34,7 +40,7 @@ interface BrokenLink {
 
 /**
  * Finds a relay to each peer that runs and cannot be called. Streams use a relay only after a probe through it has
- * succeeded and a later direct one has failed, so a peer that merely restarts gets no detour.
+ * succeeded and a later direct one has failed, so a peer that merely restarts gets no detour, even at a new address.
  */
 export class Detours {
   readonly #ports: DetourPorts;
@@ -81,6 +87,7 @@ export class Detours {
   sweep(): void {
     const atMs = nowMs(this.#ports.clock);
     for (const [peer, link] of this.#broken) {
+      if (link.via !== undefined && link.probeAtMs < Infinity) this.#followAddress(peer, link);
       if (atMs < link.probeAtMs) continue;
       if (link.via !== undefined) this.#tryDirectly(peer, link);
       else if (atMs - link.failedAtMs > forgetAfterMs) this.#broken.delete(peer);
@@ -93,13 +100,27 @@ export class Detours {
     if (relays.length === 0) return;
     const via = relays[link.relaysTried++ % relays.length]!;
     this.#probe(peer, link, via, link.relaysTried < eagerTriesMax ? 0 : lateTriesEveryMs, (isRelayed) => {
-      if (!isRelayed) return;
-      this.#probe(peer, link, undefined, directEveryMs, (isDirect) => {
-        if (isDirect) return void this.#broken.delete(peer);
-        [link.via, link.directSuccesses] = [via, 0];
-        this.#ports.changed(peer, via);
-      });
+      if (isRelayed) this.#beginUnlessDirect(peer, link, via, true);
     });
+  }
+
+  /** The relay may have called the new address of a peer while this node still prefers the old one, so both are tried. */
+  #beginUnlessDirect(peer: NodeId, link: BrokenLink, via: NodeId, isFirstTry: boolean): void {
+    const address = this.#ports.addressOf(peer);
+    this.#probe(peer, link, undefined, directEveryMs, (isDirect) => {
+      if (isDirect) return void this.#broken.delete(peer);
+      if (address !== undefined) this.#ports.notReached(peer, address);
+      if (isFirstTry && this.#ports.addressOf(peer) !== address) return this.#beginUnlessDirect(peer, link, via, false);
+      [link.via, link.address, link.directSuccesses] = [via, address, 0];
+      this.#ports.changed(peer, via);
+    });
+  }
+
+  /** Failures at an old address say nothing about a new one. That is tried at once, and one success ends the detour. */
+  #followAddress(peer: NodeId, link: BrokenLink): void {
+    const address = this.#ports.addressOf(peer);
+    if (address === link.address) return;
+    [link.address, link.probeAtMs, link.directSuccesses] = [address, 0, directSuccessesLeast - 1];
   }
 
   #tryDirectly(peer: NodeId, link: BrokenLink): void {

@@ -19,7 +19,7 @@ import { connectTcp, type Connect } from './tcp.js';
 const usualHandshakeMs = 2_000;
 
 /** What a node needs to reach another through a third one, and to be that third one. @internal */
-export interface Relaying extends Omit<DetourPorts, 'clock' | 'probe'> {
+export interface Relaying extends Omit<DetourPorts, 'clock' | 'addressOf' | 'notReached' | 'probe'> {
   /** Opens a connection without encryption, because those that pass a relay have their own. */
   readonly connectPlain: Connect;
   /** Encrypts a connection that passes a relay. @default nodes do not encrypt */
@@ -64,7 +64,13 @@ export class PeerDialer {
     this.#timeouts = new HandshakeTimeouts(clock);
     this.detours =
       options.relaying &&
-      new Detours({ ...options.relaying, clock, probe: (peer, via, done) => this.#probe(peer, via, done) });
+      new Detours({
+        ...options.relaying,
+        clock,
+        addressOf: options.addressOf,
+        notReached: (peer, address) => options.onNotReached?.(peer, address),
+        probe: (peer, via, done) => this.#probe(peer, via, done),
+      });
   }
 
   /** Number of connections, including those that are being opened. */
