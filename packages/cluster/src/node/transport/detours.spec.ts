@@ -31,7 +31,7 @@ function afterFailedCall({ told, open }: { told: string; open: string[] }) {
     }
     return changes;
   };
-  return { addresses, open, run };
+  return { detours, addresses, open, run };
 }
 
 test('a peer that has restarted at an address which the map lacks gets no detour', () => {
@@ -59,4 +59,12 @@ test('a link that was broken must work three times in a row', () => {
   open.push('old');
   expect(run(8)).toEqual(['relay']);
   expect(run(1)).toEqual(['relay', 'direct']);
+});
+
+test('a detour is reported once it has lasted three seconds', () => {
+  const { detours, run } = afterFailedCall({ told: 'old', open: [] });
+  expect(run(3)).toEqual(['relay']);
+  expect(detours.peers).toEqual([]);
+  run(1);
+  expect(detours.peers).toEqual([peer]);
 });

@@ -6,6 +6,8 @@ const directSuccessesLeast = 3;
 /** After this many relays have failed, the peer is probably down, and further ones are tried less often. */
 const eagerTriesMax = 4;
 const lateTriesEveryMs = 3_000;
+/** A shorter detour is no fault of the network: the relay has merely learned the new address of the peer first. */
+const reportedAfterMs = 3_000;
 /** No detour is sought to a peer that this node has not tried to call for so long. */
 const forgetAfterMs = 30_000;
 
@@ -31,6 +33,7 @@ interface BrokenLink {
   via: NodeId | undefined;
   /** The address that the detour avoids. */
   address?: string | undefined;
+  beganAtMs?: number;
   failedAtMs: number;
   /** Infinity while a probe is under way. */
   probeAtMs: number;
@@ -55,9 +58,12 @@ export class Detours {
     return this.#broken.get(peer)?.via;
   }
 
-  /** The peers that are reached through a relay. */
+  /** The peers that have been reached through a relay for more than a moment. */
   get peers(): readonly NodeId[] {
-    return [...this.#broken].flatMap(([peer, { via }]) => (via === undefined ? [] : [peer]));
+    const atMs = nowMs(this.#ports.clock);
+    return [...this.#broken]
+      .filter(([, { via, beganAtMs = atMs }]) => via !== undefined && atMs - beganAtMs >= reportedAfterMs)
+      .map(([peer]) => peer);
   }
 
   /** A direct call has reached its peer. */
@@ -112,6 +118,7 @@ export class Detours {
       if (address !== undefined) this.#ports.notReached(peer, address);
       if (isFirstTry && this.#ports.addressOf(peer) !== address) return this.#beginUnlessDirect(peer, link, via, false);
       [link.via, link.address, link.directSuccesses] = [via, address, 0];
+      link.beganAtMs = nowMs(this.#ports.clock);
       this.#ports.changed(peer, via);
     });
   }
