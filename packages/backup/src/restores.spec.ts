@@ -29,7 +29,7 @@ function cluster() {
     async execute(command: { kind: string; expected?: string; value?: string }) {
       if (command.kind === 'read-map') state.known = state.agreed;
       else if (command.expected === state.agreed) state.agreed = command.value;
-      else throw new Error('the value has changed');
+      else throw new EngramError('precondition_failed', 'the value has changed');
     },
   } as never;
   const written: string[] = [];
@@ -94,6 +94,16 @@ test('operations are written in the order of their partition, with the part, and
   state.failing = 1;
   await expect(restores.apply(id, frames)).rejects.toThrow('no quorum');
 });
+
+test.each([false, true])(
+  'a repeated report of progress may overlap the first one; the last report: %s',
+  async (isDone) => {
+    const { restores } = cluster();
+    await restores.begin(id, undefined, empty);
+    const state = { backup: id, partsDone: 1, isDone };
+    expect(await Promise.all([1, 1].map((parts) => restores.advance(id, parts, isDone)))).toEqual([state, state]);
+  },
+);
 
 test('operations are taken only while the restore of their backup runs', async () => {
   const { restores } = cluster();

@@ -100,7 +100,13 @@ export class Restores {
       isDone,
       ...(isWritten && { isWritten }),
     };
-    await this.#options.record.change(before, state);
+    try {
+      await this.#options.record.change(before, state);
+    } catch (error) {
+      // The request that this one repeats may have ended in the meantime.
+      const isOvertaken = error instanceof EngramError && error.code === 'precondition_failed';
+      if (!isOvertaken || JSON.stringify(await this.state()) !== JSON.stringify(state)) throw error;
+    }
     return state;
   }
 
