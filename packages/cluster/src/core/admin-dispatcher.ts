@@ -3,6 +3,7 @@ import type { ClusterMap, MapContent, RegisterState } from '@engram/placement/co
 import type { AdminCommandQueue } from './admin-command-queue.js';
 import {
   declinesPrimaries,
+  planCommand,
   promotionRefusal,
   type AdminAnswer,
   type AdminCommand,
@@ -60,7 +61,7 @@ export class AdminDispatcher {
         ports.planMoves(now);
         return ports.answer(request, { kind: 'done', changed: true });
       case 'read-map':
-        return this.#readMap(request, now);
+        return this.#readMap(request, now, () => ports.answer(request, { kind: 'done', changed: false }));
       case 'finalize-upgrade': {
         const status = formatStatus(map, (id) => ports.newestFormatOf(id));
         const format = status.possible > status.finalized ? formatInMap(status.possible, this.#formats) : undefined;
@@ -68,6 +69,9 @@ export class AdminDispatcher {
         return ports.answer(request, finalizeRefusal(status) ?? { kind: 'done', changed: false });
       }
       default:
+        // This node may have missed the very change that the command takes back.
+        if (planCommand(map, command).kind === 'no-change')
+          return this.#readMap(request, now, (at) => this.#enqueue(request, command, at));
         return this.#enqueue(request, command, now);
     }
   }
@@ -86,7 +90,7 @@ export class AdminDispatcher {
     this.#ports.ticks.dueAt(now);
   }
 
-  #readMap(request: number, now: Instant): void {
+  #readMap(request: number, now: Instant, then: (now: Instant) => void): void {
     const ports = this.#ports;
     const refuse = (code: 'overloaded' | 'unavailable', message: string): void =>
       ports.answer(request, { kind: 'refused', code, message, hint: 'Try again in a moment.' });
@@ -97,7 +101,7 @@ export class AdminDispatcher {
         if (outcome.kind !== 'completed')
           return refuse('unavailable', 'a majority of the voters did not respond in time');
         ports.learn(outcome.state, at);
-        ports.answer(request, { kind: 'done', changed: false });
+        then(at);
       },
       now,
       { patientMs: readPatienceMs },
