@@ -12,6 +12,8 @@ interface Operation {
   answered?: {
     readonly at: number;
     readonly completed: boolean;
+    /** Whether a change was refused with a later version that its node had learned already. */
+    readonly isEcho: boolean;
     readonly seen: { readonly version: number; readonly value: string } | undefined;
   };
 }
@@ -21,7 +23,8 @@ const digest = (value: MapContent): string => hash64(clusterMapCodec.encode(valu
 /**
  * All requests to the register and their results. Versions make an exact check possible without a search: each
  * version has one value, a change directly follows the version that it was based on, and no request returns an older
- * version than a request that ended before it began.
+ * version than a request that ended before it began. The one exception is a refusal that tells a node nothing new
+ * (`chosen` in the proposer).
  */
 export class RegisterHistory {
   readonly #operations: Operation[] = [];
@@ -31,10 +34,13 @@ export class RegisterHistory {
     return this.#operations.length;
   }
 
-  begin(expected: number | undefined, value: MapContent | undefined): (outcome: RegisterOutcome) => void {
+  begin(
+    expected: number | undefined,
+    value: MapContent | undefined,
+  ): (outcome: RegisterOutcome, learned?: ReadonlySet<number>) => void {
     const operation: Operation = { invoked: ++this.#tick, expected, value: value && digest(value) };
     this.#operations.push(operation);
-    return (outcome) => {
+    return (outcome, learned) => {
       const state =
         outcome.kind === 'completed'
           ? outcome.state
@@ -44,6 +50,11 @@ export class RegisterHistory {
       operation.answered = {
         at: ++this.#tick,
         completed: outcome.kind === 'completed',
+        isEcho:
+          outcome.kind === 'refused' &&
+          !!state &&
+          state.version > (expected ?? Infinity) &&
+          !!learned?.has(state.version),
         seen: state && { version: state.version, value: digest(state.value) },
       };
     };
@@ -69,7 +80,7 @@ export class RegisterHistory {
       for (let end = ends[next]; end !== undefined && end.at < invoked; end = ends[++next])
         highest = Math.max(highest, end.version);
       const version = answered?.seen?.version;
-      if (version !== undefined && version < highest)
+      if (version !== undefined && version < highest && !answered?.isEcho)
         return `a node was told version ${version} of the map after version ${highest} was known`;
       if (answered?.completed === true && expected !== undefined && version === highest)
         return `version ${version} of the map was known before it was made`;
@@ -87,7 +98,13 @@ export function recordRegister(history: RegisterHistory): () => void {
 }
 
 function recordOf(coordinator: Coordinator, history: RegisterHistory): () => void {
-  const { read, change } = coordinator;
+  const { read, change, learned } = coordinator;
+  const versions = new WeakMap<Coordinator, Set<number>>();
+  if (coordinator === BuiltInCoordinator.prototype)
+    coordinator.learned = function (this: Coordinator, state, now) {
+      versions.set(this, (versions.get(this) ?? new Set<number>()).add(state.version));
+      learned.call(this, state, now);
+    };
   coordinator.read = function (this: Coordinator, then, now, options) {
     const note = history.begin(undefined, undefined);
     read.call(this, (outcome, at) => (note(outcome), then(outcome, at)), now, options);
@@ -101,9 +118,16 @@ function recordOf(coordinator: Coordinator, history: RegisterHistory): () => voi
     now: Instant,
   ) {
     const note = history.begin(expected, value);
-    change.call(this, expected, value, voters, (outcome, at) => (note(outcome), then(outcome, at)), now);
+    change.call(
+      this,
+      expected,
+      value,
+      voters,
+      (outcome, at) => (note(outcome, versions.get(this)), then(outcome, at)),
+      now,
+    );
   };
-  return () => Object.assign(coordinator, { read, change });
+  return () => Object.assign(coordinator, { read, change, learned });
 }
 
 export function digestOf(state: Pick<RegisterState<MapContent>, 'value'>): string {

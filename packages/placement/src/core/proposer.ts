@@ -78,7 +78,10 @@ export type ProposerEffect<V> =
 
 /** Why a change was not made, or why its outcome is unknown. */
 export type ChangeRefusal<V> =
-  /** Nothing was changed: at some moment during the request, the register was in state `current`. */
+  /**
+   * Nothing was changed: at some moment during the request, the register was in state `current`. If a `chosen` event has
+   * decided the change, `current` is the state of that event, and may have been replaced before the request.
+   */
   | { readonly kind: 'version-mismatch'; readonly current: RegisterState<V> }
   /** Nothing was changed: the requested voters cannot replace the current ones. `problem` is the end of a sentence. */
   | { readonly kind: 'bad-voters'; readonly problem: string; readonly current: RegisterState<V> }
