@@ -46,6 +46,8 @@ export class Overlay {
 
   /** Whether the changes leave text in files that no read returns any more. */
   leavesRemains = false;
+  /** The spaces in which a record was forgotten, removed or replaced. Their segments may have its words. @internal */
+  readonly spacesWithRemains = new Set<SpaceId>();
 
   get(space: SpaceId, id: MemoryId): PendingRecord | undefined {
     return this.memories.get(space)?.get(id);
@@ -56,7 +58,9 @@ export class Overlay {
     if (records === undefined) this.memories.set(space, (records = new Map()));
     this.bytes += bytesOf(record) - bytesOf(records.get(id));
     records.set(id, record);
-    if (record.kind !== 'memory') this.leavesRemains = true;
+    if (record.kind === 'memory') return;
+    this.leavesRemains = true;
+    this.spacesWithRemains.add(space);
   }
 
   putConflict(space: SpaceId, id: MemoryId, bytes: Uint8Array | undefined): void {

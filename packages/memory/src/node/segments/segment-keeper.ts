@@ -102,8 +102,7 @@ export class SegmentKeeper {
       kept.tail.push([this.#nextNumber, records.size]);
       kept.tailIds += records.size;
       written.set(tailKey(this.#nextNumber++), encodeSegmentRecord({ kind: 'tail', space, ids: [...records.keys()] }));
-      // The record of a memory may have replaced that of another one.
-      if (!overlay.leavesRemains) continue;
+      if (!overlay.spacesWithRemains.has(space)) continue;
       kept.hasRemains = true;
       if (this.#writing?.space === space) this.#writing.hasRemains = true;
     }

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { apply, filesOf, filled, forgotten, idOf, opened, space, stored } from '../../../test/segment-fixtures.js';
+import { defaultSpace } from '../store-contract.js';
 
 async function withSecret() {
   const directory = await filled([stored(900, 'password xkcdzvbn')]);
@@ -31,4 +32,23 @@ test('a purge removes the words of a memory that was replaced within one commit'
   await store.purge.run();
 
   expect(hasSecret()).toBe(false);
+});
+
+test('a purge removes the words of a memory that the log has replaced', async () => {
+  const { store, hasSecret } = await withSecret();
+  apply(store, [stored(900, 'other')]);
+
+  await store.purge.run();
+
+  expect(hasSecret()).toBe(false);
+});
+
+test('a forget in another space leaves the segment of a space that has only grown', async () => {
+  const { store, directory } = await withSecret();
+  const files = filesOf(directory);
+  apply(store, [stored(500), { kind: 'forget', space: defaultSpace, id: idOf(1), atMs: 1 }]);
+
+  await store.purge.run();
+
+  expect(filesOf(directory)).toEqual(files);
 });
