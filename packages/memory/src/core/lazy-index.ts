@@ -92,7 +92,11 @@ export class LazyIndex {
   /** The caller has checked the cue and the options. */
   recall(cue: Cue, options: RecallOptions): RecallResult {
     const held = this.#complete();
-    if (held instanceof GuardedTable) return recall(held.forReading(), defaultRecallTuning, cue, options);
+    if (held instanceof GuardedTable) {
+      const table = held.forReading();
+      // A change that had waited may have cost the table.
+      return held.isReleased ? noHits : recall(table, defaultRecallTuning, cue, options);
+    }
     if (cue.tags?.some((tag) => !held.mayContain(keyOfTerm('tag', tag)))) return noHits;
     const reach = reachOfCue(cue.text ?? '');
     const terms = held.terms(reach);

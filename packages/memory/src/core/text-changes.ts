@@ -79,6 +79,8 @@ export class TextChanges {
       if (change.longMemory === undefined) this.#applyShort(change);
       else if ((this.#begun ??= this.#applyLong(change, change.longMemory)).next().done !== true) return;
     } catch (error) {
+      // The counts that are left would become part of the next text, in any table.
+      shortTerms = new MemoryTerms();
       // No recall may succeed without a text that was added, so the next one begins it again.
       this.#begun = undefined;
       if (change.kind === 'remove') this.#shift(change);
@@ -140,6 +142,6 @@ export class TextChanges {
 }
 
 /** All tables share it, because a short text is read without a pause. */
-const shortTerms = new MemoryTerms();
+let shortTerms = new MemoryTerms();
 /** For the next long text. Its counts are as long as a vocabulary. */
 let spareTerms: MemoryTerms | undefined;

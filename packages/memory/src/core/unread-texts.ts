@@ -7,7 +7,7 @@ export interface TextReader {
 /** An index whose texts can be read in steps. @internal */
 export interface SteppedReader {
   readonly texts: { readonly weight: number; readonly isNextShort: boolean; step(): void };
-  /** Hears that a step in a later turn has failed for lack of RAM. */
+  /** Hears that a step has failed, such as for lack of RAM. */
   readonly owner: { dropIndex(): void } | undefined;
 }
 
@@ -50,7 +50,13 @@ export class UnreadTexts {
   begun(reader: TextReader): void {
     this.#readers.set(reader, this.#readers.get(reader) ?? 0);
     const [longest] = this.#readers.keys();
-    if (this.#readers.size > readersMax) longest!.readTexts();
+    if (this.#readers.size <= readersMax) return;
+    try {
+      longest!.readTexts();
+    } catch (error) {
+      // One that no longer waits was dropped by its owner, and its failure does not concern this space.
+      if (this.#readers.has(longest!)) throw error;
+    }
   }
 
   /** A space has got a text. Returns whether it is to read its texts now. @internal */

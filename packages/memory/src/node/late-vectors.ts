@@ -72,7 +72,7 @@ export function lateVectorsOf(
       checkEmbedding(vector);
       const state = spaces.get(space);
       if (state === undefined || !takes(state, vector.length) || read(space, id)?.content !== content) return false;
-      return state.index.addVector(id, vector);
+      return state.addLateVector(id, vector);
     },
     has: (space, id) => spaces.get(space)?.index.hasVector(id) ?? false,
     sample(space) {

@@ -72,8 +72,8 @@ export class SpaceState {
   #leftOut: Set<MemoryId> | undefined;
   readonly #host: SpaceHost;
   #held: Map<MemoryId, HeldId> | undefined;
-  /** How many more memories are stored than the index has. */
-  #unshown = 0;
+  /** Counted apart from the index, which may be dropped in the middle of a change. */
+  #memories = 0;
   #embedded: MemoryId | undefined;
   #forgotten = 0;
   #bytes = 0;
@@ -94,7 +94,7 @@ export class SpaceState {
   }
 
   get memories(): number {
-    return this.#index.size + this.#unshown;
+    return this.#memories;
   }
 
   get bytes(): number {
@@ -144,11 +144,9 @@ export class SpaceState {
   show(id: MemoryId, memory: Memory | undefined): void {
     const held = this.#held?.get(id);
     if (held === undefined || held.shown === memory) return;
-    if (held.shown && this.#leaveIndex(id, held.shown)) this.#unshown++;
+    if (held.shown) this.#leaveIndex(id, held.shown);
     held.shown = memory;
-    if (memory === undefined) return;
-    this.#enterIndex(memory);
-    this.#unshown--;
+    if (memory !== undefined) this.#enterIndex(memory);
   }
 
   endHold(id: MemoryId): void {
@@ -161,10 +159,9 @@ export class SpaceState {
     const first = this.#dimension === undefined && memory.embedding !== undefined;
     if (first) this.setDimension(memory.embedding!.length);
     const held = this.#held?.get(memory.id);
-    if (held) {
-      held.stored = memory;
-      this.#unshown++;
-    } else this.#enterIndex(memory);
+    if (held) held.stored = memory;
+    else this.#enterIndex(memory);
+    this.#memories++;
     this.#leftOut?.delete(memory.id);
     this.#bytes += bytes;
     this.#bytesMost = Math.max(this.#bytesMost, this.#bytes);
@@ -180,8 +177,22 @@ export class SpaceState {
     }
     this.#dimension = dimension;
     if (this.#index.dimension === undefined || this.#index.dimension === dimension) return;
-    this.#index.removeVectors();
+    try {
+      this.#index.removeVectors();
+    } catch (error) {
+      this.#changeFailed(error);
+    }
     this.#host.onGone(this.space);
+  }
+
+  /** Returns whether the index has taken the vector. */
+  addLateVector(id: MemoryId, vector: Float32Array): boolean {
+    try {
+      return this.#index.addVector(id, vector);
+    } catch (error) {
+      this.#changeFailed(error);
+      return false;
+    }
   }
 
   /** For a memory that readers see, and whose vector has got the dimension of the space. */
@@ -194,10 +205,8 @@ export class SpaceState {
   remove(id: MemoryId, memory: Memory | undefined, bytes: number): void {
     const held = this.#held?.get(id);
     if (held ? held.stored === undefined : !this.#leaveIndex(id, memory)) return;
-    if (held) {
-      held.stored = undefined;
-      this.#unshown--;
-    }
+    if (held) held.stored = undefined;
+    this.#memories--;
     this.#bytes -= bytes;
     this.#host.counted(this.partition, -1, -bytes);
   }
@@ -206,16 +215,18 @@ export class SpaceState {
     return this.#dropped === undefined || id <= (this.#dropped.upTo ?? '');
   }
 
-  /** A logged memory cannot be refused, so a failed allocation costs the index. */
+  /** A logged operation cannot be refused, and a failed allocation leaves half of a change. So it costs the index. */
+  #changeFailed(error: unknown): void {
+    if (!isOutOfMemory(error)) throw error;
+    this.dropIndex();
+  }
+
   #enterIndex(memory: Memory): void {
-    const { memories } = this;
     try {
-      if (this.#belongsInIndex(memory.id)) return this.#addToIndex(memory);
+      if (this.#belongsInIndex(memory.id)) this.#addToIndex(memory);
     } catch (error) {
-      if (!isOutOfMemory(error)) throw error;
-      this.dropIndex();
+      this.#changeFailed(error);
     }
-    this.#unshown = memories + 1 - this.#index.size;
   }
 
   /** Indexes the texts that wait for their batch. */
@@ -224,8 +235,7 @@ export class SpaceState {
     try {
       if (table?.isReleased === false) table.asApplied.readTextsInTurns();
     } catch (error) {
-      if (!isOutOfMemory(error)) throw error;
-      this.dropIndex();
+      this.#changeFailed(error);
     }
   }
 
@@ -238,12 +248,13 @@ export class SpaceState {
   }
 
   #leaveIndex(id: MemoryId, memory: Memory | undefined): boolean {
-    if (!this.#belongsInIndex(id)) {
-      this.#unshown--;
-      return true;
+    if (!this.#belongsInIndex(id)) return true;
+    try {
+      if (!this.#index.remove(id, memory)) return false;
+      this.#next?.remove(id, memory);
+    } catch (error) {
+      this.#changeFailed(error);
     }
-    if (!this.#index.remove(id, memory)) return false;
-    this.#next?.remove(id, memory);
     if (id === this.#embedded) this.#embedded = undefined;
     this.#host.onGone(this.space, id);
     return true;
@@ -276,6 +287,7 @@ export class SpaceState {
     }
     this.#index = new LazyIndex(this.#host.unread, this, table);
     [this.#peak, this.#embedded, this.#forgotten] = [table.ordinalsEnd, embedded, counts.forgotten];
+    this.#memories = counts.memories;
     this.#bytes = this.#bytesMost = counts.bytes;
     this.#host.counted(this.partition, counts.memories, counts.bytes);
     return hadAny;
@@ -293,7 +305,7 @@ export class SpaceState {
 
   /**
    * Builds a new index beside the old one, and then replaces that. The space may change whenever this yields. It gives up if the
-   * old index has late vectors, which would have to be computed again.
+   * old index has late vectors, which would have to be computed again, or if there is no RAM for both.
    *
    * @yields about how many characters were indexed
    */
@@ -310,6 +322,8 @@ export class SpaceState {
       if (next.size !== this.#index.size || next.withoutVector !== this.#index.withoutVector) return;
       [this.#index, this.#next, this.#peak] = [next, this.#index, next.size];
       this.#bytesMost = this.#bytes;
+    } catch (error) {
+      if (!isOutOfMemory(error)) throw error;
     } finally {
       this.#dropNext();
     }
@@ -341,8 +355,7 @@ export class SpaceState {
 
   /** Frees the index. The space goes on counting its memories. */
   dropIndex(): void {
-    const ratio = this.indexedBytesMost === 0 ? 1 : this.indexBytes / this.indexedBytesMost;
-    this.#unshown = this.memories;
+    const ratio = this.indexedBytesMost === 0 ? (this.#dropped?.ratio ?? 1) : this.indexBytes / this.indexedBytesMost;
     this.release();
     [this.#index, this.#embedded, this.#peak] = [new LazyIndex(this.#host.unread, this), undefined, 0];
     this.#dropped = { ratio, upTo: undefined };
@@ -353,7 +366,6 @@ export class SpaceState {
   indexNext(memory: Memory): void {
     this.#dropped!.upTo = memory.id;
     if (this.#leftOut?.has(memory.id) === true) return;
-    this.#unshown--;
     this.#enterIndex(memory);
     if (this.indexedUpTo === undefined) throw new RangeError(`an allocation failed for the index of ${this.space}`);
   }

@@ -1,4 +1,5 @@
 import { EngramError, describeValue, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isOutOfMemory, outOfMemory } from '@engram/kernel/internal/node';
 import type { LongWork } from '@engram/kernel/node';
 import type { Cue, Memory, RecallOptions, RecallResult } from '../core/index.js';
 import { readCue, rememberCue, type ReadCue } from '../core/text/cue-terms.js';
@@ -37,6 +38,10 @@ type TooLarge = Recalled['tooLarge'][number];
 
 /** A longer cue is read in turns of its own. */
 const cueCharactersAtOnce = 4_096;
+
+function searchFailed(error: unknown): never {
+  throw !(error instanceof EngramError) && isOutOfMemory(error) ? outOfMemory('the recall', error) : error;
+}
 
 /** The recalls of a store: at once, or on its threads. Both search alike, and read their hits alike. */
 export class StoreRecalls {
@@ -99,7 +104,7 @@ export class StoreRecalls {
       // Meanwhile the space may have been deleted, or its index dropped or replaced.
       if (found !== undefined && spaces.get(space)?.index === index) return found;
       return inTime() ? this.#searchHere(search, options, inTime, read) : undefined;
-    });
+    }, searchFailed);
   }
 
   /** Waits for an index that is behind, instead of reading all its texts in this turn. */
@@ -119,9 +124,13 @@ export class StoreRecalls {
   #searchNow({ space, cue }: Search, options: RecallOptions, read?: ReadCue): Found {
     const { spaces, indexes } = this.#source;
     if (read !== undefined) rememberCue(read);
-    const found = spaces.get(space)?.index.recall(cue, options) ?? { hits: [], confidence: 0 };
-    // Checked afterwards, because the changes that a recall applies first can cost the index.
-    return indexes.has(space) ? found : undefined;
+    try {
+      const found = spaces.get(space)?.index.recall(cue, options) ?? { hits: [], confidence: 0 };
+      // Checked afterwards, because the changes that a recall applies first can cost the index.
+      return indexes.has(space) ? found : undefined;
+    } catch (error) {
+      return searchFailed(error);
+    }
   }
 
   *#searches(

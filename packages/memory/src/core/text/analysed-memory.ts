@@ -1,6 +1,6 @@
 import type { MemoryId } from '@engram/kernel';
 import type { Memory } from '../memory.js';
-import { MemoryTerms } from './memory-terms.js';
+import { MemoryTerms, type Text } from './memory-terms.js';
 import { traitsOf } from '../memory-table.js';
 import { allSupersededBy, fieldsOf } from '../metadata.js';
 import { termCountMax } from '../postings/postings.js';
@@ -22,7 +22,7 @@ export interface AnalysedMemory {
 /** A term as `Vocabulary.key` has it, and how often the memory contains it. */
 export type CountedTerm = readonly [key: string, count: number];
 
-const reader = new MemoryTerms();
+let reader = new MemoryTerms();
 /** Words remember their number in it, which makes reading several times as fast. It is replaced when it is large. */
 let vocabulary = new Vocabulary();
 const vocabularySizeMax = 65_536;
@@ -31,10 +31,21 @@ export function renewVocabulary(): void {
   vocabulary = new Vocabulary();
 }
 
+function termsOf(text: Text): MemoryTerms {
+  try {
+    return reader.read(text, vocabulary);
+  } catch {
+    // A vocabulary that could not grow is half changed. A new one needs little RAM.
+    reader = new MemoryTerms();
+    renewVocabulary();
+    return reader.read(text, vocabulary);
+  }
+}
+
 export function analysed(memory: Memory): AnalysedMemory {
   const { id, whenMs, confidence, content, tags, metadata } = memory;
   if (vocabulary.size > vocabularySizeMax) renewVocabulary();
-  const read = reader.read({ content, tags, fields: fieldsOf(metadata) }, vocabulary);
+  const read = termsOf({ content, tags, fields: fieldsOf(metadata) });
   const terms: CountedTerm[] = [];
   let repetitions = 0;
   read.counts.drain((term, count) => {

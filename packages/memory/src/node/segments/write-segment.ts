@@ -26,8 +26,10 @@ export async function writeSegment(
   table: GuardedTable,
   work: { readonly isCancelled: boolean },
 ): Promise<SegmentFile> {
+  const complete = table.forReading();
+  if (table.isReleased) throw new Error('there is no RAM for its index');
   const encoder = new SegmentEncoder({
-    image: table.forReading().image(),
+    image: complete.image(),
     unsettled: [...(held ?? [])].filter(([, { shown, stored }]) => shown !== stored).map(([id]) => id),
     embedded,
     expiryTimes: expiryTimes.of(space),
