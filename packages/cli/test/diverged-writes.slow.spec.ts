@@ -12,7 +12,7 @@ import { createHttpServer } from '@engram/api/http';
 import { ServerMetrics } from '@engram/api/metrics';
 
 let nodes: ReplicatedNodes;
-beforeEach(() => void (nodes = new ReplicatedNodes({ ackTimeoutMs: 300 })));
+beforeEach(() => void (nodes = new ReplicatedNodes()));
 afterEach(() => nodes.end());
 
 /** Runs a command of the command line against one node. */
@@ -41,18 +41,21 @@ async function deposed(write: () => Promise<unknown>): Promise<void> {
   nodes.setTable('a', ['a', 'b', 'c']);
   await nodes.get('a').engine.store(draft('before'), { ack: 'all' });
   nodes.disconnect('a');
-  await expect(write()).rejects.toMatchObject({ details: { indeterminate: true, copies: 1 } });
+  const written = write();
+  await until(() => contents(nodes.get('a')).length === 2);
   nodes.setTable('b', ['a', 'b', 'c'], { epoch: 2 });
+  await expect(written).rejects.toMatchObject({ details: { indeterminate: true, copies: 1 } });
 }
 
 describe('a write that is repeated as the error recommends', () => {
   test('is on as many disks as its acknowledgement reports, although the former primary had it before', async () => {
-    // The diverged entries are not offered before the repeated write.
+    // A heartbeat, or a handshake with `c`, would make `a` offer its diverged entries before the repeated write.
     await nodes.end();
-    nodes = new ReplicatedNodes({ heartbeatMs: 25_000, peerTimeoutMs: 120_000, ackTimeoutMs: 300 });
+    nodes = new ReplicatedNodes({ heartbeatMs: 25_000, peerTimeoutMs: 120_000 });
     const key = { idempotencyKey: 'k1' };
     await deposed(() => nodes.get('a').engine.store(draft('repeated'), key));
     await nodes.get('b').engine.store(draft('other'));
+    nodes.disconnect('c');
     nodes.reconnect('a');
     await until(
       () => nodes.get('a').core.partition(partition)!.entriesSetAside > 0 && contents(nodes.get('a')).includes('other'),
@@ -68,7 +71,7 @@ describe('a write that is repeated as the error recommends', () => {
   });
 
   test('is forgotten on as many disks as its acknowledgement reports', async () => {
-    await nodes.start('a');
+    await nodes.start('a', undefined, { replication: { ackTimeoutMs: 300 } });
     await nodes.start('b');
     nodes.setTable('a', ['a', 'b']);
     await nodes.get('a').engine.store({ ...draft('x'), id }, { ack: 'all' });
