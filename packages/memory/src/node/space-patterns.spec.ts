@@ -61,3 +61,32 @@ test('recent patterns lack what was stored since, until they are refreshed, and 
   expect((await recent())[0]?.sources).toHaveLength(3);
   expect(patterns.known).toEqual({ spaces: 1, patterns: 1 });
 });
+
+/** A stand-in, because a real allocation cannot be made to fail for one memory. */
+const withoutRam = (memory) => ({
+  ...memory,
+  id: parseMemoryId('large'),
+  get content() {
+    throw new RangeError('Array buffer allocation failed');
+  },
+});
+
+test('a forget that waited behind a failed change is not lost', async () => {
+  const patterns = new StorePatterns();
+  const memories = [...about(travel, ['lighthouse ferry', 'lighthouse ferry'])].flat();
+  const sources = async () => (await patterns.of(travel, () => [memories])).flatMap((pattern) => pattern.sources);
+  expect(await sources()).toHaveLength(6);
+  patterns.added(withoutRam(memories[0]));
+  patterns.removed(travel, memories.pop().id);
+  await patterns.refresh();
+  expect(await sources()).toHaveLength(5);
+});
+
+test('every request that waited for a failed read of the space is refused, and the next one reads it again', async () => {
+  const patterns = new StorePatterns();
+  const [first, second] = about(travel, ['lighthouse ferry', 'sourdough starter']);
+  const requests = [1, 2].map(() => patterns.of(travel, () => [first, [withoutRam(first[0])], second]));
+  const refused = { reason: { code: 'capacity_exhausted' } };
+  expect(await Promise.allSettled(requests)).toMatchObject([refused, refused]);
+  expect(await patterns.of(travel, () => [first, second])).toHaveLength(2);
+});

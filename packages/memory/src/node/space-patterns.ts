@@ -1,4 +1,5 @@
 import { EngramError, nowMs, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isOutOfMemory, outOfMemory } from '@engram/kernel/internal/node';
 import { backgroundClock, LongWork } from '@engram/kernel/node';
 import { PatternIndex, type Memory, type Pattern } from '../core/index.js';
 
@@ -60,7 +61,7 @@ export class StorePatterns {
     if (patterns === undefined) return;
     change(patterns);
     // The next question reads the space again.
-    if (patterns.isTooLate) this.#spaces.delete(space);
+    if (patterns.isTooLate || patterns.isBroken) this.#spaces.delete(space);
   }
 
   spaceRemoved(space: SpaceId): void {
@@ -85,8 +86,9 @@ export class StorePatterns {
     }
   }
 
-  /** @throws EngramError `capacity_exhausted` when the memories of the space share too many words */
+  /** @throws EngramError `capacity_exhausted` when the memories of the space share too many words, or an allocation fails */
   async of(space: SpaceId, pages: MemoryPages, of: 'now' | 'recent' = 'now'): Promise<readonly Pattern[]> {
+    if (this.#spaces.get(space)?.isBroken === true) this.#spaces.delete(space);
     const patterns = this.#spaces.get(space) ?? new SpacePatterns(pages(), this.#bytesMax, this.#clock);
     this.#spaces.delete(space);
     this.#spaces.set(space, patterns);
@@ -94,7 +96,7 @@ export class StorePatterns {
       return await (of === 'recent' ? (patterns.recent ?? patterns.patterns()) : patterns.patterns());
     } catch (error) {
       // After a failed read, the next question reads the space again.
-      if (!patterns.isFull) this.#spaces.delete(space);
+      if (patterns.isBroken && this.#spaces.get(space) === patterns) this.#spaces.delete(space);
       throw error;
     } finally {
       this.#makeRoom(space);
@@ -125,6 +127,8 @@ class SpacePatterns {
   #removals = 0;
   /** Set once the space has too many shared words. It stays, because every attempt would take seconds. */
   #failure: EngramError | undefined;
+  /** Set once work has failed halfway. The index then lacks changes, so it is never used again. */
+  #broken: { readonly error: unknown } | undefined;
   /** Changes in their order. A write only adds its own here, so it does not wait for the work. */
   #waiting: Change[] = [];
   /** The result of the last computation, until a memory in it is forgotten. */
@@ -138,7 +142,7 @@ class SpacePatterns {
   constructor(pages: Iterable<readonly Memory[]>, max: number, clock: Clock | undefined) {
     this.#bytesMax = max;
     this.#clock = clock;
-    this.#last = this.#load(pages);
+    this.#last = this.#load(pages).catch((error: unknown) => this.#failed(error));
   }
 
   get recent(): readonly Pattern[] | undefined {
@@ -169,6 +173,10 @@ class SpacePatterns {
     return this.#failure !== undefined;
   }
 
+  get isBroken(): boolean {
+    return this.#broken !== undefined;
+  }
+
   /** Whether writes come faster than the work on them. */
   get isTooLate(): boolean {
     return this.#waiting.length > waitingMax;
@@ -192,9 +200,24 @@ class SpacePatterns {
   }
 
   #next<Result>(work: () => Promise<Result>): Promise<Result> {
-    const done = this.#last.then(work);
+    const done = this.#last.then(async () => {
+      if (this.#broken) throw this.#broken.error;
+      try {
+        return await work();
+      } catch (error) {
+        throw this.#failed(error);
+      }
+    });
     this.#last = done.catch(() => undefined);
     return done;
+  }
+
+  /** Returns the error for the requests that wait. */
+  #failed(cause: unknown): unknown {
+    if (cause === this.#failure) return cause;
+    this.#broken = { error: isOutOfMemory(cause) ? outOfMemory('finding patterns', cause) : cause };
+    [this.#recent, this.#computedMs] = [undefined, undefined];
+    return this.#broken.error;
   }
 
   #change(change: Change): void {
