@@ -1,3 +1,4 @@
+import { patched } from '@engram/cluster/testing';
 import { agreedRecord, copiesOf, NodesOfCluster, Restores } from '@engram/backup/node';
 import { formationBlocker, settingsOfOptions, type NodeSettings } from '@engram/cluster/internal/membership';
 import { messageBytesMax, resolveClusterNodeOptions } from '@engram/cluster/internal/node';
@@ -64,12 +65,14 @@ export class EngramProcess {
   #serving: Serving | undefined;
   #queues: RequestQueues;
   readonly #env: SimEnv;
+  readonly #machine: Machine;
   /** Requests of clients that have no answer yet. */
   readonly #requests = new Set<unknown>();
 
   constructor(env: SimEnv, machine: Machine) {
     this.id = machine.id;
     this.#env = env;
+    this.#machine = machine;
     this.#queues = new RequestQueues(env.clock);
     this.#start(machine).catch((error: Error) => {
       machine.startFailure = error.message;
@@ -137,8 +140,11 @@ export class EngramProcess {
 
   /** What the local store has under an id, regardless of the answer to a client. Works for a killed node as well. */
   copyOf(space: SpaceId, id: MemoryId): Copy {
+    const { engine } = this.#serving!.node;
+    // A read first indexes the writes that were confirmed meanwhile, which a dead process must not do.
+    const isDead = this.#machine.process !== this;
+    const restore = isDead ? patched(engine.unconfirmed, 'refresh', () => () => undefined) : undefined;
     try {
-      const { engine } = this.#serving!.node;
       // A provisional write covers what the log has under its id.
       if (engine.unconfirmed.hides(space, id) || engine.withoutPrimary?.isWaiting(space) === true)
         return { kind: 'unknown' };
@@ -149,6 +155,8 @@ export class EngramProcess {
       // A node that has stopped gracefully can no longer be read.
       if (code === 'shutting_down') return { kind: 'unknown' };
       throw error;
+    } finally {
+      restore?.();
     }
   }
 

@@ -186,3 +186,18 @@ test.each(['primary', 'follower'])('a %s waits for a finalized format that is no
   isRecorded = true;
   expect(await cluster.settle(deleted)).toMatchObject({ memories: 2 });
 });
+
+test('the checks read the store of a killed node without making it index a long text', async () => {
+  const { cluster, primary, followers, storing, machineOf } = await begin();
+  const content = Array.from({ length: 6_000 }, (_, at) => `tea${at}`).join(' ');
+  machineOf(followers[0]).kill();
+  const writes = ['a', 'b', 'c', 'd'].map((id) => storing(primary, id, 'all', content));
+  expect(await cluster.settle(Promise.all(writes))).not.toContain('stored');
+  machineOf(followers[0]).restart();
+  // The writes reach their level when no request waits for them any more.
+  const hasAll = () => machineOf(followers[0]).process?.node?.engine.space(space).memories === 6;
+  expect(await cluster.run(30_000, hasAll)).toBe(true);
+  await cluster.run(20);
+  machineOf(primary).kill();
+  expect(primary.copyOf(space, 'old' as MemoryId)).toMatchObject({ content: 'tea of old' });
+});
