@@ -66,6 +66,9 @@ export class BuiltInCoordinator implements Coordinator {
   get mayFound(): boolean {
     return !this.#hasVoted && this.#register.acceptedVersion === 0;
   }
+  get staleVote(): number | undefined {
+    return this.#register.staleVote;
+  }
   found(content: MapContent, then: (now: Instant) => void): void {
     if (!this.#register.isFounding) this.#register.found(content, then);
   }

@@ -352,6 +352,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   get claimsRefused(): number {
     return this.#refused.count;
   }
+  /** The version of the map on the disk of a voter that has missed the last change. 0 if it never voted. @internal */
+  get staleVote(): number | undefined {
+    return this.#coordinator.staleVote;
+  }
   /** Whether a node is alive, with the disk that the map names. */
   isAlive(node: NodeId): boolean {
     return this.#neighbours.isAlive(node);
@@ -640,6 +644,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const asked = this.#turns.awaitsRenewals(now) ? undefined : this.#commands.next(this.#map);
     if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
     if (!this.#room.mayChange(this.#map)) return;
+    this.#source.renewStaleVote(now);
     // A new epoch would end the failover of the partitions that this node cannot write.
     const mayTend = !this.#steppingDown.isInMinorityMode && unwritable.size === 0;
     const mine =

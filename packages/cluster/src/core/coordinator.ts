@@ -43,13 +43,15 @@ export interface Coordinator {
   readonly canAsk: boolean;
   /** Whether this node may create the first map. */
   readonly mayFound: boolean;
+  /** The version on the disk of a voter that has missed the last change. 0 if it never voted. */
+  readonly staleVote?: number | undefined;
   /** Creates the first map, unless there is one. */
   found(content: MapContent, then: (now: Instant) => void, now: Instant): void;
   /**
    * Reads the newest map.
    *
    * @param patientMs how long a change that is half done is left to the node that makes it
-   * @param settles whether a voter change is completed that is chosen and not settled
+   * @param settles whether a voter change is completed that is chosen and not settled, and a stale vote is renewed
    */
   read(
     then: RegisterCallback,

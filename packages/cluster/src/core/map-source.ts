@@ -59,6 +59,7 @@ export class MapSource {
   /** A voter change that this node has learned and that is not settled yet. */
   #unsettled: { readonly version: number; readonly since: Instant } | undefined;
   #settleAt: Instant | undefined;
+  #renewal: { readonly staleVote: number; readonly at: Instant } | undefined;
 
   constructor(ports: MapSourcePorts, random: Random) {
     this.#ports = ports;
@@ -165,6 +166,22 @@ export class MapSource {
     const settleAt = (this.#settleAt ??= plusMs(now, settleMs * (1 + this.#random.float())));
     if (now < settleAt) return;
     this.#settleAt = undefined;
+    this.askVoters(now, 0, true);
+  }
+
+  /**
+   * A change needs only a majority, and nobody repeats it for the other voters. A recovery has only the map on the disks of the
+   * survivors, so a voter that has missed a change proposes the map again, unless a further change reaches it soon.
+   */
+  renewStaleVote(now: Instant): void {
+    const { staleVote } = this.#ports.coordinator;
+    if (staleVote === undefined) return;
+    if (this.#renewal?.staleVote !== staleVote) {
+      const waitMs = staleVote === 0 ? this.#patienceMs() : settleMs * (1 + this.#random.float());
+      this.#renewal = { staleVote, at: plusMs(now, waitMs) };
+    }
+    if (now < this.#renewal.at || this.#reading) return;
+    this.#renewal = undefined;
     this.askVoters(now, 0, true);
   }
 

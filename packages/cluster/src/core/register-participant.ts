@@ -57,6 +57,8 @@ export class RegisterParticipant {
   #founding: { readonly state: AcceptorState<MapContent>; readonly then: (now: Instant) => void } | undefined;
   /** Messages to this node itself, in order. */
   readonly #local: RegisterMessage<MapContent>[] = [];
+  /** The version of the newest chosen state, or 0 if this node is none of its voters. */
+  #versionToStore = 0;
 
   constructor(
     self: NodeId,
@@ -77,6 +79,10 @@ export class RegisterParticipant {
   /** The version of the state that this node last accepted as a voter. It need not be chosen. */
   get acceptedVersion(): number {
     return this.#acceptor.accepted?.state.version ?? 0;
+  }
+  /** The version that this node last accepted, if it is a voter of a newer state that is chosen. 0 if it never voted. */
+  get staleVote(): number | undefined {
+    return this.acceptedVersion < this.#versionToStore ? this.acceptedVersion : undefined;
   }
   /**
    * The state that this node has accepted as a voter, if another node names the same one. The returned content is
@@ -124,6 +130,8 @@ export class RegisterParticipant {
   /** Records that this state is known to be chosen. */
   learnChosen(state: RegisterState<MapContent>, now: Instant): void {
     this.#acceptor.handle({ kind: 'chosen', version: state.version }, now);
+    const isVoter = state.voters.some(({ id, storageId }) => id === this.#self && storageId === this.#storageId);
+    this.#versionToStore = isVoter ? state.version : 0;
     this.learnVoters(state);
     const [reader, writer] = this.#known();
     const voted = this.acceptedAs(state) && this.#acceptor.accepted;
@@ -146,7 +154,7 @@ export class RegisterParticipant {
 
   /**
    * @param patientMs how long a change that is half done is left to its proposer
-   * @param settles whether a voter change is completed that is chosen and not settled
+   * @param settles whether a voter change is completed that is chosen and not settled, and a stale vote is renewed
    */
   read(
     then: (outcome: RegisterOutcome, now: Instant) => void,
@@ -155,7 +163,8 @@ export class RegisterParticipant {
   ): void {
     const [proposer] = this.#known();
     const request = this.#await(proposer, this.#readTimeout, then, now);
-    this.#propose(proposer.handle({ kind: 'read', ...request, patientMs, settles }, now), now);
+    const repeatsAbove = settles && this.staleVote !== undefined ? this.#acceptor.promised.round : undefined;
+    this.#propose(proposer.handle({ kind: 'read', ...request, patientMs, settles, repeatsAbove }, now), now);
   }
 
   change(

@@ -38,6 +38,7 @@ export class Readiness {
     const isAlive = (node: NodeId): boolean => node === this.#id || this.#driver.core?.isAlive(node) === true;
     // A controller of an earlier release never spreads the voters.
     if (nextVoters(map, isAlive) && nextVoters(withoutLocations(map), isAlive)) return 'the next voters of the cluster';
+    if (this.#driver.core?.staleVote === 0) return 'its first vote, which stores the map on its disk';
     const holders = map.roster.filter(({ id, state }) => state === 'active' && isAlive(id)).length;
     // Replicas of a failed node count: they are replaced only after some minutes, and writes do not wait for that.
     const replicas = Math.min(...map.table.map((placement) => replicasOf(placement).length));

@@ -268,6 +268,10 @@ class ClusterTrial implements CheckedCluster {
     if (this.#drawn.isOperated) await this.#endOperations();
     if (!(await cluster.until(() => cluster.isSettled, settleMs)))
       this.violation(`not settled ${settleMs} ms after healing: ${cluster.described()}`);
+    if (
+      !(await cluster.until(() => cluster.alive.every(({ id }) => cluster.core(id)?.staleVote === undefined), settleMs))
+    )
+      this.violation(`a voter has not stored the map ${settleMs} ms after healing: ${cluster.described()}`);
     if (!(await cluster.until(() => cluster.isLevel, levelMs)))
       this.violation(`replicas are not level ${levelMs} ms after healing: ${cluster.described()}`);
     for (const { id, node } of cluster.nodes)

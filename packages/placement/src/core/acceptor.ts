@@ -82,6 +82,11 @@ export class Acceptor<V> implements Core<AcceptorEvent<V>, AcceptorEffect<V>> {
     return this.#state.accepted;
   }
 
+  /** The highest ballot that was promised, durable or not. @internal */
+  get promised(): Ballot {
+    return this.#state.promised;
+  }
+
   handle(event: AcceptorEvent<V> | Wake, _now: Instant): readonly AcceptorEffect<V>[] {
     switch (event.kind) {
       case 'request-received':

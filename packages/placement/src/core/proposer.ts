@@ -52,6 +52,8 @@ export type ProposerEvent<V> =
       readonly patientMs?: number;
       /** Whether a voter change is completed that is chosen and not settled. @default false */
       readonly settles?: boolean;
+      /** Proposes the chosen state again in a round above this one, for a voter that has missed it. @internal */
+      readonly repeatsAbove?: number | undefined;
       readonly timeoutMs?: number;
     }
   | { readonly kind: 'reply-received'; readonly from: NodeId; readonly reply: RegisterReply<V> }
@@ -117,6 +119,7 @@ interface Operation<V> {
   /** Until this time, a read does not complete unfinished changes. */
   readonly patientUntil: Instant;
   readonly settles: boolean;
+  readonly repeatsAbove: number | undefined;
   readonly deadline: Instant;
   /** Since when this request, or the overtaken changes that it repeats, have wanted a promise. */
   readonly waitsSince: Instant;
@@ -297,6 +300,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
       waitsSince: before && msBetween(before.at, now) < repeatedWithinMs ? before.waitsSince : patientUntil,
       patientUntil,
       settles: event.kind === 'read' && event.settles === true,
+      repeatsAbove: event.kind === 'read' ? event.repeatsAbove : undefined,
       deadline: plusMs(now, event.timeoutMs ?? this.#options.timeoutMs),
       proposed: false,
       lostRounds: 0,
@@ -523,7 +527,9 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
       this.#chosenVersion = Math.max(this.#chosenVersion, latest.state.version);
       this.#highestRound = Math.max(this.#highestRound, latest.ballot.round);
       this.#chosenRound = latest.ballot.round;
-      if (latest.state.previousVoters !== undefined && this.#queue[0]?.settles === true)
+      const { settles, repeatsAbove } = this.#queue[0] as Operation<V>;
+      if (repeatsAbove !== undefined) this.#heardOfRound(repeatsAbove);
+      if (repeatsAbove !== undefined || (settles && latest.state.previousVoters !== undefined))
         return this.#open('prepare', now);
       return this.#finish({ kind: 'completed' }, latest.state, now);
     }
@@ -621,8 +627,12 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
     return [];
   }
 
-  #hearChosen(state: RegisterState<V>, round: number, now: Instant): readonly ProposerEffect<V>[] {
+  #heardOfRound(round: number): void {
     this.#highestRound = Math.max(this.#highestRound, Math.min(round, this.#highestRound + stepsMax * growingStepMax));
+  }
+
+  #hearChosen(state: RegisterState<V>, round: number, now: Instant): readonly ProposerEffect<V>[] {
+    this.#heardOfRound(round);
     // A change of voters is complete only when it is settled, which takes the rounds.
     if (state.previousVoters === undefined && state.version > (this.#told?.state.version ?? 0))
       this.#told = { state, at: now };
