@@ -90,3 +90,25 @@ test('every request that waited for a failed read of the space is refused, and t
   expect(await Promise.allSettled(requests)).toMatchObject([refused, refused]);
   expect(await patterns.of(travel, () => [first, second])).toHaveLength(2);
 });
+
+test('recent patterns lack a memory that was forgotten while earlier changes were applied', async () => {
+  const patterns = new StorePatterns();
+  const memories = [...about(travel, ['lighthouse ferry', 'lighthouse ferry'])].flat();
+  const sources = async (of) => (await patterns.of(travel, () => [memories], of)).flatMap((each) => each.sources);
+  await sources('now');
+  const asked = sources('now');
+  const isApplied = new Promise((resolve) =>
+    patterns.added({
+      ...memories[0],
+      id: parseMemoryId('later'),
+      get content() {
+        resolve();
+        return 'lighthouse ferry';
+      },
+    }),
+  );
+  await isApplied;
+  patterns.removed(travel, memories[0].id);
+  await asked;
+  expect((await sources('recent')).toSorted()).toEqual(['0.1', '0.2', '1.0', '1.1', '1.2', 'later']);
+});

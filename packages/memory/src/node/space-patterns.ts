@@ -255,12 +255,14 @@ class SpacePatterns {
   }
 
   async #compute(): Promise<readonly Pattern[]> {
+    // A later forget waits for the next part of the work.
+    const removals = this.#removals;
     await this.#applyChanges();
     if (this.#failure) throw this.#failure;
     if (this.isCurrent) return this.#recent!;
     const work = workOn(this.#clock);
     const beganMs = this.#nowMs();
-    const [changes, removals] = [this.#changes - this.#waiting.length, this.#removals];
+    const changes = this.#changes - this.#waiting.length;
     const run = this.#index.patterns();
     let step = run.next();
     while (step.done !== true) {
