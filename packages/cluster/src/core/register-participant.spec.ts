@@ -33,3 +33,30 @@ test('a read does not wait behind a change, and the next change begins above the
   expect(outcomes).toEqual(['read completed', 'change refused']);
   expect(sent.at(-1)).toMatchObject({ kind: 'prepare', ballot: { round: 71 } });
 });
+
+/** The voter `c`, and a chosen state. @param voted What differs in the state on its disk, if it has one. */
+function voter(voted?) {
+  const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
+  const { promised, accepted } = initialState(contentOf(map), map.voters);
+  const { id, storageId } = map.voters[2];
+  const stored = voted && { promised, accepted: { ...accepted, state: { ...accepted.state, ...voted } } };
+  const ignore = () => undefined;
+  const ports = { send: ignore, persist: ignore, accepted: ignore, distrusted: ignore, knows: () => true };
+  const participant = new RegisterParticipant(id, storageId, stored, Random.fromSeed(1), ports);
+  participant.learnChosen(accepted.state, instant(0));
+  const request = { kind: 'accept', storageId, ballot: { round: 1, proposer: 'a.1' }, state: accepted.state };
+  return { participant, propose: () => participant.received('a', { to: 'acceptor', request }, instant(0)) };
+}
+
+test('a vote is stale if another change of its version was chosen, and not if it is newer', () => {
+  const votes = [{ changeId: 'c.1#1' }, {}, { version: 2, changeId: 'c.1#1' }];
+  expect(votes.map((voted) => voter(voted).participant.staleVote)).toEqual([1, undefined, undefined]);
+});
+
+test.each(['persisted', 'persistFailed'])('a first vote is awaited until its write ends: %s', (end) => {
+  const { participant, propose } = voter();
+  propose();
+  expect(participant.staleVote).toBe(0);
+  participant[end](instant(0));
+  expect(participant.staleVote).toBeUndefined();
+});

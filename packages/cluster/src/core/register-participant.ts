@@ -57,8 +57,12 @@ export class RegisterParticipant {
   #founding: { readonly state: AcceptorState<MapContent>; readonly then: (now: Instant) => void } | undefined;
   /** Messages to this node itself, in order. */
   readonly #local: RegisterMessage<MapContent>[] = [];
-  /** The version of the newest chosen state, or 0 if this node is none of its voters. */
-  #versionToStore = 0;
+  /** The newest chosen state, if this node is one of its voters. */
+  #toStore: RegisterState<MapContent> | undefined;
+  /** The accepted state in the last write that was begun, and in the last one that was completed. */
+  #written: RegisterState<MapContent> | undefined;
+  #durable: RegisterState<MapContent> | undefined;
+  #hasLostVote = false;
 
   constructor(
     self: NodeId,
@@ -73,6 +77,7 @@ export class RegisterParticipant {
     this.#ports = ports;
     this.#acceptor = new Acceptor(storageId, stored);
     const state = stored?.accepted?.state;
+    this.#durable = state;
     if (state) this.learnVoters(state);
   }
 
@@ -80,9 +85,9 @@ export class RegisterParticipant {
   get acceptedVersion(): number {
     return this.#acceptor.accepted?.state.version ?? 0;
   }
-  /** The version that this node last accepted, if it is a voter of a newer state that is chosen. 0 if it never voted. */
+  /** The version on the disk, if this voter has yet to store the chosen state. 0 if it never voted. */
   get staleVote(): number | undefined {
-    return this.acceptedVersion < this.#versionToStore ? this.acceptedVersion : undefined;
+    return this.#isStale(this.#durable) ? (this.#durable?.version ?? 0) : undefined;
   }
   /**
    * The state that this node has accepted as a voter, if another node names the same one. The returned content is
@@ -131,7 +136,7 @@ export class RegisterParticipant {
   learnChosen(state: RegisterState<MapContent>, now: Instant): void {
     this.#acceptor.handle({ kind: 'chosen', version: state.version }, now);
     const isVoter = state.voters.some(({ id, storageId }) => id === this.#self && storageId === this.#storageId);
-    this.#versionToStore = isVoter ? state.version : 0;
+    this.#toStore = isVoter ? state : undefined;
     this.learnVoters(state);
     const [reader, writer] = this.#known();
     const voted = this.acceptedAs(state) && this.#acceptor.accepted;
@@ -163,7 +168,8 @@ export class RegisterParticipant {
   ): void {
     const [proposer] = this.#known();
     const request = this.#await(proposer, this.#readTimeout, then, now);
-    const repeatsAbove = settles && this.staleVote !== undefined ? this.#acceptor.promised.round : undefined;
+    const repeatsAbove =
+      settles && this.#isStale(this.#acceptor.accepted?.state) ? this.#acceptor.promised.round : undefined;
     this.#propose(proposer.handle({ kind: 'read', ...request, patientMs, settles, repeatsAbove }, now), now);
   }
 
@@ -206,6 +212,7 @@ export class RegisterParticipant {
   }
 
   persisted(now: Instant): void {
+    this.#durable = this.#written;
     const founding = this.#founding;
     if (founding) {
       this.#founding = undefined;
@@ -220,8 +227,16 @@ export class RegisterParticipant {
   }
 
   persistFailed(now: Instant): void {
+    this.#hasLostVote ||= !this.#founding;
     if (this.#founding) this.#founding = undefined;
     else this.#acceptor.handle({ kind: 'persist-failed' }, now);
+  }
+
+  #isStale(vote: RegisterState<MapContent> | undefined): boolean {
+    const chosen = this.#toStore;
+    // After a failed write, the acceptor takes nothing until a restart.
+    if (chosen === undefined || this.#hasLostVote) return false;
+    return vote?.version === chosen.version ? vote.changeId !== chosen.changeId : (vote?.version ?? 0) < chosen.version;
   }
 
   #newProposers(known: KnownVoters): [Proposer<MapContent>, Proposer<MapContent>] {
@@ -286,6 +301,7 @@ export class RegisterParticipant {
       version: state.accepted?.state.version,
       round: state.promised.round,
     });
+    this.#written = state.accepted?.state;
     this.#ports.persist(bytes);
   }
 

@@ -60,7 +60,7 @@ test.each([1, 2, 3])(
     const last = cluster.nodes.at(-1);
     votes.deaf = last.id;
     expect(await cluster.until(() => cluster.isSettled && last.isReady, 20_000)).toBe(true);
-    await cluster.run(50);
+
     expect(votes.versions.get(last.id)).toBe(cluster.agreed.version);
   },
 );
