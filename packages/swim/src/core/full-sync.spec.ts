@@ -81,3 +81,15 @@ test('two nodes with the same id learn of each other', () => {
     { kind: 'send-stream', says: [{ id: 'a' }, { id: 'b', address: addressOf('b') }, { kind: 'sync-digest' }] },
   ]);
 });
+
+test.each(['dead', 'left'])('a node that restarts with an earlier clock is told of a rumour that it is %s', (state) => {
+  const bench = CoreHarness.joined(['b'], options);
+  bench.datagram(identity('b'), claim('c', state, { generation: 2_000 }));
+  const asked = bench.frame(-1, identity('c', 0, 900), claim('c', 'alive', { generation: 900 }), {
+    kind: 'sync-buckets',
+    fingerprints: new Array<number>(64).fill(0),
+  });
+  expect(readable(asked)).toMatchObject([
+    { kind: 'send-stream', says: [{ id: 'a' }, { id: 'c', state, generation: 2_000 }, { kind: 'sync-digest' }] },
+  ]);
+});

@@ -179,12 +179,16 @@ export class FullSync {
     if (!opened && joining) attempt.contacted(to, 'too many streams are open');
   }
 
-  /** The known member with the sender's id, if it has another address: two nodes were given the same id. */
+  /**
+   * The known member with the sender's id, if it has another address: two nodes were given the same id. Or if it is a rumoured
+   * tombstone that outranks the sender, which must refute it and finds it in no digest.
+   */
   #namesake({ from, messages }: Packet, now: Instant): Uint8Array[] {
     const { roster } = this.#parts;
     const said = messages.find((message): message is Claim => message.kind === 'claim' && message.id === from.id);
-    const held = roster.get(from.id)?.member;
-    return said && held && said.address !== held.address ? [roster.claimBytes(from.id, now)] : [];
+    const held = roster.get(from.id);
+    if (!said || !held) return [];
+    return held.isRumour === true || said.address !== held.member.address ? [roster.claimBytes(from.id, now)] : [];
   }
 
   /**
