@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { Interrupted, type Cli } from '../src/commands/cli.js';
 import { runCli } from '../src/commands/program.js';
-import type { Host } from '../src/commands/start.js';
+import type { Host } from '../src/commands/server/start.js';
 
 export interface FakeCli extends Cli {
   readonly printed: { out: string; err: string };

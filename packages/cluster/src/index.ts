@@ -21,13 +21,13 @@ export {
   type RunningNode,
   type RunningNodeHandle,
 } from './node/cluster-node.js';
-export type { ClusterSwim } from './node/cluster-swim.js';
-export { ClusterKeyring } from './node/cluster-keyring.js';
+export type { ClusterSwim } from './node/membership/cluster-swim.js';
+export { ClusterKeyring } from './node/membership/cluster-keyring.js';
 export type { ClusterNodeEvents } from './node/node-events.js';
-export type { Durability } from './node/replicated-log.js';
-export type { ReplicatedValue, ValueHandle, ValueOptions } from './node/replicated-value.js';
+export type { Durability } from './node/replicas/replicated-log.js';
+export type { ReplicatedValue, ValueHandle, ValueOptions } from './node/turns/replicated-value.js';
 export type { Entry, KeyRange, StateMachine } from './node/state-machine.js';
-export type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './node/turn.js';
+export type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './node/turns/turn.js';
 
 // The pure cores that decide: formation, the cluster map, replica maintenance and failover.
 export * from './core/index.js';

@@ -5,8 +5,8 @@ import { TableCopies } from './core/pool/table-copies.js';
 import { isEnglish } from './core/text/related-terms.js';
 import { useScratchArea } from './core/vectors/scratch-areas.js';
 import { avoidWebAssembly } from './core/web-assembly.js';
-import { committedVectors } from './node/committed-vectors.js';
-import { JobSignals } from './node/job-signals.js';
+import { committedVectors } from './node/recall/committed-vectors.js';
+import { JobSignals } from './node/recall/job-signals.js';
 import type { WorkerData } from './node/worker-threads.js';
 
 const port = parentPort!;

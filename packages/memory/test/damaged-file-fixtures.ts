@@ -7,7 +7,7 @@ import { fakeLog } from './fake-log.js';
 import { MapModel, seenInModel, seenInStore } from './map-model.js';
 import { inTempDirectory } from './temp-directory.js';
 import { openMemoryStore } from '../src/node/memory-store.js';
-import type { LoggedOperation } from '../src/node/operation.js';
+import type { LoggedOperation } from '../src/node/records/operation.js';
 
 const log = fakeLog('damage', 1_200, 400).map((logged, i) => (i % 50 === 0 ? withLongContent(logged) : logged));
 

@@ -5,7 +5,7 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, onTestFinished } from 'vitest';
 import type { Memory } from '../src/core/index.js';
 import { openMemoryStore } from '../src/node/memory-store.js';
-import type { Operation } from '../src/node/operation.js';
+import type { Operation } from '../src/node/records/operation.js';
 import type { MemoryStore } from '../src/node/store-contract.js';
 import type { KeyRepair } from '../src/node/keys/key-guard.js';
 

@@ -1,6 +1,6 @@
 import { hlcOf, parseMemoryId, parseSpaceId, Random } from '@engram/kernel';
 import type { Memory } from '../src/core/index.js';
-import type { LoggedOperation, Operation } from '../src/node/operation.js';
+import type { LoggedOperation, Operation } from '../src/node/records/operation.js';
 
 export const spaces = ['abc', 'abcd', 'abc-d'].map(parseSpaceId);
 const words = ['ferry', 'Oslo', 'Marta', 'winter', 'piano', 'bread', 'lighthouse', 'Tuesday', 'letter', 'garden'];

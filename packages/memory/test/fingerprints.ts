@@ -1,5 +1,5 @@
 import type { MemoryStore } from '../src/node/store-contract.js';
-import type { RecordFingerprint } from '../src/node/record-fingerprints.js';
+import type { RecordFingerprint } from '../src/node/digests/record-fingerprints.js';
 
 /** All fingerprints of a store, read in small pages. */
 export function fingerprintsOf(store: MemoryStore, pageSize: number): readonly RecordFingerprint[] {

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { SpaceIndex, type Memory } from '../src/core/index.js';
 import type { MemoryStore } from '../src/node/store-contract.js';
-import type { LoggedOperation, SpacePolicy } from '../src/node/operation.js';
-import type { IdempotentResult } from '../src/node/record-codec.js';
+import type { LoggedOperation, SpacePolicy } from '../src/node/records/operation.js';
+import type { IdempotentResult } from '../src/node/records/record-codec.js';
 
 /** The expected contents of a store, in the simplest form: maps in RAM without commits. */
 export class MapModel {

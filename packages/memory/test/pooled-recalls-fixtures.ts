@@ -2,7 +2,7 @@
 import type { SpaceId } from '@engram/kernel';
 import { memoryWith, someSpace } from './memory-fixtures.js';
 import type { Cue, RecallOptions } from '../src/core/index.js';
-import type { Operation } from '../src/node/operation.js';
+import type { Operation } from '../src/node/records/operation.js';
 import type { MemoryStore, StoreRecall } from '../src/node/store-contract.js';
 
 export const stored = (n: number, content = `note ${n} about tea and topic${n % 7}`, space = someSpace): Operation => ({

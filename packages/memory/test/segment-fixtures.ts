@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { open as openLmdb, type Database } from 'lmdb';
 import { expect, onTestFinished } from 'vitest';
-import { completeDraft } from '../src/node/draft.js';
+import { completeDraft } from '../src/node/records/draft.js';
 import { openMemoryStore } from '../src/node/memory-store.js';
-import type { Operation } from '../src/node/operation.js';
+import type { Operation } from '../src/node/records/operation.js';
 import type { MemoryStore } from '../src/node/store-contract.js';
 
 export const space = parseSpaceId('travel');

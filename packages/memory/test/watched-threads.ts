@@ -1,5 +1,5 @@
 import type { RecallThread } from '../src/core/pool/messages.js';
-import type { RecallThreads } from '../src/node/pooled-recalls.js';
+import type { RecallThreads } from '../src/node/recall/pooled-recalls.js';
 
 /** Counts what happens to the threads. */
 export function watched(threads: RecallThreads) {

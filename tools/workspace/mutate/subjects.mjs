@@ -22,13 +22,13 @@ export const subjects = {
     'conflict/src/core/{counter,dots,observed-map,observed-set,register,version-vector}.ts',
     'gossip/src/core/{map-core,map-records}.ts',
     'query/src/core/merge-hits.ts',
-    'memory/src/node/{space-state,version-tombstones}.ts',
+    'memory/src/node/{spaces/space-state,erasure/version-tombstones}.ts',
     'engine/src/node/engine/{conflict-resolution,review,unconfirmed-writes}.ts',
   ],
   expiry: ['engine/src/node/engine/expiry.ts', 'memory/src/node/{expiry-times,idempotency-table}.ts'],
   erasure: [
     'engine/src/node/{erasure/*,purge/{local-purge,purge-steps}}.ts',
-    'memory/src/node/{space-deletions,store-purge}.ts',
+    'memory/src/node/erasure/{space-deletions,store-purge}.ts',
   ],
   access: [
     'api/src/access/{access,api-key,guarded-operations,key-admin,local-access,roles,space-pattern}.ts',

@@ -1,5 +1,5 @@
 export { runNode } from './node-process.js';
 export { readNote, writeNote } from './noted-models.js';
 export { SharedNode, type SharedNodeOptions } from './shared-node.js';
-export { projectOfAgent } from '../commands/project.js';
-export { notesFor } from '../commands/prompt-notes.js';
+export { projectOfAgent } from '../commands/agents/project.js';
+export { notesFor } from '../commands/agents/prompt-notes.js';

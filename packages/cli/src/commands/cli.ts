@@ -1,4 +1,4 @@
-import type { StartServer } from './started-server.js';
+import type { StartServer } from './server/started-server.js';
 
 /** The environment of a command. Tests pass their own; `main.ts` passes the process. */
 export interface Cli {

@@ -1,4 +1,4 @@
-export { ApiClient } from './api-client.js';
+export { ApiClient } from './connection/api-client.js';
 export { exitCodes, Interrupted, type Cli } from './cli.js';
 export { runCli } from './program.js';
-export type { RunningServer } from './started-server.js';
+export type { RunningServer } from './server/started-server.js';

@@ -1,6 +1,6 @@
 import { nearest } from '@engram/kernel';
 import type { Command } from 'commander';
-import { UsageError } from './failures.js';
+import { UsageError } from './output/failures.js';
 
 /** Command names of other databases, with the equivalent here. */
 const known: Readonly<Record<string, string>> = {

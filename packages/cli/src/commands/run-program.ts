@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { version } from '@engram/api/version';
 import { exitCodes, type Cli } from './cli.js';
-import { reportFailure } from './failures.js';
+import { reportFailure } from './output/failures.js';
 import { expandPaths, withHomeExpanded } from './home-paths.js';
 import { requireKnownCommand } from './known-command.js';
 

@@ -2,7 +2,7 @@
 import { homedir } from 'node:os';
 import { posix, win32 } from 'node:path';
 import { quoteCommand } from '@engram/kernel/internal/node';
-import { UsageError } from '../commands/failures.js';
+import { UsageError } from '../commands/output/failures.js';
 import type { ClientName } from './client-names.js';
 import { hookEntry, serverEntry, type Entry } from './entries.js';
 import { json } from './json-text.js';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { initialTable, replicasOf, voterChangeProblem, type ClusterMap } from '@engram/placement/core';
 import { cases } from '../../../../test-tier.js';
 import { mapOf, placed, rosterNode, voter } from '../../test/maps.js';
-import { balanceOf } from '../node/placement-view.js';
+import { balanceOf } from '../node/admin/placement-view.js';
 import { controllerOf, nextMoves, nextVoters } from './controller.js';
 import { planRecovery } from './recovery-plan.js';
 import { withoutLocations } from './voter-spread.js';

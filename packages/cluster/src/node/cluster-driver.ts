@@ -50,37 +50,43 @@ import {
   type SessionToken,
   type WriteRefusal,
 } from '@engram/replication/core';
-import { adminError } from './admin-error.js';
-import type { CoordinatorStatus } from './external-engine.js';
-import { ExternalRequests } from './external-requests.js';
-import { refusedWhileLeaving } from './leaving-refusal.js';
-import { ReplicaComparer, type ComparisonReport } from './replica-comparer.js';
+import { adminError } from './admin/admin-error.js';
+import type { CoordinatorStatus } from './etcd/external-engine.js';
+import { ExternalRequests } from './etcd/external-requests.js';
+import { refusedWhileLeaving } from './calls/leaving-refusal.js';
+import { ReplicaComparer, type ComparisonReport } from './replicas/replica-comparer.js';
 import type { CallProblem } from './transport/control-link.js';
 import { PeerLinks, type ForwardedCalls } from './transport/peer-links.js';
 import { RequestStreams } from './transport/request-streams.js';
-import { refusedInMinorityMode } from './minority-mode.js';
-import { MoveProgress } from './move-progress.js';
-import type { ClusterAdmin } from './cluster-admin.js';
-import { unsplit, type PeerRefusals, type PlacementView } from './placement-view.js';
-import type { Primaries } from './replica-contents.js';
-import { checkCopies, measured } from './replica-count.js';
-import { NodeAddresses } from './node-addresses.js';
-import { FullDiskWrites } from './full-disk-writes.js';
-import { diskIsFull, RoomWatch } from './room-watch.js';
-import { SleepWatch } from './sleep-watch.js';
-import { ReplicatedLog, type Durability, type NewWrite } from './replicated-log.js';
-import { ReplicationPerformer, type ReplicatedParts } from './replication-performer.js';
+import { refusedInMinorityMode } from './admin/minority-mode.js';
+import { MoveProgress } from './admin/move-progress.js';
+import type { ClusterAdmin } from './admin/cluster-admin.js';
+import { unsplit, type PeerRefusals, type PlacementView } from './admin/placement-view.js';
+import type { Primaries } from './replicas/replica-contents.js';
+import { checkCopies, measured } from './replicas/replica-count.js';
+import { NodeAddresses } from './membership/node-addresses.js';
+import { FullDiskWrites } from './replicas/full-disk-writes.js';
+import { diskIsFull, RoomWatch } from './replicas/room-watch.js';
+import { SleepWatch } from './turns/sleep-watch.js';
+import { ReplicatedLog, type Durability, type NewWrite } from './replicas/replicated-log.js';
+import { ReplicationPerformer, type ReplicatedParts } from './replicas/replication-performer.js';
 import { recoverReplicas } from './storage/recover-replicas.js';
 import { openStateStore, promisesIn, type StateStore } from './storage/state-store.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
-import { checkCoordinator, checkPromises, mapMismatch, readAcceptor, votedForOtherCluster } from './join-checks.js';
-import { reportReplication } from './replication-reports.js';
-import { Filling, type FillingStatus } from './filling.js';
-import { FormatRecorder } from './format-recorder.js';
+import {
+  checkCoordinator,
+  checkPromises,
+  mapMismatch,
+  readAcceptor,
+  votedForOtherCluster,
+} from './membership/join-checks.js';
+import { reportReplication } from './replicas/replication-reports.js';
+import { Filling, type FillingStatus } from './replicas/filling.js';
+import { FormatRecorder } from './admin/format-recorder.js';
 import { recordedFormat } from './storage/data-directory.js';
-import { ClusterRumour } from './cluster-rumour.js';
-import { CoreWaiters } from './core-waiters.js';
-import { TurnChannel } from './turn-channel.js';
+import { ClusterRumour } from './membership/cluster-rumour.js';
+import { CoreWaiters } from './calls/core-waiters.js';
+import { TurnChannel } from './turns/turn-channel.js';
 
 /** Parts that exist once the node belongs to a cluster. */
 interface Running {

@@ -12,7 +12,7 @@ import type { ServiceHost } from '@engram/kernel/node';
 import { followersMax, partitionOf } from '@engram/placement';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
-import { checkKeys, ClusterKeyring } from './cluster-keyring.js';
+import { checkKeys, ClusterKeyring } from './membership/cluster-keyring.js';
 
 /** Options of `startClusterNode`. Only `id` and `dataDirectory` are required. */
 export interface ClusterNodeOptions {

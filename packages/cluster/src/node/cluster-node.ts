@@ -2,11 +2,11 @@ import type { NodeId } from '@engram/kernel';
 import type { AckLevel, SessionToken } from '@engram/replication/core';
 import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
-import type { ClusterSwim } from './cluster-swim.js';
+import type { ClusterSwim } from './membership/cluster-swim.js';
 import type { ClusterNodeEvents } from './node-events.js';
-import type { Durability } from './replicated-log.js';
-import type { ReplicatedValue, ValueHandle, ValueOptions } from './replicated-value.js';
-import type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './turn.js';
+import type { Durability } from './replicas/replicated-log.js';
+import type { ReplicatedValue, ValueHandle, ValueOptions } from './turns/replicated-value.js';
+import type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './turns/turn.js';
 
 /** How durable an entry must be when `append` resolves, and how long to try. */
 export interface AppendOptions {

@@ -4,7 +4,7 @@ import type { LogFileSystem } from '@engram/replication';
 import type { AckLevel, PeerLag, ReplicationOptions } from '@engram/replication/core';
 import type { PeerKeys } from '@engram/rpc';
 import type { BootstrapPolicies, ClusterCoreOptions, ReadableFormats } from '../core/index.js';
-import type { ExternalEngine } from './external-engine.js';
+import type { ExternalEngine } from './etcd/external-engine.js';
 import type { Host } from './host.js';
 import type { PeerLinksOptions } from './transport/peer-links.js';
 

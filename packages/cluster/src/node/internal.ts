@@ -1,23 +1,29 @@
 /** What our own packages need from a node. It may change in any release. */
 export { ClusterDriver } from './cluster-driver.js';
 export type { ReplicatedNodeOptions } from './driver-options.js';
-export { checkTimeout, OpenCalls, type CallTerms } from './open-calls.js';
-export { ReplicatedValues, type ReplicatedValue, type ValueOptions } from './replicated-value.js';
+export { checkTimeout, OpenCalls, type CallTerms } from './calls/open-calls.js';
+export { ReplicatedValues, type ReplicatedValue, type ValueOptions } from './turns/replicated-value.js';
 export { NodeHandle } from './node-handle.js';
 export type { NodeTuning } from './node-tuning.js';
-export type { CoordinatorStatus, ExternalEngine } from './external-engine.js';
-export { EtcdEngine, type EtcdEngineOptions } from './etcd-engine.js';
+export type { CoordinatorStatus, ExternalEngine } from './etcd/external-engine.js';
+export { EtcdEngine, type EtcdEngineOptions } from './etcd/etcd-engine.js';
 export { messageBytesMax } from './node-settings.js';
 export { ReplicatingNode, type ReplicatingNodeParts } from './replicating-node.js';
 export { resolveClusterNodeOptions, type ResolvedClusterNodeOptions } from './cluster-node-options.js';
 export { machineHost, type Host } from './host.js';
-export type { ReplicatedState, ReviewedState, StateSnapshot, StateStorage, StorageRoom } from './replicated-state.js';
-export type { DigestAt, KeyFingerprint, Primaries, ReplicaContents } from './replica-contents.js';
-export { ReplicaComparer, type ComparerParts, type ComparisonReport } from './replica-comparer.js';
-export type { ClusterAdmin } from './cluster-admin.js';
-export { fillingReason } from './filling.js';
-export { minorityModeHint, minorityModeReason, refusedInMinorityMode } from './minority-mode.js';
-export { MoveProgress } from './move-progress.js';
+export type {
+  ReplicatedState,
+  ReviewedState,
+  StateSnapshot,
+  StateStorage,
+  StorageRoom,
+} from './replicas/replicated-state.js';
+export type { DigestAt, KeyFingerprint, Primaries, ReplicaContents } from './replicas/replica-contents.js';
+export { ReplicaComparer, type ComparerParts, type ComparisonReport } from './replicas/replica-comparer.js';
+export type { ClusterAdmin } from './admin/cluster-admin.js';
+export { fillingReason } from './replicas/filling.js';
+export { minorityModeHint, minorityModeReason, refusedInMinorityMode } from './admin/minority-mode.js';
+export { MoveProgress } from './admin/move-progress.js';
 export {
   balanceOf,
   placementOf,
@@ -26,7 +32,7 @@ export {
   type NodeLoad,
   type PeerRefusals,
   type PlacementView,
-} from './placement-view.js';
+} from './admin/placement-view.js';
 export {
   copiesFor,
   copiesWantedOf,
@@ -34,7 +40,7 @@ export {
   levelOf,
   partitionsShortOf,
   underReplicatedReason,
-} from './replica-count.js';
+} from './replicas/replica-count.js';
 
 // Membership and the formation of a cluster.
 export {
@@ -42,10 +48,10 @@ export {
   startedAt,
   type ClusterMembershipOptions,
   type MembershipErrors,
-} from './cluster-membership.js';
-export { findNamesake } from './id-conflict.js';
-export { memberMetadata, nodeInfoOf, type MemberMetadata, type NodeServices } from './member-metadata.js';
-export type { Initialized } from './formation-driver.js';
+} from './membership/cluster-membership.js';
+export { findNamesake } from './membership/id-conflict.js';
+export { memberMetadata, nodeInfoOf, type MemberMetadata, type NodeServices } from './membership/member-metadata.js';
+export type { Initialized } from './membership/formation-driver.js';
 export { clusterConflict, clusterOfDirectory, FormationFile, refuseToLeave } from './storage/formation-file.js';
 
 // Replication: what the driver performs, and what it keeps on disk.
@@ -54,7 +60,7 @@ export {
   type PeerStreams,
   type PerformerOptions,
   type ReplicatedParts,
-} from './replication-performer.js';
+} from './replicas/replication-performer.js';
 export {
   ReplicatedLog,
   type Durability,
@@ -62,7 +68,7 @@ export {
   type PositionResult,
   type ReplicatedLogOptions,
   type ReplicationView,
-} from './replicated-log.js';
+} from './replicas/replicated-log.js';
 export { rebuildHint } from './storage/replica-record-codec.js';
 export { recoverReplicas, type RecoveredReplicas, type StartOptions } from './storage/recover-replicas.js';
 export { openStateStore, type StateStore, type StateStoreOptions } from './storage/state-store.js';

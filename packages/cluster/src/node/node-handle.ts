@@ -1,9 +1,9 @@
 import { EngramError, type NodeId } from '@engram/kernel';
 import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
 import type { ClusterNodeEvents } from './node-events.js';
-import type { ValueHandle, ValueOptions } from './replicated-value.js';
+import type { ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
-import type { Leader, LockAttempt, Turn, TurnOptions } from './turn.js';
+import type { Leader, LockAttempt, Turn, TurnOptions } from './turns/turn.js';
 
 /** What every running node offers. Subclasses add what they replicate, and close it. */
 export abstract class NodeHandle implements RunningNodeHandle {

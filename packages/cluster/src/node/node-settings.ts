@@ -2,7 +2,7 @@
 import { staticSource, type DiscoverySource } from '@engram/discovery';
 import type { ClusterId, Log, Random } from '@engram/kernel';
 import type { SwimOptions, SwimPreset } from '@engram/swim';
-import { ClusterKeyring } from './cluster-keyring.js';
+import { ClusterKeyring } from './membership/cluster-keyring.js';
 import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
 import type { Host } from './host.js';

@@ -2,7 +2,7 @@ import type { LogOptions } from '@engram/replication';
 import type { Clock, NodeId } from '@engram/kernel';
 import type { ReplicationOptions } from '@engram/replication/core';
 import type { BootstrapPolicies, ClusterCoreOptions, ReadableFormats } from '../core/index.js';
-import type { ExternalEngine } from './external-engine.js';
+import type { ExternalEngine } from './etcd/external-engine.js';
 
 /**
  * Limits and times that users of `startClusterNode` have no reason to change. Simulations set them low, so that every

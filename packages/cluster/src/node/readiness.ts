@@ -3,8 +3,8 @@ import { replicasOf, type ClusterMap } from '@engram/placement';
 import { nextVoters } from '../core/controller.js';
 import { withoutLocations } from '../core/voter-spread.js';
 import type { ClusterDriver } from './cluster-driver.js';
-import type { ClusterMembership } from './cluster-membership.js';
-import { copiesWantedOf } from './replica-count.js';
+import type { ClusterMembership } from './membership/cluster-membership.js';
+import { copiesWantedOf } from './replicas/replica-count.js';
 
 /**
  * Decides when a node is ready: its cluster accepts writes and would survive the next failure, and its replicas have

@@ -16,23 +16,23 @@ import { PeerKeys } from '@engram/rpc';
 import type { CallHandler } from '@engram/rpc/internal/node';
 import { lostAfterMs } from '../core/controller.js';
 import { ClusterDriver } from './cluster-driver.js';
-import type { ClusterMembership } from './cluster-membership.js';
+import type { ClusterMembership } from './membership/cluster-membership.js';
 import type { ClusterMember, ReplicaView } from './cluster-node.js';
 import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
 import type { Host } from './host.js';
 import { NodeMembership } from './membership/node-membership.js';
-import { libraryVersion } from './member-metadata.js';
+import { libraryVersion } from './membership/member-metadata.js';
 import { settingsOfOptions, type NodeSettings } from './node-settings.js';
 import type { NodeTuning } from './node-tuning.js';
 import { NodeEvents, type ClusterNodeEvents } from './node-events.js';
-import { OpenCalls } from './open-calls.js';
+import { OpenCalls } from './calls/open-calls.js';
 import { Readiness } from './readiness.js';
-import type { ReplicatedState } from './replicated-state.js';
-import { ReplicatedValues, type ValueHandle, type ValueOptions } from './replicated-value.js';
-import type { ReplicatedParts } from './replication-performer.js';
-import type { Leader } from './turn.js';
-import { keyOfTurn, TurnCalls } from './turn-calls.js';
+import type { ReplicatedState } from './replicas/replicated-state.js';
+import { ReplicatedValues, type ValueHandle, type ValueOptions } from './turns/replicated-value.js';
+import type { ReplicatedParts } from './replicas/replication-performer.js';
+import type { Leader } from './turns/turn.js';
+import { keyOfTurn, TurnCalls } from './turns/turn-calls.js';
 
 /** What a node replicates: its log, the state behind it, and the directory with the votes and the cluster id. */
 export interface ReplicatingNodeParts {

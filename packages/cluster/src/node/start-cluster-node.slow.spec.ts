@@ -8,7 +8,7 @@ import { PageViews, pageView } from '../../test/page-views.js';
 import type { ClusterNodeOptions } from './cluster-node-options.js';
 import type { ClusterNode } from './cluster-node.js';
 import { startClusterNode } from './start-cluster-node.js';
-import { ClusterKeyring } from './cluster-keyring.js';
+import { ClusterKeyring } from './membership/cluster-keyring.js';
 
 interface Member {
   readonly node: ClusterNode;

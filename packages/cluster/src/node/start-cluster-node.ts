@@ -14,7 +14,7 @@ import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replica
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/rpc/internal/node';
 import type { SwimHandle } from '@engram/swim';
-import { appendMethod, decodeAppend, encodeAppend } from './append-request.js';
+import { appendMethod, decodeAppend, encodeAppend } from './calls/append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
 import type { AppendOptions, ClusterNodeHandle, ReplicaView } from './cluster-node.js';
 import {
@@ -22,17 +22,17 @@ import {
   type ClusterNodeOptions,
   type ResolvedClusterNodeOptions,
 } from './cluster-node-options.js';
-import { clusterSwim, type ClusterSwim } from './cluster-swim.js';
-import { checkReadable, decodeRead, encodeRead, readAsPrimary, readMethod } from './current-reads.js';
+import { clusterSwim, type ClusterSwim } from './membership/cluster-swim.js';
+import { checkReadable, decodeRead, encodeRead, readAsPrimary, readMethod } from './calls/current-reads.js';
 import { hostOf, type Host } from './host.js';
-import { markIndeterminate } from './indeterminate.js';
-import type { Durability } from './replicated-log.js';
+import { markIndeterminate } from './calls/indeterminate.js';
+import type { Durability } from './replicas/replicated-log.js';
 import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
-import { checkTimeout } from './open-calls.js';
-import type { ValueOptions } from './replicated-value.js';
+import { checkTimeout } from './calls/open-calls.js';
+import type { ValueOptions } from './turns/replicated-value.js';
 import { ReplicatingNode } from './replicating-node.js';
-import { engramError } from './replication-performer.js';
+import { engramError } from './replicas/replication-performer.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
 import { RequestStreams } from './transport/request-streams.js';

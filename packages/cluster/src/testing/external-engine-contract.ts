@@ -1,7 +1,7 @@
 import { AssertionError, deepStrictEqual as same } from 'node:assert';
 import type { NodeId } from '@engram/kernel';
 import type { ExternalAnswer, ExternalLease, ExternalView } from '../core/index.js';
-import type { ExternalEngine } from '../node/external-engine.js';
+import type { ExternalEngine } from '../node/etcd/external-engine.js';
 
 /** One promise of an engine that keeps the map of a cluster. */
 export interface ExternalEnginePromise {

@@ -1,14 +1,14 @@
 import { checkOptions, EngramError, OptionsError, type Instant } from '@engram/kernel';
 import type { KillKind, LifeEvent, LinkOptions, SimEnv, SimWorld } from '@engram/kernel/sim';
 import type { ClusterNodeOptions } from '../node/cluster-node-options.js';
-import type { Durability } from '../node/replicated-log.js';
+import type { Durability } from '../node/replicas/replicated-log.js';
 import type { AppendOptions, ClusterNode, ClusterNodeHandle } from '../node/cluster-node.js';
 import type { ClusterNodeEvents } from '../node/node-events.js';
 import type { NodeTuning } from '../node/node-tuning.js';
-import type { ValueOptions } from '../node/replicated-value.js';
+import type { ValueOptions } from '../node/turns/replicated-value.js';
 import { startClusterNodeOn } from '../node/start-cluster-node.js';
 import type { StateMachine } from '../node/state-machine.js';
-import type { LockAttempt, TakesTurns, Turn, TurnOptions } from '../node/turn.js';
+import type { LockAttempt, TakesTurns, Turn, TurnOptions } from '../node/turns/turn.js';
 import { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
 import { withSignalIn, workIn, type TurnProcess } from './simulated-turns.js';
 import { Simulation } from './simulation.js';

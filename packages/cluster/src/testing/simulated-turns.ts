@@ -1,6 +1,6 @@
 import { EngramError, type Clock } from '@engram/kernel';
-import { checkedController } from '../node/checked-signal.js';
-import type { Turn, TurnOptions } from '../node/turn.js';
+import { checkedController } from '../node/turns/checked-signal.js';
+import type { Turn, TurnOptions } from '../node/turns/turn.js';
 
 /** The process in which a call of `lead` or `lock` runs. */
 export interface TurnProcess {

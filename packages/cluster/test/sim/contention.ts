@@ -1,6 +1,6 @@
 /** Scenarios in which several nodes change the map at once. Each asserts its bound for one seed. */
 import { expect } from 'vitest';
-import type { Turn } from '../../src/node/turn.js';
+import type { Turn } from '../../src/node/turns/turn.js';
 import { simulateCluster } from '../../src/testing/index.js';
 import { PageViews, pageView } from '../page-views.js';
 import { TestCluster } from './test-cluster.js';

@@ -5,7 +5,7 @@
 import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { latestMeta } from './lmdb-pages.js';
+import { latestMeta } from './database/lmdb-pages.js';
 
 /** What the thread posts for a file that has passed. It posts nothing else: the store finds damage again, and reports it. */
 export interface PassedCheck {

@@ -1,10 +1,10 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Memory } from '../core/index.js';
-import type { Committer } from './committer.js';
-import type { DamagedMemories } from './damaged-memories.js';
-import type { StoreDatabase } from './database.js';
-import type { ConflictDecision, ConflictOperation } from './operation.js';
-import { conflictRecord, isIntact, memoryRecord, type ConflictRecord } from './record-codec.js';
+import type { Committer } from './database/committer.js';
+import type { DamagedMemories } from './records/damaged-memories.js';
+import type { StoreDatabase } from './database/database.js';
+import type { ConflictDecision, ConflictOperation } from './records/operation.js';
+import { conflictRecord, isIntact, memoryRecord, type ConflictRecord } from './records/record-codec.js';
 
 /** Maximum number of other memories kept for an id in conflict; the first ones are kept. */
 const othersMax = 16;

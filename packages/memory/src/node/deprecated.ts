@@ -1,7 +1,7 @@
 /** Names of release af5a3e8. */
 import type { SpaceId } from '@engram/kernel';
-import type { Operation } from './operation.js';
-import type { IdempotencyRecord } from './record-codec.js';
+import type { Operation } from './records/operation.js';
+import type { IdempotencyRecord } from './records/record-codec.js';
 import type { MemoryStore, SnapshotPart } from './store-contract.js';
 
 /** @deprecated Use `SnapshotPart`. */

@@ -1,7 +1,7 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Memory } from '../core/index.js';
-import type { PendingRecord } from './overlay.js';
-import { memoryRecord } from './record-codec.js';
+import type { PendingRecord } from './database/overlay.js';
+import { memoryRecord } from './records/record-codec.js';
 import type { SnapshotSource } from './snapshot.js';
 import type { EarlierStates } from './store-contract.js';
 

@@ -6,7 +6,7 @@ import { systemClock } from '@engram/kernel/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { completeDraft, openMemoryStore, type Operation } from '../index.js';
 import { simulatedDatabase, SimulatedTables } from '../testing/index.js';
-import { versionTombstoneOf } from './version-tombstones.js';
+import { versionTombstoneOf } from './erasure/version-tombstones.js';
 
 const space = 'notes' as SpaceId;
 const [old, fresh] = ['old', 'fresh'] as [MemoryId, MemoryId];

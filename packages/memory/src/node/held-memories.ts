@@ -1,10 +1,10 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { passes } from '../core/filters.js';
 import type { Memory } from '../core/index.js';
-import type { PendingRecord } from './overlay.js';
-import { memoryRecord } from './record-codec.js';
-import type { SpaceState } from './space-state.js';
-import type { SpaceTable } from './space-table.js';
+import type { PendingRecord } from './database/overlay.js';
+import { memoryRecord } from './records/record-codec.js';
+import type { SpaceState } from './spaces/space-state.js';
+import type { SpaceTable } from './spaces/space-table.js';
 import type { ListOptions, LookupResult } from './store-contract.js';
 
 /**

@@ -1,7 +1,7 @@
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
 import { IdempotencyTable } from './idempotency-table.js';
-import type { IdempotentResult } from './record-codec.js';
+import type { IdempotentResult } from './records/record-codec.js';
 
 const stored = (id: string): IdempotentResult => ({
   kind: 'store',

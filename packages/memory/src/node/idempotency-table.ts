@@ -1,7 +1,7 @@
 import type { SpaceId } from '@engram/kernel';
 import { MarkIndex } from './mark-index.js';
-import type { IdempotencyMark } from './operation.js';
-import type { IdempotencyRecord, IdempotentResult } from './record-codec.js';
+import type { IdempotencyMark } from './records/operation.js';
+import type { IdempotencyRecord, IdempotentResult } from './records/record-codec.js';
 
 /**
  * Maximum number of expired keys removed for each key that is added. Two, so that the table shrinks even under

@@ -1,12 +1,12 @@
 /** What only our own packages need. It may change in any release. */
-export { cueOf, detailsOf } from './given.js';
-export { byScore } from './recall-spaces.js';
+export { cueOf, detailsOf } from './records/given.js';
+export { byScore } from './recall/recall-spaces.js';
 export { idConflict, idForgotten, memoryDamaged } from './store-errors.js';
-export { markedDimension, namingDimension } from './dimension-mark.js';
-export { inGeneration, spaceOfOperation } from './operation.js';
-export { deletionOperation } from './space-deletions.js';
-export { formatOfEncoded } from './operation-codec.js';
-export { completeDraft, fingerprintOf, sameMemory } from './draft.js';
+export { markedDimension, namingDimension } from './spaces/dimension-mark.js';
+export { inGeneration, spaceOfOperation } from './records/operation.js';
+export { deletionOperation } from './erasure/space-deletions.js';
+export { formatOfEncoded } from './records/operation-codec.js';
+export { completeDraft, fingerprintOf, sameMemory } from './records/draft.js';
 export { inTurns } from './in-turns.js';
 export { matchedWordsInSteps } from '../core/text/matched-words.js';
 export { knowsSearchableLength, learnSearchableLengths, searchableLength } from '../core/text/searchable-lengths.js';

@@ -1,6 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { inGeneration, type ForgetOperation, type IdempotencyMark } from './operation.js';
-import type { IdempotencyRecord } from './record-codec.js';
+import { inGeneration, type ForgetOperation, type IdempotencyMark } from './records/operation.js';
+import type { IdempotencyRecord } from './records/record-codec.js';
 
 /** The idempotency marks of one space. */
 export interface FindMark {

@@ -10,10 +10,10 @@ import {
 } from '@engram/kernel';
 import { systemRandom, wallClockMs } from '@engram/kernel/node';
 import type { Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
-import { completeDraft, sameMemory, type MemoryDraft } from './draft.js';
-import { cueOf, detailsOf, type GivenCue, type GivenDetails } from './given.js';
+import { completeDraft, sameMemory, type MemoryDraft } from './records/draft.js';
+import { cueOf, detailsOf, type GivenCue, type GivenDetails } from './records/given.js';
 import { openMemoryStore, type MemoryStoreHandle } from './memory-store.js';
-import type { Operation } from './operation.js';
+import type { Operation } from './records/operation.js';
 import { defaultSpace, type ListOptions, type ListPage, type MemoryStore } from './store-contract.js';
 import { idConflict, idForgotten, memoryDamaged } from './store-errors.js';
 import type { MemoryStoreOptions } from './store-options.js';

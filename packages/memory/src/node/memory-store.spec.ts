@@ -4,7 +4,7 @@ import { inTempDirectory } from '../../test/temp-directory.js';
 import type { Memory } from '../core/index.js';
 import { openMemoryStore } from './memory-store.js';
 import type { MemoryStore } from './store-contract.js';
-import type { LoggedOperation, Operation } from './operation.js';
+import type { LoggedOperation, Operation } from './records/operation.js';
 import type { MemoryStoreOptions } from './store-options.js';
 
 const travel = parseSpaceId('travel');

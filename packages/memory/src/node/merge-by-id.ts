@@ -1,5 +1,5 @@
 import type { MemoryId } from '@engram/kernel';
-import type { PendingRecord } from './overlay.js';
+import type { PendingRecord } from './database/overlay.js';
 
 interface StoredRecord {
   readonly id: MemoryId;

@@ -1,6 +1,6 @@
 import { EngramError, isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Memory } from '../core/index.js';
-import type { StoreDatabase } from './database.js';
+import type { StoreDatabase } from './database/database.js';
 import { MarkIndex, type FindMark } from './mark-index.js';
 import { mergeById } from './merge-by-id.js';
 import {
@@ -10,10 +10,10 @@ import {
   type Operation,
   type SpacePolicy,
   type StoreOperation,
-} from './operation.js';
-import type { PendingRecord } from './overlay.js';
-import { memoryRecord } from './record-codec.js';
-import { deletionOperation, type SpaceDeletion } from './space-deletions.js';
+} from './records/operation.js';
+import type { PendingRecord } from './database/overlay.js';
+import { memoryRecord } from './records/record-codec.js';
+import { deletionOperation, type SpaceDeletion } from './erasure/space-deletions.js';
 import type { SnapshotPart } from './store-contract.js';
 
 /** What a snapshot reads from the store. */

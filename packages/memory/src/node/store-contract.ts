@@ -1,20 +1,20 @@
 import { parseSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Cue, MemoryFilter, Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
-import type { StoreIntegrity } from './damaged-memories.js';
+import type { StoreIntegrity } from './records/damaged-memories.js';
 import type { DeprecatedStoreMethods } from './deprecated.js';
-import type { ConflictDecision, LoggedOperation, Operation, StoreOperation } from './operation.js';
-import type { Position } from './overlay.js';
-import type { IdempotencyRecord } from './record-codec.js';
-import type { RecallIndexes } from './recall-indexes.js';
-import type { RecordDigests } from './record-digests.js';
-import type { RecordFingerprint } from './record-fingerprints.js';
+import type { ConflictDecision, LoggedOperation, Operation, StoreOperation } from './records/operation.js';
+import type { Position } from './database/overlay.js';
+import type { IdempotencyRecord } from './records/record-codec.js';
+import type { RecallIndexes } from './recall/recall-indexes.js';
+import type { RecordDigests } from './digests/record-digests.js';
+import type { RecordFingerprint } from './digests/record-fingerprints.js';
 import type { HeldMemories } from './held-memories.js';
-import type { LateVectors } from './late-vectors.js';
-import type { StorePurge } from './store-purge.js';
-import type { VersionTombstones } from './version-tombstones.js';
-import type { DeletedSpaces } from './space-deletions.js';
-import type { SpaceSummary } from './space-state.js';
-import type { SpaceDirectory } from './space-table.js';
+import type { LateVectors } from './recall/late-vectors.js';
+import type { StorePurge } from './erasure/store-purge.js';
+import type { VersionTombstones } from './erasure/version-tombstones.js';
+import type { DeletedSpaces } from './erasure/space-deletions.js';
+import type { SpaceSummary } from './spaces/space-state.js';
+import type { SpaceDirectory } from './spaces/space-table.js';
 import type { StoreStatus } from './store-options.js';
 
 /**

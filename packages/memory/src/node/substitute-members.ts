@@ -5,9 +5,9 @@
 import { EngramError, type SpaceId } from '@engram/kernel';
 import { passes } from '../core/filters.js';
 import type { DeprecatedStoreMethods } from './deprecated.js';
-import { withDimension } from './dimension-mark.js';
+import { withDimension } from './spaces/dimension-mark.js';
 import type { MemoryStore } from './store-contract.js';
-import { versionTombstoneOf } from './version-tombstones.js';
+import { versionTombstoneOf } from './erasure/version-tombstones.js';
 
 type Substitutes = {
   [Name in Exclude<keyof MemoryStore, keyof DeprecatedStoreMethods> as undefined extends MemoryStore[Name]

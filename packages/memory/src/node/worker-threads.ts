@@ -4,8 +4,8 @@ import { Worker } from 'node:worker_threads';
 import { OptionsError } from '@engram/kernel';
 import type { JobAnswer, RecallThread, RecallThreadEvents, VectorAccess } from '../core/pool/messages.js';
 import { avoidsWebAssembly } from '../core/web-assembly.js';
-import { JobSignals } from './job-signals.js';
-import type { RecallThreads } from './pooled-recalls.js';
+import { JobSignals } from './recall/job-signals.js';
+import type { RecallThreads } from './recall/pooled-recalls.js';
 
 export interface WorkerData {
   readonly signals: SharedArrayBuffer;

@@ -1,17 +1,17 @@
 import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import type { SegmentStorage, StoreDatabase } from '../node/database.js';
-import type { Overlay, PendingRecord, Position } from '../node/overlay.js';
+import type { SegmentStorage, StoreDatabase } from '../node/database/database.js';
+import type { Overlay, PendingRecord, Position } from '../node/database/overlay.js';
 import {
   idempotencyRecord,
   type AppliedRecord,
   type DeletionRecord,
   type IdempotencyRecord,
   type SpaceRecord,
-} from '../node/record-codec.js';
-import { plus } from '../node/fingerprint-sums.js';
-import { memoryFingerprint, tombstoneFingerprint } from '../node/record-digests.js';
-import type { StoreUsage } from '../node/store-purge.js';
+} from '../node/records/record-codec.js';
+import { plus } from '../node/digests/fingerprint-sums.js';
+import { memoryFingerprint, tombstoneFingerprint } from '../node/digests/record-digests.js';
+import type { StoreUsage } from '../node/erasure/store-purge.js';
 import { simulatedSegmentFiles } from './simulated-segment-files.js';
 
 /** The data on the simulated disk. It survives the processes that open it. */

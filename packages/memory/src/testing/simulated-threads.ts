@@ -1,7 +1,7 @@
 import { after, type Clock } from '@engram/kernel';
 import type { JobMessage } from '../core/pool/messages.js';
 import { TableCopies } from '../core/pool/table-copies.js';
-import type { RecallThreads } from '../node/pooled-recalls.js';
+import type { RecallThreads } from '../node/recall/pooled-recalls.js';
 
 /** How threads behave in virtual time. */
 export interface SimulatedThreadsOptions {

@@ -7,7 +7,7 @@ import { parseTimestamp } from '@engram/api/http/rfc3339';
 import { MemoryDraft } from '@engram/api/http/memories/schemas';
 import { requestValidators, validationError } from '@engram/api/http/validation';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient, BatchLine } from '../api-client.js';
+import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import { remark, type Remark } from './entries.js';
 import { defaultConfidence, recordIdOf } from './ids.js';
 import { saysForgotten } from './tombstones.js';

@@ -1,5 +1,5 @@
 /** Finds the memories that an earlier import has stored under another id than the one that they would get now. */
-import type { ApiClient } from '../api-client.js';
+import type { ApiClient } from '../connection/api-client.js';
 import type { Draft } from './entries.js';
 import { mem0IdOf, recordIdOf } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';

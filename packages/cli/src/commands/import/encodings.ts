@@ -1,6 +1,6 @@
 /** Encodings other than Unicode: decodes one that the user has named, and judges whether Windows-1252 is a fair guess. */
 import { describeValue } from '@engram/kernel';
-import { UsageError } from '../failures.js';
+import { UsageError } from '../output/failures.js';
 
 export const encodingAdvice =
   'name its encoding with --encoding, such as windows-1250, windows-1251 or shift_jis, or save it as UTF-8 (in a spreadsheet, save as CSV UTF-8)';

@@ -1,6 +1,6 @@
 /** Judges the form of a text from its content, and from its name where the content leaves it open. */
 import { extname } from 'node:path';
-import type { ImportForm } from '../import.js';
+import type { ImportForm } from './import.js';
 import { csvHeaderOf } from './csv-rows.js';
 import { jsonFormOf } from './read-json.js';
 import { isTranscript } from './read-transcript.js';

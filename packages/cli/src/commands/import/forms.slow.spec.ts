@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
 import { fakeCli } from '../../../test/fake-cli.js';
-import type { ImportForm, ReadOptions } from '../import.js';
+import type { ImportForm, ReadOptions } from './import.js';
 import type { Draft } from './entries.js';
 import { openInput } from './input.js';
 

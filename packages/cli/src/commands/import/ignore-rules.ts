@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
-import type { Repository } from '../project.js';
+import type { Repository } from '../agents/project.js';
 import { nameOf } from './notes-tree.js';
 
 /** Innermost first, which is the one that decides. */

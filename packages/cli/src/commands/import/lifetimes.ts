@@ -1,6 +1,6 @@
 import { EngramError, parseDuration } from '@engram/kernel';
 import { expiryOf, pinnedTag, type Memory } from '@engram/memory/core';
-import type { ApiClient } from '../api-client.js';
+import type { ApiClient } from '../connection/api-client.js';
 import type { Draft } from './entries.js';
 
 /** Whether a memory of another product would be forgotten as soon as it is stored. */

@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
 import { isOfAgents } from '../../agents/own-certificate.js';
-import type { ApiClient } from '../api-client.js';
+import type { ApiClient } from '../connection/api-client.js';
 import { harmless, print, type Cli } from '../cli.js';
-import type { ImportForm, ImportOptions } from '../import.js';
+import type { ImportForm, ImportOptions } from './import.js';
 import { userDirectory } from '../home-paths.js';
-import { defaultUrl, namesNode, withClient } from '../remote.js';
+import { defaultUrl, namesNode, withClient } from '../connection/remote.js';
 
 type Action = (node: ApiClient | undefined) => Promise<number>;
 

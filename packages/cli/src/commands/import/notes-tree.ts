@@ -1,7 +1,7 @@
 /** The Markdown files that one import reads in one project, and the names under which their notes are stored. */
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, posix, relative, sep } from 'node:path';
-import { repositoryOf, type Repository } from '../project.js';
+import { repositoryOf, type Repository } from '../agents/project.js';
 import type { Entry } from './entries.js';
 
 /** A name is the path from the top of the tree, with `/` and composed characters. That of the top is empty. */

@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../api-client.js';
+import type { ApiClient } from '../connection/api-client.js';
 
 export interface PrefixRange {
   readonly space: string;

@@ -1,6 +1,6 @@
 /** JSON Lines, which are streamed, and JSON documents. Damage costs only the record that it is in. */
 import { textStart } from '@engram/kernel';
-import { UsageError } from '../failures.js';
+import { UsageError } from '../output/failures.js';
 import { failure, isText, remark, type Entry } from './entries.js';
 import { formsIn, isList, listKeys, readValue, type JsonForm, type Reading } from './json-records.js';
 import { parseJson, salvage, type Parsed, type Piece } from './json-values.js';

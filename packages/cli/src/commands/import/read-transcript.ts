@@ -2,7 +2,7 @@
 import { isAbsolute } from 'node:path';
 import { metadataKeys } from '@engram/memory/choices';
 import { projectMetadata, type Project } from '@engram/api/origins';
-import { repositoryOf } from '../project.js';
+import { repositoryOf } from '../agents/project.js';
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import { turnIdOf } from './ids.js';
 import { encodingEntries, joinLines } from './line-faults.js';

@@ -1,9 +1,9 @@
 /** Counts what became of each memory, and prints failures, remarks and the summary. */
-import type { BatchLine } from '../api-client.js';
+import type { BatchLine } from '../connection/api-client.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import type { ImportForm, ImportOptions } from '../import.js';
-import { counted, firstOf } from '../missing.js';
-import { oneLine } from '../tables.js';
+import type { ImportForm, ImportOptions } from './import.js';
+import { counted, firstOf } from '../output/missing.js';
+import { oneLine } from '../output/tables.js';
 import type { Chunk, Line } from './chunks.js';
 import { failure, remark, type Failure, type Remark } from './entries.js';
 

@@ -1,7 +1,7 @@
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import pRetry from 'p-retry';
 import type { Cli } from '../cli.js';
-import type { WireError } from '../api-client.js';
+import type { WireError } from '../connection/api-client.js';
 
 /** Together with the pauses, the retries take about half a minute. */
 const retries = 10;

@@ -1,5 +1,5 @@
 import { EngramError } from '@engram/kernel';
-import type { ApiClient, BatchLine, WireError } from '../api-client.js';
+import type { ApiClient, BatchLine, WireError } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
 import type { Line } from './chunks.js';
 import { mayHaveStored, retryableError, withRetries } from './retry.js';

@@ -1,9 +1,9 @@
 /** Sends an input to a node, chunk by chunk. A dry run takes the same path, so that it counts the same. */
-import type { ApiClient, BatchLine } from '../api-client.js';
+import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
-import type { ImportOptions } from '../import.js';
-import { Progress } from '../progress.js';
-import { readableBytes } from '../tables.js';
+import type { ImportOptions } from './import.js';
+import { Progress } from '../output/progress.js';
+import { readableBytes } from '../output/tables.js';
 import { chunksOf, lineOf, type Chunk, type Line } from './chunks.js';
 import { EarlierIds } from './earlier-ids.js';
 import { remark } from './entries.js';

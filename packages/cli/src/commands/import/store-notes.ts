@@ -4,9 +4,9 @@
  */
 import { EngramError } from '@engram/kernel';
 import { inBatches } from '@engram/api/in-batches';
-import type { ApiClient, BatchLine } from '../api-client.js';
+import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
-import type { ImportOptions } from '../import.js';
+import type { ImportOptions } from './import.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
 import { remark, type FileNote } from './entries.js';
 import { withGeneration } from './ids.js';

@@ -6,7 +6,7 @@ import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
 import { inBatches } from '@engram/api/in-batches';
 import { originKeys } from '@engram/api/origins';
-import type { ApiClient } from '../api-client.js';
+import type { ApiClient } from '../connection/api-client.js';
 import { noteDetailsOf, notesPrefixOf } from './ids.js';
 import { joined, nameBelow, pathIn, type NotesTree, type Place } from './notes-tree.js';
 import { eachWithPrefix } from './prefix-list.js';

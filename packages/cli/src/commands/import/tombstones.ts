@@ -6,7 +6,7 @@
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { inBatches } from '@engram/api/in-batches';
-import type { ApiClient, BatchLine } from '../api-client.js';
+import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
 import type { Line } from './chunks.js';
 import { withGeneration } from './ids.js';

@@ -8,7 +8,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError, Random, UlidFactory } from '@engram/kernel';
 import { version } from '@engram/api/version';
-import type { ApiClient } from '../api-client.js';
+import type { ApiClient } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
 import { homeOf } from '../home-paths.js';
 import { digest } from './ids.js';

@@ -1,6 +1,6 @@
 import { ManualClock } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { memberMetadata } from '../member-metadata.js';
+import { memberMetadata } from './member-metadata.js';
 import { ConditionWatch } from './condition-watch.js';
 
 function watched(detoured: string[] = []) {

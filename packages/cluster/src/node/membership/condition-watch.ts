@@ -2,7 +2,7 @@
 import { beatMs, inStep, nowMs, type Clock, type Log, type NodeId } from '@engram/kernel';
 import type { RejectedEvent, SwimMetrics } from '@engram/swim';
 import type { DiskCondition } from '../../core/disk-watch.js';
-import type { NodeCondition } from '../member-metadata.js';
+import type { NodeCondition } from './member-metadata.js';
 
 /** The checks come with a beat, so they do not wake the process. */
 const checkEveryMs = 3 * beatMs;

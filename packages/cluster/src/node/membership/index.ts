@@ -21,4 +21,4 @@ export { ReportedMembership } from './reported-membership.js';
 export { replicationReports } from './replication-log.js';
 export { settingsOfOptions, type MembershipSettings, type NodeSettings } from '../node-settings.js';
 export type { OpeningNode } from '../replicating-node.js';
-export { SingleNodeFormat, type FinalizedFormat } from '../single-node-format.js';
+export { SingleNodeFormat, type FinalizedFormat } from '../admin/single-node-format.js';

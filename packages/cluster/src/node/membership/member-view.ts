@@ -1,7 +1,7 @@
 import type { NodeId } from '@engram/kernel';
 import type { MemberState } from '@engram/swim';
 import type { LackOfRoom } from '../../core/index.js';
-import type { NodeServices } from '../member-metadata.js';
+import type { NodeServices } from './member-metadata.js';
 
 /** A node of the cluster as the local node sees it. */
 export interface MemberView {

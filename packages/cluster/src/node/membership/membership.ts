@@ -9,8 +9,8 @@ import type { MemberView } from './member-view.js';
 import type { EventLog } from './event-log.js';
 import { lostAfterMs } from '../../core/controller.js';
 import type { FormationStatus } from '../../core/formation.js';
-import type { Initialized } from '../formation-driver.js';
-import type { NodeServices } from '../member-metadata.js';
+import type { Initialized } from './formation-driver.js';
+import type { NodeServices } from './member-metadata.js';
 
 /**
  * What happened to a node, or to the connection of the local node to the cluster:

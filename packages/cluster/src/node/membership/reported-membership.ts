@@ -4,9 +4,9 @@ import { after, EngramError, type ClusterId, type Log, type NodeId } from '@engr
 import { abortAfter } from '@engram/kernel/node';
 import type { MemberChange, SwimMember, SwimMetrics, SwimNode } from '@engram/swim';
 import { startupGraceMs, type FormationStatus, type JoinedHow } from '../../core/index.js';
-import type { ClusterMembership } from '../cluster-membership.js';
-import type { Initialized } from '../formation-driver.js';
-import type { MemberMetadata, NodeServices } from '../member-metadata.js';
+import type { ClusterMembership } from './cluster-membership.js';
+import type { Initialized } from './formation-driver.js';
+import type { MemberMetadata, NodeServices } from './member-metadata.js';
 import { EventLog } from './event-log.js';
 import { IncompatibleNodes } from './incompatible-nodes.js';
 import { incompatibleReason } from './incompatible-release.js';

@@ -5,7 +5,7 @@ import { crc32 } from 'node:zlib';
 import { EngramError, type Hlc, type NodeId } from '@engram/kernel';
 import { createWhole, nodeFileSystem, type LogFileSystem, type WriteAheadLog } from '@engram/replication';
 import { readPayload, type AppliedEntry } from '@engram/replication/core';
-import type { ReplicatedState, StateSnapshot, StateStorage } from '../replicated-state.js';
+import type { ReplicatedState, StateSnapshot, StateStorage } from '../replicas/replicated-state.js';
 import type { Entry, KeyRange, StateMachine } from '../state-machine.js';
 
 /**

@@ -3,7 +3,7 @@ import { hlcZero, parseNodeId, Random } from '@engram/kernel';
 import { lsn, openWriteAheadLog } from '@engram/replication';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { expect, test } from 'vitest';
-import { ReplicatedLog } from '../replicated-log.js';
+import { ReplicatedLog } from '../replicas/replicated-log.js';
 import type { StateMachine } from '../state-machine.js';
 import { CheckpointedState } from './checkpointed-state.js';
 import { readText, writeDurably } from './durable-file.js';

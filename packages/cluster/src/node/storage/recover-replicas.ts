@@ -1,5 +1,5 @@
 import { EngramError } from '@engram/kernel';
-import type { StateStorage } from '../replicated-state.js';
+import type { StateStorage } from '../replicas/replicated-state.js';
 import type { LogEntry, Lsn, WriteAheadLog } from '@engram/replication';
 import { readPayload, type ReplicaRecord, type LoggedEntry, type ReplicationStart } from '@engram/replication/core';
 import { rebuildHint } from './replica-record-codec.js';

@@ -1,6 +1,6 @@
 import { ManualClock, parseNodeId } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { NodeAddresses } from '../node-addresses.js';
+import { NodeAddresses } from '../membership/node-addresses.js';
 import { Detours } from './detours.js';
 
 const [peer, relay] = [parseNodeId('peer'), parseNodeId('relay')];

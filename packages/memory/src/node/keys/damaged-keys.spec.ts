@@ -2,7 +2,7 @@ import type { MemoryId } from '@engram/kernel';
 import { open as openLmdb } from 'lmdb';
 import { expect, test } from 'vitest';
 import { filled, forgetting, id, memoryOf, space, storing } from '../../../test/damaged-key-fixtures.js';
-import { appliedRecord, memoryRecord } from '../record-codec.js';
+import { appliedRecord, memoryRecord } from '../records/record-codec.js';
 
 const small = () => filled({ numbers: [149, 150, 151, 250] });
 

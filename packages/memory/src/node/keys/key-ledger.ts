@@ -4,7 +4,7 @@
  */
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import * as lmdb from 'lmdb';
-import { open, seal } from '../record-codec.js';
+import { open, seal } from '../records/record-codec.js';
 import { KeySums, type RawKey, type TableName } from './key-sums.js';
 
 /** lmdb exports both, and declares neither. */

@@ -3,10 +3,10 @@
  * repair reads the pages themselves, and writes every record into a new file.
  */
 import type { Database as Table, RootDatabase } from 'lmdb';
-import { ownTurn } from '../database-copy.js';
-import { damaged } from '../memory-fields.js';
-import { readTable } from '../read-table.js';
-import { tombstoneRecord } from '../record-codec.js';
+import { ownTurn } from '../database/database-copy.js';
+import { damaged } from '../records/memory-fields.js';
+import { readTable } from '../database/read-table.js';
+import { tombstoneRecord } from '../records/record-codec.js';
 import type { KeyRepair } from './key-guard.js';
 import { KeyLedger, keyOfRaw } from './key-ledger.js';
 import { KeySums, sumsKey, tableNames, type KeyDifferences, type TableName } from './key-sums.js';

@@ -4,7 +4,7 @@
  * The thread that checks the pages of a store loads this file, so it imports no codec.
  */
 import { mix32 } from '@engram/kernel';
-import type { EntryVisitor } from '../page-check.js';
+import type { EntryVisitor } from '../database/page-check.js';
 
 /** A repair copies them in this order. Tombstones come first, because they decide which memories are kept. */
 export const tableNames = [

@@ -1,7 +1,7 @@
 /** Walks of the keys in a file, between which other work runs. */
 import type { SpaceId } from '@engram/kernel';
-import { ownTurn } from '../database-copy.js';
-import { walkKeys } from '../read-table.js';
+import { ownTurn } from '../database/database-copy.js';
+import { walkKeys } from '../database/read-table.js';
 import { KeySums, tableNames } from './key-sums.js';
 
 /** A leaf of tombstones has hundreds of keys. */

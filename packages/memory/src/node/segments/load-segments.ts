@@ -1,10 +1,10 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Memory } from '../../core/index.js';
-import type { StoreDatabase } from '../database.js';
+import type { StoreDatabase } from '../database/database.js';
 import type { ExpiryTimes } from '../expiry-times.js';
-import { memoryRecord } from '../record-codec.js';
-import type { RecordDigests } from '../record-digests.js';
-import type { SpaceTable } from '../space-table.js';
+import { memoryRecord } from '../records/record-codec.js';
+import type { RecordDigests } from '../digests/record-digests.js';
+import type { SpaceTable } from '../spaces/space-table.js';
 import { segmentEdition } from './segment-edition.js';
 import { decodeSegmentRecord, headKey, numberInKey, type SegmentFile, type SegmentHead } from './segment-records.js';
 import type { SegmentsAhead } from './segments-ahead.js';

@@ -1,8 +1,8 @@
 import { after, nowMs, type Clock, type SpaceId } from '@engram/kernel';
 import type { GuardedTable } from '../../core/guarded-table.js';
-import type { Overlay } from '../overlay.js';
-import type { SpaceState } from '../space-state.js';
-import type { SpaceTable } from '../space-table.js';
+import type { Overlay } from '../database/overlay.js';
+import type { SpaceState } from '../spaces/space-state.js';
+import type { SpaceTable } from '../spaces/space-table.js';
 import type { KeptSegment, LoadedSegments } from './load-segments.js';
 import { encodeSegmentRecord, headKey, tailKey, type SpaceCounts } from './segment-records.js';
 import { isDue, isDueAtStop, isUseless, quietMs, retryAfterMs } from './segment-schedule.js';

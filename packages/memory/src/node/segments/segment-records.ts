@@ -3,7 +3,7 @@
  * exactly those of its segment and its tail.
  */
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { open, seal } from '../record-codec.js';
+import { open, seal } from '../records/record-codec.js';
 
 /** Of the memories and tombstones of a space, as of the same commit. */
 export interface SpaceCounts {

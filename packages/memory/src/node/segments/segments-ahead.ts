@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { ResolvedStoreOptions } from '../store-options.js';
-import { UnmappedTable } from '../unmapped-table.js';
+import { UnmappedTable } from '../database/unmapped-table.js';
 import { beginDecoding, type Segment } from './segment-codec.js';
 import { segmentEdition } from './segment-edition.js';
 import { readInBackground, type Decoding, type ReadInto, type SegmentFiles } from './segment-files.js';

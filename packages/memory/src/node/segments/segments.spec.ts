@@ -20,8 +20,8 @@ import {
   space,
   stored,
 } from '../../../test/segment-fixtures.js';
-import type { Operation } from '../operation.js';
-import { appliedRecord, memoryRecord, seal } from '../record-codec.js';
+import type { Operation } from '../records/operation.js';
+import { appliedRecord, memoryRecord, seal } from '../records/record-codec.js';
 import { decodeSegmentRecord, encodeSegmentRecord, headKey } from './segment-records.js';
 
 test.each<[string, (table: (name: string) => Database) => unknown]>(

@@ -1,12 +1,12 @@
 import type { SpaceId } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
-import type { Committer } from '../committer.js';
-import type { StoreDatabase } from '../database.js';
+import type { Committer } from '../database/committer.js';
+import type { StoreDatabase } from '../database/database.js';
 import type { ExpiryTimes } from '../expiry-times.js';
-import type { StoreIndexes } from '../recall-indexes.js';
-import { deletionFingerprint, policyFingerprint, without, type RecordDigests } from '../record-digests.js';
-import type { SpaceState } from '../space-state.js';
-import type { SpaceTable } from '../space-table.js';
+import type { StoreIndexes } from '../recall/recall-indexes.js';
+import { deletionFingerprint, policyFingerprint, without, type RecordDigests } from '../digests/record-digests.js';
+import type { SpaceState } from '../spaces/space-state.js';
+import type { SpaceTable } from '../spaces/space-table.js';
 import type { ResolvedStoreOptions } from '../store-options.js';
 import { loadSegments } from './load-segments.js';
 import { SegmentKeeper } from './segment-keeper.js';

@@ -1,6 +1,6 @@
-import { fingerprintOfEntry, keySeedOf, plus } from '../fingerprint-sums.js';
+import { fingerprintOfEntry, keySeedOf, plus } from '../digests/fingerprint-sums.js';
 import type { KeySums } from '../keys/key-sums.js';
-import { inspectDataFile, type EntryVisitor } from '../page-check.js';
+import { inspectDataFile, type EntryVisitor } from '../database/page-check.js';
 
 /**
  * Checks the pages of the file, and meanwhile sums up the memories and tombstones of each space. A segment is used only if its

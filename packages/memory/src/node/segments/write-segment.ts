@@ -1,6 +1,6 @@
 import type { GuardedTable, TableReader } from '../../core/guarded-table.js';
 import type { ExpiryTimes } from '../expiry-times.js';
-import type { SpaceState } from '../space-state.js';
+import type { SpaceState } from '../spaces/space-state.js';
 import { SegmentEncoder } from './segment-codec.js';
 import { segmentEdition } from './segment-edition.js';
 import type { SegmentFiles } from './segment-files.js';

@@ -1,0 +1,111 @@
+/** Finds the project that a directory belongs to. It reads the files of Git, and runs no program. */
+import { createHash } from 'node:crypto';
+import { readFile, realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Project } from '@engram/api/origins';
+import type { Cli } from '../cli.js';
+import { addressOf, remoteIn } from './git-remote.js';
+import { homeOf } from '../home-paths.js';
+
+export interface Repository extends Project {
+  /** The top of this worktree. */
+  readonly root: string;
+  /** The directory of Git that all worktrees share. */
+  readonly gitDirectory: string;
+}
+
+/** A clone of a clone on this machine is followed this far. */
+const clonesMax = 4;
+
+/**
+ * The directory that a client says it works in. Cursor starts its servers and hooks elsewhere, and joins the folders of a
+ * window with commas.
+ */
+export function directoryOfClient(env: Cli['env']): string | undefined {
+  const folder = env['WORKSPACE_FOLDER_PATHS']?.split(/,(?=\/|[a-z]:[\\/])/i)[0];
+  const named = env['CURSOR_PROJECT_DIR'] || env['CLAUDE_PROJECT_DIR'] || folder;
+  return named ? resolve(named) : undefined;
+}
+
+/** The working directory counts only in a repository, because some clients start their servers anywhere. */
+export async function projectOfAgent(
+  env: Cli['env'],
+  roots: () => Promise<readonly string[]>,
+): Promise<Project | undefined> {
+  const root = async () => (await roots()).filter((url) => url.startsWith('file:')).map((url) => fileURLToPath(url))[0];
+  const named = directoryOfClient(env) ?? (await root());
+  if (named !== undefined) return projectOf(named, homeOf(env));
+  return repositoryOf(await withoutLinks(process.cwd()), await withoutLinks(homeOf(env)));
+}
+
+/** The repository that a directory is in, or else the directory. Undefined outside of any project. */
+export async function projectOf(given: string, givenHome: string): Promise<Project | undefined> {
+  // An import reads paths without their links, and must find the same project.
+  const [begin, home] = [await withoutLinks(given), await withoutLinks(givenHome)];
+  const repository = await repositoryOf(begin, home);
+  if (repository !== undefined || !isPlace(begin, home)) return repository;
+  return { name: basename(begin, '.git'), ids: [await idOfDirectory(begin)] };
+}
+
+/** The repository that a directory is in. Its worktrees have the same name and ids, and each its own root. */
+export async function repositoryOf(begin: string, home: string): Promise<Repository | undefined> {
+  for (let root = begin; isPlace(root, home); root = dirname(root)) {
+    const found = await checkoutAt(root, home);
+    if (found === undefined) continue;
+    const { name, main, gitDirectory } = found;
+    // What was stored before the repository had a remote has the id of its directory.
+    const ids = [await idOfRemote(gitDirectory, main, home, clonesMax), await idOfDirectory(main)];
+    return { name, root, gitDirectory, ids: [...new Set(ids.filter((id) => id !== undefined))] };
+  }
+  return undefined;
+}
+
+/** Some keep their whole home directory in a repository. */
+const isPlace = (directory: string, home: string): boolean => directory !== home && dirname(directory) !== directory;
+
+/** `main` is the directory that stands for all worktrees. */
+async function checkoutAt(
+  directory: string,
+  home: string,
+): Promise<{ readonly name: string; readonly main: string; readonly gitDirectory: string } | undefined> {
+  const git = join(directory, '.git');
+  const found = await stat(git).catch(() => undefined);
+  if (found === undefined) return undefined;
+  // A linked worktree has a file that leads into the repository.
+  const link = found.isFile() ? /^gitdir: (.+)/.exec(await readFile(git, 'utf8'))?.[1] : undefined;
+  const target = link === undefined ? git : resolve(directory, link);
+  if (link === undefined || basename(dirname(target)) !== 'worktrees')
+    return { name: basename(directory), main: directory, gitDirectory: target };
+  // orchard/.git, orchard/.bare or orchard.git
+  const gitDirectory = dirname(dirname(target));
+  const isInside = basename(gitDirectory).startsWith('.') && isPlace(dirname(gitDirectory), home);
+  const main = isInside ? dirname(gitDirectory) : gitDirectory;
+  return { name: isInside ? basename(main) : basename(main, '.git'), main, gitDirectory };
+}
+
+async function idOfRemote(gitDirectory: string, main: string, home: string, left: number): Promise<string | undefined> {
+  const config = await readFile(join(gitDirectory, 'config'), 'utf8').catch((error: NodeJS.ErrnoException) => {
+    // With another error, the repository would be taken for another project.
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return '';
+    throw error;
+  });
+  const url = remoteIn(config);
+  if (url === undefined || left === 0) return undefined;
+  const address = addressOf(url);
+  if ('hosted' in address) return idOf(address.hosted);
+  const path = resolve(main, address.path).replace(/[\\/]\.git$/, '');
+  const other = (await checkoutAt(path, home)) ?? { main: path, gitDirectory: path };
+  return (await idOfRemote(other.gitDirectory, other.main, home, left - 1)) ?? idOfDirectory(other.main);
+}
+
+async function idOfDirectory(directory: string): Promise<string> {
+  return idOf(await withoutLinks(directory));
+}
+
+const withoutLinks = (path: string): Promise<string> => realpath(path).catch(() => path);
+
+/** A hash, so that no part of a URL is ever stored. Ids are stored data: a change here splits every project. */
+function idOf(text: string): string {
+  return createHash('sha256').update(text.normalize()).digest('hex').slice(0, 16);
+}

@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest';
+import type { ApiClient, ClusterHealth } from '../connection/api-client.js';
+import { fakeCli } from '../../../test/fake-cli.js';
+import { finalizeUpgrade, upgradeChecks } from './upgrade.js';
+
+const node = (id: string, more: object = {}) => ({ id, state: 'alive', version: '0.1.0', roster: 'active', ...more });
+const health = (more: object = {}): ClusterHealth =>
+  ({
+    quorum: true,
+    under_replicated: 0,
+    dead_nodes: 0,
+    suspect_nodes: 0,
+    nodes: [node('n1'), node('n2')],
+    ...more,
+  }) as unknown as ClusterHealth;
+const problems = (more: object, to = '0.2.0') =>
+  upgradeChecks(health(more), to).flatMap(({ what, problem }) =>
+    problem === undefined ? [] : [`${what}: ${problem}`],
+  );
+
+test('a healthy cluster can go to the next release, to a patch of its own, and back', () => {
+  for (const to of ['0.2.0', '0.1.7', '0.0.9', '1.0.0-rc.1']) expect(problems({}, to)).toEqual([]);
+});
+
+test('a cluster of 0.1.0 can go straight to 0.3.0, and back', () => {
+  expect(problems({}, '0.3.0')).toEqual([]);
+  expect(problems({ nodes: [node('n1', { version: '0.3.0' })] }, '0.1.0')).toEqual([]);
+});
+
+test('an upgrade that is not finalized does not keep the cluster from going back', () => {
+  expect(problems({ format: { finalized: 1, possible: 2, held_back_by: [] } }, '0.0.9')).toEqual([]);
+});
+
+test.each([
+  ['a release is left out', {}, '0.4.0', /n1 runs 0.1.0.*intermediate release/],
+  ['the versions differ', { nodes: [node('n1'), node('n2', { version: '0.2.0' })] }, '0.2.0', /0.1.0 and 0.2.0/],
+  ['there is no majority', { quorum: false }, '0.2.0', /majority/],
+  ['a node is dead', { dead_nodes: 1 }, '0.2.0', /1 are not: start them/],
+  ['copies are missing', { under_replicated: 7 }, '0.2.0', /7 partitions/],
+  [
+    'the upgrade before is not finalized',
+    { format: { finalized: 1, possible: 2, held_back_by: [] } },
+    '0.2.0',
+    /^format 1 is finalized: format 2 is possible.*engram upgrade finalize/,
+  ],
+  ['a node is drained', { nodes: [node('n1', { roster: 'draining' })] }, '0.2.0', /n1 does not: undrain/],
+])('it says what to do when %s', (_, more, to, says) => {
+  const found = problems(more, to);
+  expect(found).toHaveLength(1);
+  expect(found[0]).toMatch(says);
+});
+
+test.each([
+  [
+    'the node that is asked has met one',
+    { quorum: false, nodes: [node('n1', { self: true, version: '0.2.0' }), node('n2', { incompatible: true })] },
+  ],
+  ['it is the node that is asked', { quorum: undefined, nodes: [node('n1'), node('n2', { self: true })] }],
+])('a node of af5a3e8 is named with the steps, and no other advice, when %s', (_, more) => {
+  expect(problems(more)).toEqual([expect.stringMatching(/: n2 runs the release af5a3e8.*stop all nodes/)]);
+});
+
+test('a node of af5a3e8 that runs alone can be upgraded', () => {
+  expect(problems({ mode: 'single', quorum: undefined, nodes: [node('n1', { self: true })] })).toEqual([]);
+});
+
+test('a text that is no version is refused', () => {
+  expect(() => upgradeChecks(health(), 'latest')).toThrow(/not a version/);
+});
+
+test.each([
+  ['finalized', 2, 'finalized: format 2 is written from now on\n'],
+  ['nothing_to_finalize', 1, 'nothing to finalize: format 1 is written already, and no node reads a newer one\n'],
+])('the answer %s is put into words', async (status, format, words) => {
+  const cli = fakeCli();
+  const client = { postCluster: async () => ({ status, format }) } as unknown as ApiClient;
+  await finalizeUpgrade(cli, client, { timeout: 1 });
+  expect(cli.printed.out).toBe(words);
+});

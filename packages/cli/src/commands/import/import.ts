@@ -1,0 +1,74 @@
+import { Option, type Command } from 'commander';
+import type { ApiClient } from '../connection/api-client.js';
+import type { Cli } from '../cli.js';
+import { UsageError } from '../output/failures.js';
+import { withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+
+const importForms = ['engram', 'server-memory', 'mem0', 'markdown', 'csv', 'transcript'] as const;
+
+export type ImportForm = (typeof importForms)[number];
+
+export interface ReadOptions {
+  readonly from?: ImportForm;
+  readonly encoding?: string;
+  /** Separated by commas. */
+  readonly textColumns?: string;
+  /** Whether a directory is read without what Git ignores. @default true */
+  readonly ignore?: boolean;
+  readonly force?: boolean;
+}
+
+export interface ImportOptions extends RemoteOptions, ReadOptions {
+  readonly space?: string;
+  readonly dryRun?: boolean;
+  readonly sync?: boolean;
+  readonly restore?: boolean;
+}
+
+/** Lines that are not in a file. */
+export interface GivenLines {
+  readonly lines: AsyncIterable<string>;
+}
+
+export function importCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
+  withRemoteOptions(program.command('import'))
+    .description(
+      'store the memories of a file: an export, Markdown notes, CSV, a transcript, or the JSON of mem0 or server-memory',
+    )
+    .argument('<file>', 'the file, or a directory of Markdown notes; - reads standard input')
+    .option('-s, --space <space>', 'store every memory in this space, whatever the file says')
+    .addOption(new Option('--from <format>', 'file format (default: detected from its content)').choices(importForms))
+    .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1250 or shift_jis')
+    .option('--text-columns <names>', 'of a table: the columns that make the text, such as Title,Author')
+    .option('--no-ignore', 'also read the files of a directory that Git ignores')
+    .option('--sync', 'also remove the stored notes that the Markdown files have lost or changed')
+    .option('--force', 'with --sync: also empty a directory, and remove notes whose origin is in doubt')
+    .option('--restore', 'store Markdown notes again that were forgotten on purpose')
+    .option('--dry-run', 'change nothing; say what would be stored and removed, and show the first memories')
+    .addHelpText(
+      'after',
+      "\nA memory without an id gets one made from what it says, so a second import stores nothing twice.\nBad records are reported and left out.\nIf no node is named and none runs, everything but Engram's own format goes to the memories of your agents.",
+    )
+    .action(async (file: string, options: ImportOptions) => {
+      const [{ openInput }, { withNode }, { storeInput }] = await Promise.all([
+        import('./input.js'),
+        import('./node.js'),
+        import('./store-input.js'),
+      ]);
+      if (options.force === true && options.sync !== true)
+        throw new UsageError('--force has no effect without --sync', 'Add --sync, or leave --force out.');
+      const input = await openInput(cli, file, options);
+      if ((options.sync === true || options.restore === true) && input.trees.length === 0)
+        throw new UsageError(
+          `${options.sync === true ? '--sync' : '--restore'} needs a Markdown file or a directory, and ${file === '-' ? 'standard input is neither' : `${file} is read as ${input.form}`}`,
+          'Nothing was changed. For notes that are taken for another format, add --from markdown.',
+        );
+      exit(await withNode(cli, options, input.form, (node) => storeInput(cli, node, input, options)));
+    });
+}
+
+/** Stores JSON Lines in Engram's own format. Returns the exit code. */
+export async function importFile(cli: Cli, node: ApiClient, file: GivenLines, options: ImportOptions): Promise<number> {
+  const [{ openInput }, { storeInput }] = await Promise.all([import('./input.js'), import('./store-input.js')]);
+  return storeInput(cli, node, await openInput(cli, file, { from: 'engram' }), options);
+}

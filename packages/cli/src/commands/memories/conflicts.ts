@@ -1,0 +1,131 @@
+import { conflictStrategies } from '@engram/memory/choices';
+import { Argument, Option, type Command } from 'commander';
+import type { Wire } from '@engram/api/http/types';
+import type { ApiClient } from '../connection/api-client.js';
+import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import { defaultCommand } from '../default-command.js';
+import { readCount, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { renderTable } from '../output/tables.js';
+
+interface ConflictOptions extends RemoteOptions {
+  readonly space?: string;
+}
+interface ListOptions extends RemoteOptions {
+  readonly all?: boolean;
+  readonly limit?: number;
+}
+interface ResolveOptions extends ConflictOptions {
+  readonly strategy: string;
+  readonly choice?: number;
+}
+
+export function conflictsCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
+  const conflicts = program
+    .command('conflicts')
+    .description('resolve ids that received different memories during a network partition');
+  const space = ['-s, --space <space>', 'where the memories are (default: default)'] as const;
+  withRemoteOptions(defaultCommand(conflicts, 'list'))
+    .description('list the ids; exits 3 if a node did not answer')
+    .option('-a, --all', 'include resolved conflicts')
+    .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
+    .action((options: ListOptions) =>
+      withClient(cli, options, async (client) => exit(await listConflicts(cli, client, options))),
+    );
+  withRemoteOptions(conflicts.command('show'))
+    .description('show the memories of one conflict, and what was decided')
+    .argument('<id>', 'which conflict')
+    .option(...space)
+    .action((id: string, options: ConflictOptions) =>
+      withClient(cli, options, async (client) => exit(await showConflict(cli, client, id, options))),
+    );
+  withRemoteOptions(conflicts.command('resolve'))
+    .description('resolve one conflict, or all of them')
+    .addArgument(new Argument('[id]', 'which conflict (default: all that are open)'))
+    .option(...space)
+    .addOption(
+      new Option('--strategy <strategy>', 'which memory is preferred')
+        .choices(conflictStrategies)
+        .makeOptionMandatory(),
+    )
+    .option('--choice <number>', 'for manual: the number that `show` prints', readCount)
+    .action((id: string | undefined, options: ResolveOptions) =>
+      withClient(cli, options, (client) => resolveConflicts(cli, client, id, options)),
+    );
+  withRemoteOptions(conflicts.command('undo'))
+    .description('undo the resolution of a conflict; memories that it added are forgotten')
+    .argument('<id>', 'which conflict')
+    .option(...space)
+    .action((id: string, options: ConflictOptions) =>
+      withClient(cli, options, (client) => resolveConflicts(cli, client, id, { ...options, strategy: 'undo' })),
+    );
+}
+
+async function listConflicts(cli: Cli, client: ApiClient, { all, limit, json }: ListOptions): Promise<number> {
+  const list = await client.getCluster<Wire<'Conflicts'>>(`conflicts?limit=${limit ?? 100}&all=${all === true}`);
+  if (json === true) print(cli.stdout, jsonText(list));
+  else if (list.conflicts.length === 0) print(cli.stdout, 'no conflicts');
+  else {
+    const rows = list.conflicts.map(({ memory_space, id, kept, others, decision }) => [
+      memory_space,
+      id,
+      String(others.length + (kept ? 1 : 0)),
+      decision === undefined || decision.strategy === 'undo' ? 'open' : decision.strategy,
+      kept?.content ?? '-',
+    ]);
+    print(cli.stdout, renderTable(['space', 'id', 'memories', 'state', 'served'], rows));
+  }
+  if (list.missing_nodes.length === 0) return exitCodes.ok;
+  print(cli.stderr, `partial: there may be more conflicts; not asked: ${list.missing_nodes.join(', ')}`);
+  return exitCodes.partial;
+}
+
+async function showConflict(cli: Cli, client: ApiClient, id: string, options: ConflictOptions): Promise<number> {
+  const { conflicts } = await client.getCluster<Wire<'Conflicts'>>('conflicts?limit=1000&all=true');
+  const space = options.space ?? 'default';
+  const same = conflicts.filter((conflict) => conflict.id === id);
+  const found = same.find((conflict) => conflict.memory_space === space);
+  if (found === undefined) {
+    const hint =
+      same.length === 0
+        ? '`engram conflicts list --all` shows the existing conflicts.'
+        : `there is one in another space: --space ${same.map(({ memory_space }) => memory_space).join(' or ')}`;
+    print(cli.stderr, `error: there is no conflict about ${space}/${id}\nhint: ${hint}`);
+    return exitCodes.failed;
+  }
+  print(cli.stdout, options.json === true ? jsonText(found) : described(found));
+  return exitCodes.ok;
+}
+
+function described({ kept, others, decision }: Wire<'Conflict'>): string {
+  const rows = [kept, ...others].flatMap((memory, number) =>
+    memory === undefined
+      ? []
+      : [[String(number), memory.confidence.toFixed(2), memory.stored_at.slice(0, 19), memory.content]],
+  );
+  const table = renderTable(['choice', 'confidence', 'stored', 'content'], rows);
+  const note = kept === undefined ? '' : '\nchoice 0 has the id';
+  if (decision === undefined) return `${table}${note}`;
+  const made = decision.made.length === 0 ? '' : `; added ${decision.made.join(', ')}`;
+  return `${table}${note}\n${decision.strategy === 'undo' ? 'the resolution was undone' : `resolved by ${decision.strategy}${made}`}`;
+}
+
+async function resolveConflicts(
+  cli: Cli,
+  client: ApiClient,
+  id: string | undefined,
+  { space, strategy, choice, json }: ResolveOptions,
+): Promise<void> {
+  const answer = await client.postCluster<Wire<'ConflictsResolved'>>('conflicts/resolve', {
+    strategy,
+    ...(id !== undefined && { id }),
+    ...(space !== undefined && { memory_space: space }),
+    ...(choice !== undefined && { choice }),
+  });
+  if (json === true) return print(cli.stdout, jsonText(answer));
+  for (const { memory_space, id: about, decision } of answer.conflicts) {
+    const made = decision?.made ?? [];
+    const what = strategy === 'undo' ? 'open again' : `resolved by ${strategy}`;
+    print(cli.stdout, `${memory_space}/${about}: ${what}${made.length === 0 ? '' : `, added ${made.join(', ')}`}`);
+  }
+  print(cli.stdout, `${answer.remaining} ${answer.remaining === 1 ? 'conflict' : 'conflicts'} left`);
+}

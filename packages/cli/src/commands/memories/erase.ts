@@ -1,0 +1,118 @@
+/** The commands that remove many memories at once. Each counts first, and asks. */
+import type { Wire } from '@engram/api/http/types';
+import { parseMetadataFilter } from '@engram/api/metadata-filter';
+import type { ApiClient } from '../connection/api-client.js';
+import { ask, exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
+import { UsageError } from '../output/failures.js';
+import { metadataFields, type FilterOptions } from './filters.js';
+import { withRetries } from '../import/retry.js';
+import { Progress } from '../output/progress.js';
+import type { RemoteOptions } from '../connection/remote.js';
+
+export interface EraseOptions extends RemoteOptions {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+export interface ForgetMatchingOptions extends EraseOptions, FilterOptions {
+  readonly space?: string;
+  readonly tag?: string;
+}
+
+/** @returns the exit code */
+export async function forgetMatching(cli: Cli, client: ApiClient, options: ForgetMatchingOptions): Promise<number> {
+  const { space = 'default', tag, after, before, dryRun, json } = options;
+  const fields = metadataFields(options);
+  const filter: Wire<'ForgetMatching'> = {
+    ...(tag !== undefined && { tag }),
+    ...(after !== undefined && { after }),
+    ...(before !== undefined && { before }),
+    ...(fields.length > 0 && { metadata: parseMetadataFilter(fields) }),
+  };
+  let found = await inSteps(cli, client, space, filter, new Progress(cli, { label: 'counting', format: String }));
+  const total = found.matched;
+  let forgotten = 0;
+  if (dryRun !== true) {
+    if (total > 0 && !(await isConfirmed(cli, options, `Forget ${memories(total)} of space ${space} permanently?`)))
+      return declined(cli);
+    // With nothing left, this still waits until the replicas have what an interrupted run forgot.
+    if (total > 0 || options.yes === true) {
+      const progress = new Progress(cli, { label: 'forgetting', total: total || undefined, format: String });
+      found = await inSteps(cli, client, space, { ...filter, confirm: true }, progress);
+      forgotten = found.matched;
+    }
+  }
+  const { matched, missing } = found;
+  const words =
+    dryRun === true ? `would forget ${memories(matched)} of ${space}` : `forgot ${memories(forgotten)} of ${space}`;
+  print(cli.stdout, json === true ? jsonText({ space, matched, forgotten, missing_nodes: missing }) : words);
+  if (missing.length === 0) return exitCodes.ok;
+  print(
+    cli.stderr,
+    harmless(`partial: what only ${missing.join(', ')} may have was not seen; run this again when all nodes are back`),
+  );
+  return exitCodes.partial;
+}
+
+/** @returns the exit code */
+export async function deleteSpace(cli: Cli, client: ApiClient, space: string, options: EraseOptions): Promise<number> {
+  const { dryRun, json } = options;
+  let answer = await withRetries(cli, () => client.deleteSpace(space, { dry_run: true }));
+  const what = `space ${space} with ${memories(answer.memories)}`;
+  if (dryRun !== true) {
+    if (!(await isConfirmed(cli, options, `Delete ${what} permanently?`))) return declined(cli);
+    const { generation, memories: counted } = answer;
+    answer = { ...(await withRetries(cli, () => client.deleteSpace(space, { generation }))), memories: counted };
+  }
+  print(cli.stdout, json === true ? jsonText(answer) : `${dryRun === true ? 'would delete' : 'deleted'} ${what}`);
+  return exitCodes.ok;
+}
+
+async function inSteps(
+  cli: Cli,
+  client: ApiClient,
+  space: string,
+  request: Wire<'ForgetMatching'>,
+  progress: Progress,
+): Promise<{ readonly matched: number; readonly missing: readonly string[] }> {
+  const missing = new Set<string>();
+  let matched = 0;
+  let cursor: string | undefined;
+  try {
+    do {
+      const body = { ...request, ...(cursor !== undefined && { cursor }) };
+      const step = await withRetries(cli, () => client.forgetMatching(space, body));
+      for (const node of step.missing_nodes) missing.add(node);
+      matched += step.matched;
+      progress.update(
+        matched,
+        request.confirm === true ? 'can be interrupted and run again' : 'nothing is changed yet',
+      );
+      cursor = step.next;
+    } while (cursor !== undefined);
+  } finally {
+    progress.stop();
+  }
+  return { matched, missing: [...missing] };
+}
+
+/** @throws UsageError where nobody can be asked */
+async function isConfirmed(cli: Cli, { yes }: EraseOptions, question: string): Promise<boolean> {
+  if (yes === true) return true;
+  // Input from a pipe is data, and no answer.
+  if (cli.stderr.isTTY !== true || (cli.stdin as { readonly isTTY?: boolean }).isTTY !== true)
+    throw new UsageError(
+      `nothing was changed, because there is no terminal to confirm on: ${question}`,
+      'Add --yes, or --dry-run to only count.',
+    );
+  return /^y(es)?$/i.test(await ask(cli, `${question} [y/N] `));
+}
+
+function declined(cli: Cli): number {
+  print(cli.stderr, 'nothing changed');
+  return exitCodes.failed;
+}
+
+function memories(count: number): string {
+  return `${count} ${count === 1 ? 'memory' : 'memories'}`;
+}

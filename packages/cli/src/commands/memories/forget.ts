@@ -1,0 +1,77 @@
+import { InvalidArgumentError, type Command } from 'commander';
+import type { ApiClient } from '../connection/api-client.js';
+import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import type { ForgetMatchingOptions } from './erase.js';
+import { reportFailure, UsageError } from '../output/failures.js';
+import { withFilterOptions } from './filters.js';
+import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+
+interface ForgetOptions extends RemoteOptions {
+  readonly space?: string;
+}
+
+export function forgetCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
+  withFilterOptions(withRemoteOptions(program.command('forget')))
+    .description('forget memories for good, by id or by filter; their ids are never used again')
+    .argument('[id...]', 'which memories; leave them out to use the filters')
+    .option('-s, --space <space>', 'where they are (default: default)')
+    .option('-t, --tag <tag>', 'only memories with this tag', readOnlyTag)
+    .option('--dry-run', 'only count what the filters match')
+    .option('-y, --yes', 'do not ask before forgetting what the filters match')
+    .action((ids: string[], options: ForgetMatchingOptions) => {
+      checkSelection(ids, options);
+      return withClient(cli, options, async (client) =>
+        exit(
+          ids.length > 0
+            ? await forget(cli, client, ids, options)
+            : await (await import('./erase.js')).forgetMatching(cli, client, options),
+        ),
+      );
+    });
+}
+
+function checkSelection(
+  ids: readonly string[],
+  { tag, after, before, author, where, dryRun }: ForgetMatchingOptions,
+): void {
+  const hasFilter = (tag ?? after ?? before ?? author ?? where) !== undefined;
+  if (ids.length === 0 && !hasFilter)
+    throw new UsageError(
+      'name what to forget: ids, or --tag, --author, --where, --after or --before',
+      '`engram spaces delete` removes a whole space.',
+    );
+  if (ids.length > 0 && (hasFilter || dryRun === true))
+    throw new UsageError(
+      'ids cannot be combined with filters or --dry-run',
+      'Nothing was changed. Leave out one or the other.',
+    );
+}
+
+function readOnlyTag(tag: string, before: string | undefined): string {
+  if (before !== undefined) throw new InvalidArgumentError('Forget one tag at a time.');
+  return tag;
+}
+
+/**
+ * Forgets the memories one after the other. A failure is printed and does not stop the others. Repeating the command
+ * is safe.
+ *
+ * @returns the exit code
+ */
+export async function forget(
+  cli: Cli,
+  client: ApiClient,
+  ids: readonly string[],
+  { space, json }: ForgetOptions,
+): Promise<number> {
+  let code: number = exitCodes.ok;
+  for (const id of ids) {
+    try {
+      await client.forget(id, space);
+      print(cli.stdout, json === true ? jsonText({ id, forgotten: true }) : `forgot ${id}`);
+    } catch (error) {
+      code = reportFailure(cli, error, json === true);
+    }
+  }
+  return code;
+}

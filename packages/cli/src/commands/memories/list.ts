@@ -1,0 +1,53 @@
+import { InvalidArgumentError, type Command } from 'commander';
+import type { ApiClient, ListPage } from '../connection/api-client.js';
+import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
+import { readCount, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { oneLine } from '../output/tables.js';
+
+interface ListOptions extends RemoteOptions, FilterOptions {
+  readonly space?: string;
+  readonly tag?: string;
+  readonly limit?: number;
+  readonly cursor?: string;
+}
+
+export function listCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
+  withFilterOptions(withRemoteOptions(program.command('list')))
+    .description('list the memories of a space, a page at a time')
+    .option('-s, --space <space>', 'which space (default: default)')
+    .option('-t, --tag <tag>', 'only memories with this tag', readOnlyTag)
+    .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
+    .option('--cursor <cursor>', 'cursor of the previous page')
+    .action((options: ListOptions) =>
+      withClient(cli, options, async (client) => exit(await list(cli, client, options))),
+    );
+}
+
+function readOnlyTag(tag: string, before: string | undefined): string {
+  if (before !== undefined) throw new InvalidArgumentError('A list takes one tag; `engram recall` takes several.');
+  return tag;
+}
+
+/** @returns the exit code */
+export async function list(cli: Cli, client: ApiClient, options: ListOptions): Promise<number> {
+  const page = await client.list({ ...options, metadata: metadataFields(options) });
+  if (options.json === true) print(cli.stdout, jsonText(page));
+  else await printPage(cli, page);
+  if (page.partial === undefined) return exitCodes.ok;
+  if (options.json !== true)
+    print(cli.stderr, `partial: the latest memories may be missing, and forgotten ones shown: ${page.partial}`);
+  return exitCodes.partial;
+}
+
+async function printPage(cli: Cli, { memories, next }: ListPage): Promise<void> {
+  if (memories.length === 0)
+    return print(cli.stdout, next === undefined ? 'no memories' : `none so far; more: --cursor ${next}`);
+  const rows = memories.map(({ id, when, tags, content, superseded }) => ({
+    text: superseded === true ? `(superseded) ${content}` : content,
+    cells: [oneLine(tags.join(', '), 30), when.slice(0, 16).replace('T', ' '), id],
+  }));
+  const { fittedTable } = await import('../output/fitted-table.js');
+  print(cli.stdout, fittedTable(cli, ['content', 'tags', 'when', 'id'], rows));
+  if (next !== undefined) print(cli.stdout, `more: --cursor ${next}`);
+}

@@ -1,0 +1,51 @@
+import { EngramError } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import type { ApiClient } from '../connection/api-client.js';
+import { bench } from './bench.js';
+import { fakeCli, run } from '../../../test/fake-cli.js';
+
+const options = { timeout: 1, rate: 200, duration: 50, recalls: 0.5, connections: 2, space: 'measured' };
+
+test('a duration without a unit is refused, because it would be milliseconds', async () => {
+  expect(await run(['bench', '--duration', '60'])).toMatchObject({ code: 2, err: expect.stringContaining('60s') });
+});
+
+test('what a node refuses is counted by its code, and times begin when a request was due', async () => {
+  const forgotten: string[] = [];
+  let stored = 0;
+  const node = {
+    with: () => node,
+    members: async () => ({ members: [] }),
+    metrics: async () => Promise.reject(new EngramError('forbidden', 'this key may not')),
+    store: async () => {
+      stored += 1;
+      if (stored > 1 && stored % 2 === 0) throw new EngramError('overloaded', 'too much');
+      return { id: `m${stored}` };
+    },
+    recall: () => new Promise((resolve) => setTimeout(resolve, 30)),
+    forget: async (id: string) => void forgotten.push(id),
+    close: () => undefined,
+  } as unknown as ApiClient;
+  const cli = fakeCli();
+  expect(await bench(cli, node, { ...options, json: true })).toBe(3);
+  const { stores, recalls } = JSON.parse(cli.printed.out) as Record<string, { refused: object; ms: { p50: number } }>;
+  expect(stores).toMatchObject({ answered: 2, refused: { overloaded: 3 } });
+  expect(recalls).toMatchObject({ answered: 5, refused: {} });
+  expect(recalls!.ms.p50).toBeGreaterThanOrEqual(29);
+  expect(forgotten.sort()).toEqual(['m1', 'm3', 'm5']);
+});
+
+test('memories that cannot be forgotten are named', async () => {
+  const node = {
+    with: () => node,
+    members: async () => ({ members: [] }),
+    metrics: async () => Promise.reject(new EngramError('forbidden', 'this key may not')),
+    store: async () => ({ id: 'm' }),
+    recall: async () => undefined,
+    forget: async () => Promise.reject(new EngramError('unavailable', 'gone')),
+    close: () => undefined,
+  } as unknown as ApiClient;
+  const cli = fakeCli();
+  expect(await bench(cli, node, options)).toBe(0);
+  expect(cli.printed.err).toBe('6 memories stay in the space measured\n');
+});

@@ -1,0 +1,176 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { measured } from '../../capacity/plan.js';
+import { run } from '../../../test/fake-cli.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'engram-capacity-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const pageFile = join(import.meta.dirname, '../../../../../docs/operations/capacity.md');
+
+interface Planned {
+  readonly nodes: number;
+  readonly binds: string;
+  readonly limits: readonly { readonly limit: string; readonly nodes: number }[];
+  readonly node: { readonly ram_bytes: number; readonly disk_bytes: number };
+  readonly backup_bytes: number;
+  readonly problems: readonly string[];
+}
+
+async function plan(...options: readonly string[]): Promise<Planned> {
+  const { code, out, err } = await run(['capacity', '--json', ...options]);
+  expect({ code, err }).toEqual({ code: 0, err: '' });
+  return JSON.parse(out) as Planned;
+}
+
+describe('docs/operations/capacity.md', () => {
+  const page = readFileSync(pageFile, 'utf8');
+  // UPDATE=1 writes the output into the page.
+  const examples = [...page.matchAll(/```sh\nengram (capacity [^\n#]+?)(?: +#[^\n]*)?\n```\n\n```\n([^]*?)```/g)];
+
+  test('shows examples', () => expect(examples).toHaveLength(2));
+
+  test.each(examples.map(([, command, output]) => [command!, output!]))(
+    'shows what `engram %s` prints',
+    async (command, output) => {
+      const { out } = await run(command.split(' '));
+      if (process.env['UPDATE'] === '1')
+        writeFileSync(
+          pageFile,
+          readFileSync(pageFile, 'utf8').replace(output, () => out),
+        );
+      else expect(output).toBe(out);
+    },
+  );
+
+  test('calculates with the figures of docs/benchmarks.md', () => {
+    const benchmarks = readFileSync(join(pageFile, '../../benchmarks.md'), 'utf8');
+    const microsOf = (row: string) =>
+      benchmarks
+        .split('\n')
+        .find((line) => line.startsWith(`| ${row} |`))!
+        .match(/\d+/)![0];
+    const [three, alone] = ['CPU per write, sent to any node', 'CPU per write'].map(microsOf);
+    expect(measured.writeThreeCopiesMs).toBeCloseTo(Number(three) / 1_000, 2);
+    expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
+    const { recalls, memoryBytes, vectorRecall } = measured;
+    for (const figure of [
+      `| by text, mean | ${recalls[0].ms} ms | ${recalls[1].ms} ms |`,
+      `assumes ${memoryBytes} bytes`,
+      `| by vector, CPU | ${vectorRecall.ms} ms |`,
+    ])
+      expect(benchmarks.includes(figure), figure).toBe(true);
+  });
+
+  test('names the figures that the command uses', () => {
+    const { writeAloneMs, writeThreeCopiesMs, memoryBytes, storeRatio, logRatio, recalls } = measured;
+    for (const figure of [
+      `| ${writeAloneMs} ms, ${writeThreeCopiesMs} ms of CPU |`,
+      `| ${memoryBytes} bytes |`,
+      `| ${storeRatio} × its JSON`,
+      `| ${logRatio} × the JSON`,
+      `| ${recalls[0].ms} ms, ${recalls[1].ms} ms |`,
+      `| ${measured.vectorRecall.ms} ms more |`,
+    ])
+      expect(page).toContain(figure);
+  });
+});
+
+test('the limit that asks for the most nodes binds', async () => {
+  expect(await plan('--memories', '1000')).toMatchObject({ nodes: 3, binds: 'copies' });
+  expect(await plan('--memories', '100M', '--spaces', '10k')).toMatchObject({ binds: 'ram' });
+  expect(await plan('--memories', '100M', '--spaces', '10k', '--size', '20kB', '--ram', '1TiB')).toMatchObject({
+    binds: 'disk',
+  });
+  expect(await plan('--memories', '1M', '--spaces', '1k', '--writes', '10k')).toMatchObject({ binds: 'processor' });
+});
+
+test('a planned node has room for its part while the others that may fail are away', async () => {
+  const { nodes, node } = await plan('--memories', '100M', '--spaces', '10k', '--headroom', '0.5', '--ram', '8GiB');
+  const ofSpace = measured.space.perRootOfBytes * Math.sqrt(10e3 * 300);
+  const ofOthers = (3 * (100e6 * measured.memoryBytes + 10e3 * ofSpace)) / (nodes - 1) + measured.processBytes;
+  expect(node.ram_bytes * 0.5).toBeCloseTo(ofOthers, -1);
+  expect(node.ram_bytes).toBeLessThanOrEqual(8 * 2 ** 30);
+});
+
+test('backups and the archive of the log take what was stored and written', async () => {
+  expect((await plan('--memories', '1M', '--size', '1kB')).backup_bytes).toBe(0);
+  const { backup_bytes } = await plan(
+    ...['--memories', '1M', '--size', '1kB', '--backups', '2', '--writes', '10', '--archive', '1d'],
+  );
+  expect(backup_bytes).toBeCloseTo(2 * 1.1e9 + 86_400 * 10 * 1_200, -1);
+});
+
+test.each(['--memories 1M --recalls 500', '--memories 100M --dimensions 384', '--memories 10M --size 20kB'])(
+  'one space is too much for one node with %s, and the number of spaces that it names is enough',
+  async (needs) => {
+    const busy = ['capacity', ...needs.split(' ')];
+    const { code, out } = await run(busy);
+    expect(code).toBe(3);
+    const [, spaces] = /but (\d+) spaces instead of 1 do/.exec(out)!;
+    expect((await run([...busy, '--spaces', spaces!])).code).toBe(0);
+  },
+);
+
+test('a plan with more nodes than were ever measured says that it is a projection', async () => {
+  const said = async (writes: string) =>
+    (await run(['capacity', '--memories', '1M', '--spaces', '1k', '--writes', writes])).out;
+  expect(await said('100')).not.toContain('Projected');
+  expect(await said('100k')).toContain('Projected');
+});
+
+test('a node of 256 MiB is planned for about as many short memories as it takes', async () => {
+  const node = ['--ram', '256MiB', '--headroom', '0.2', '--copies', '1', '--size', '100B'];
+  expect(await plan('--memories', '372k', ...node)).toMatchObject({ nodes: 1 });
+  expect(await run(['capacity', '--memories', '393k', ...node])).toMatchObject({ code: 3 });
+});
+
+test('a file of `engram bench` replaces the speed of the measured machine', async () => {
+  const file = join(directory, 'measured.json');
+  const bench = {
+    stores: { answered: 100 },
+    recalls: { answered: 0 },
+    processor: { ms_per_request: 2 * measured.writeThreeCopiesMs, copies: 3 },
+  };
+  writeFileSync(file, JSON.stringify(bench));
+  const load = ['--memories', '1M', '--spaces', '100', '--writes', '5k'];
+  const nodesFor = ({ limits }: Planned): number => limits.find(({ limit }) => limit === 'processor')!.nodes - 1;
+  expect(nodesFor(await plan(...load, '--measured', file))).toBeCloseTo(2 * nodesFor(await plan(...load)), -0.5);
+});
+
+test.each<[what: string, options: readonly string[], message: string]>([
+  ['no memories', [], 'the number of memories is missing'],
+  ['words for a number', ['--memories', 'many'], 'Write a whole number, such as 500, 20k or 1.5M.'],
+  ['too many failures', ['--memories', '1', '--failures', '2'], 'Write --copies 5, or fewer --failures.'],
+  ['no copy', ['--memories', '1', '--copies', '0'], '--copies and --spaces must be at least 1'],
+  ['a tiny node', ['--memories', '1', '--ram', '100MiB'], 'Raise --ram or --disk'],
+  ['full headroom', ['--memories', '1', '--headroom', '1'], 'Raise --ram or --disk, or lower --headroom'],
+  ['a page for a measurement', ['--memories', '1', '--measured', pageFile], 'is not JSON'],
+])('refuses %s, and says what to write', async (_what, options, message) => {
+  const { code, out, err } = await run(['capacity', ...options]);
+  expect({ code, out }).toEqual({ code: 2, out: '' });
+  expect(err).toContain(message);
+});
+
+test.each([
+  [{ stores: {}, recalls: { answered: 1 }, processor: { ms_per_request: 1, copies: 3 } }, 'mixes stores and recalls'],
+  [{ stores: {}, recalls: { answered: 0 } }, 'does not say how much CPU time'],
+  [
+    {
+      stores: { answered: 50, refused: { overloaded: 2 } },
+      recalls: { answered: 0 },
+      processor: { ms_per_request: 1, copies: 3 },
+    },
+    'refused 2 stores',
+  ],
+  [null, 'does not say how much CPU time'],
+])('refuses a measurement that does not give the cost of a store', async (found, message) => {
+  const file = join(directory, 'other.json');
+  writeFileSync(file, JSON.stringify(found));
+  expect(await run(['capacity', '--memories', '1', '--measured', file])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(message) as string,
+  });
+});

@@ -1,0 +1,127 @@
+/** Placement of the partitions as this node knows it, for the routes of placement and replication. */
+import type { NodeId, SpaceId } from '@engram/kernel';
+import type { ClusterMap, PartitionPlacement } from '@engram/placement';
+import { imbalanceOf, nodeShares } from '@engram/placement/internal/node-shares';
+import type { ReplicationStatus } from '@engram/replication/core';
+import type { FormatStatus, LackOfRoom, SplitFacts, SplitStatus, StalledTarget } from '../../core/index.js';
+import type { CoordinatorStatus } from '../etcd/external-engine.js';
+import type { FillingStatus } from '../replicas/filling.js';
+import type { ComparisonReport } from '../replicas/replica-comparer.js';
+import { copiesWantedOf, partitionsShortOf } from '../replicas/replica-count.js';
+import type { CallProblem } from '../transport/control-link.js';
+
+/** Requests of other nodes that were refused since the start. */
+export interface PeerRefusals {
+  /** Calls from nodes outside this cluster, or from nodes that cannot authenticate. */
+  readonly calls: number;
+  /** Messages whose claims cannot be true. */
+  readonly claims: number;
+}
+
+/** The cluster as this node sees it: the map, the controller, and which nodes are alive. */
+export interface PlacementView {
+  /** Undefined on a node that runs alone, and until the map is known. */
+  map(): ClusterMap | undefined;
+  /** State of replication on this node. Undefined on a node that runs alone, and before it joins a cluster. */
+  replication(): ReplicationStatus | undefined;
+  /** The partition that a space belongs to. It never changes, and is the same on all nodes. */
+  partitionOf(space: SpaceId): number;
+  /** The node that is the controller at the moment, as this node sees it. */
+  steward(): NodeId | undefined;
+  /** Whether a node is alive, has its disk, and replicates. Replicas on other nodes are not counted. */
+  isAlive(node: NodeId): boolean;
+  /** Why this node cannot call another one, for example because of a certificate. Undefined while it can. */
+  problemWith(node: NodeId): CallProblem | undefined;
+  /**
+   * True if a majority of the voters answers this node, or did a moment ago. Always true for a node that runs alone.
+   */
+  hasQuorum(): boolean;
+  /** Who keeps the map of the cluster. Undefined on a node that runs alone. */
+  readonly coordinator: CoordinatorStatus | undefined;
+  /** The replicas that this node is still getting. Undefined if there are none. */
+  readonly filling?: FillingStatus | undefined;
+  /** Whether an operator has turned the minority mode of this node on. */
+  readonly isInMinorityMode: boolean;
+  /** Why this node has no room for more data. Undefined while it has, and on a node that runs alone. */
+  readonly lackOfRoom?: LackOfRoom | undefined;
+  /** The nodes to which moves were given up, and none has succeeded since. @default none */
+  stalledTargets?(): ReadonlyMap<NodeId, StalledTarget>;
+  /** Whether the network is split, as this node sees it. It asks no other node. */
+  split(known: Pick<SplitFacts, 'hasLeft' | 'mayBeProvisional'>): SplitStatus;
+  /** Why replication has stopped on this node. Undefined while it works, and on a node that runs alone. */
+  readonly failure: string | undefined;
+  /** Whether this node cannot use its vote until it is restarted. */
+  readonly hasLostVote: boolean;
+  /** Counts the requests of other nodes that this node has refused since its start. */
+  refusals(): PeerRefusals;
+  /** What comparing replicas has found. Undefined on a node that runs alone. */
+  comparisons(): ComparisonReport | undefined;
+  /** The format that the cluster writes, and what could be finalized. Undefined where there is no map. */
+  readonly formats: FormatStatus | undefined;
+  /** Whether this node was decommissioned. It then forwards requests to other nodes, and its own data is not used. */
+  readonly isRemoved: boolean;
+}
+
+/** The split status of a node that reaches everything, as one that runs alone does. */
+export const unsplit: SplitStatus = {
+  isPartitioned: false,
+  isMajority: true,
+  mode: 'read_write',
+  isInMinorityMode: false,
+  unheard: [],
+  exceptions: [],
+};
+
+/** Replicas that the map assigns to a node. `copies` includes those of which it is the primary. */
+export interface NodeLoad {
+  readonly node: NodeId;
+  readonly copies: number;
+  readonly primaries: number;
+}
+
+/** How evenly replicas and primaries are spread over the nodes. An imbalance of 0 is an even spread. */
+export interface Balance {
+  /** Largest share of replicas on one node, divided by the fair share, minus 1. */
+  readonly imbalance: number;
+  readonly primaryImbalance: number;
+  readonly nodes: readonly NodeLoad[];
+  /** Partitions with fewer live replicas than the cluster wants. */
+  readonly underReplicated: readonly number[];
+}
+
+/** How close the active nodes are to the fair shares that the balancer aims at, and which partitions lack replicas. */
+export function balanceOf(map: ClusterMap, isAlive: (node: NodeId) => boolean): Balance {
+  const { roster, table } = map;
+  const loads = new Map<NodeId, { copies: number; primaries: number }>(
+    roster.map(({ id }) => [id, { copies: 0, primaries: 0 }]),
+  );
+  const count = (node: NodeId, what: 'copies' | 'primaries'): void => {
+    const load = loads.get(node);
+    if (load) load[what] += 1;
+  };
+  for (const { primary, followers: replicas } of table) {
+    count(primary, 'primaries');
+    for (const node of [primary, ...replicas]) count(node, 'copies');
+  }
+  const imbalance = (what: 'copies' | 'primaries', copies: number): number =>
+    imbalanceOf(
+      roster.map(({ id }) => loads.get(id)![what]),
+      nodeShares(roster, map.policies.strategy ?? 'random', table.length, copies),
+    );
+  return {
+    imbalance: imbalance('copies', copiesWantedOf(map)),
+    primaryImbalance: imbalance('primaries', 1),
+    nodes: roster.map(({ id }) => ({ node: id, copies: 0, primaries: 0, ...loads.get(id) })),
+    underReplicated: partitionsShortOf(map, isAlive),
+  };
+}
+
+/** Returns the partition of a space, with its primary and followers. Undefined while the map is not known. */
+export function placementOf(
+  view: PlacementView,
+  space: SpaceId,
+): (PartitionPlacement & { readonly partition: number }) | undefined {
+  const partition = view.partitionOf(space);
+  const placement = view.map()?.table[partition];
+  return placement && { ...placement, partition };
+}

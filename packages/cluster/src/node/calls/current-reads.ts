@@ -1,0 +1,76 @@
+/** Linearizable reads of a state machine: the primary reads its state, and then has a quorum confirm that it was the primary. */
+import { describeValue, EngramError } from '@engram/kernel';
+import type { ClusterDriver } from '../cluster-driver.js';
+import type { StateMachine } from '../state-machine.js';
+
+/** Forwards a read to the primary of its key. The request is the key in UTF-16, which keeps every string as it is. */
+export const readMethod = 'Read';
+export const encodeRead = (key: string): Buffer => Buffer.from(key, 'utf16le');
+export const decodeRead = (request: Buffer): string => request.toString('utf16le');
+
+/** The largest result that fits into a message between nodes. */
+const resultBytesMax = 4 * 1024 * 1024 - 1024;
+
+type ReadDriver = Pick<ClusterDriver, 'formats' | 'progress' | 'checkEpoch'>;
+
+/** @throws EngramError `precondition_failed` unless the state machine has `readKey` */
+export function checkReadable(machine: StateMachine): asserts machine is Required<StateMachine> {
+  if (typeof machine.readKey !== 'function')
+    throw new EngramError('precondition_failed', 'The state machine has no method readKey.', {
+      hint: 'Add it on all nodes before any of them calls read.',
+    });
+}
+
+/**
+ * Returns the state of a key, once a quorum has every entry that it may reflect.
+ *
+ * @throws EngramError `unavailable` unless this node is confirmed as the primary
+ */
+export async function readAsPrimary(
+  driver: ReadDriver,
+  machine: StateMachine,
+  key: string,
+  partition: number,
+): Promise<Buffer> {
+  checkReadable(machine);
+  // The check stores nothing, so it need not wait for a finalized upgrade. The replicas only have to understand it.
+  const old = driver.formats?.heldBackBy.find(({ newest }) => newest === 1);
+  if (old)
+    throw new EngramError('precondition_failed', `Node ${old.node} runs a release that cannot confirm a read.`, {
+      hint: 'Upgrade every node.',
+    });
+  const { primaryIn, hasDiverged, isProvisional } = driver.progress(partition) ?? {};
+  if (primaryIn === undefined) throw unconfirmed(partition, 'its primary is changing');
+  // The state would show entries that no quorum is about to have, or lack some that one has.
+  if (hasDiverged === true || isProvisional === true) throw unconfirmed(partition, 'its primary is still recovering');
+  const result = resultOf(machine, key, partition);
+  if (!(await driver.checkEpoch(partition, primaryIn)))
+    throw unconfirmed(partition, 'a majority of its replicas has not confirmed its primary');
+  return result;
+}
+
+/** Returns a copy, because later entries may change the bytes of the state machine. */
+function resultOf(machine: Required<StateMachine>, key: string, partition: number): Buffer {
+  let bytes: unknown;
+  try {
+    bytes = machine.readKey(key, partition);
+  } catch (cause) {
+    const reason = (cause as Error | undefined)?.message ?? describeValue(cause);
+    throw new EngramError('precondition_failed', `readKey has thrown for ${describeValue(key)}: ${reason}`, { cause });
+  }
+  if (!ArrayBuffer.isView(bytes))
+    throw new EngramError('precondition_failed', `readKey must return bytes, not ${describeValue(bytes)}.`);
+  if (bytes.byteLength > resultBytesMax)
+    throw new EngramError(
+      'payload_too_large',
+      `readKey may return at most ${resultBytesMax} bytes, not ${bytes.byteLength}.`,
+    );
+  return Buffer.from(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+}
+
+function unconfirmed(partition: number, reason: string): EngramError {
+  return new EngramError('unavailable', `Cannot read this key: ${reason}.`, {
+    hint: 'Try again in a moment, on any node.',
+    details: { partition },
+  });
+}

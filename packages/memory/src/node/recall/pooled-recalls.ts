@@ -1,0 +1,179 @@
+import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
+import { backgroundClock } from '@engram/kernel/node';
+import type { GuardedTable } from '../../core/guarded-table.js';
+import type { RecallOptions, RecallResult } from '../../core/index.js';
+import type { RecallThread, RecallThreadEvents, VectorAccess } from '../../core/pool/messages.js';
+import type { PoolThread } from '../../core/pool/pool-worker.js';
+import { RecallPool, tickMs } from '../../core/pool/recall-pool.js';
+import { scratchAreas } from '../../core/vectors/scratch-areas.js';
+import type { RamKeeper } from './recall-indexes.js';
+import type { Search } from './recall-spaces.js';
+
+/** Threads that answer the recalls of large spaces. `workerThreads` makes real ones. */
+export interface RecallThreads {
+  /** The most that run at a time. */
+  readonly count: number;
+  /** The main thread answers for a space with fewer memories. */
+  readonly memoriesMin: number;
+  /** Whether the main thread, while it has no writes, answers a recall that comes alone or finds all threads busy. */
+  readonly sharesWork: boolean;
+  /** @internal */
+  start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread;
+  /** Hears that a thread has died, hung or not started. No recall is lost by that. */
+  readonly onFailure?: ((error: unknown) => void) | undefined;
+}
+
+/** With more than one write in this time, the main thread is kept free for them, for as long again. */
+const busyMs = 20;
+/** For so long after two recalls overlapped, one that finds the threads idle is probably the first of several. */
+const crowdedMs = 20;
+/** A thread takes about a sixth of this. */
+const ramOfThreadBytes = 256 * 2 ** 20;
+
+/** Runs a `RecallPool`: gives it time and threads, and sends it the recalls that are worth it. */
+export class PooledRecalls {
+  readonly #threads: RecallThreads;
+  readonly #clock: Clock;
+  readonly #position: () => number;
+  readonly #pool: RecallPool;
+  readonly #ending = new Set<Promise<void>>();
+  readonly #file: string | undefined;
+  readonly #freeScratchAreas = Array.from({ length: scratchAreas - 1 }, (_, at) => at + 1);
+  /** How many callers keep the threads from opening the file. */
+  #fileClosers = 0;
+  #stopTicks: (() => void) | undefined;
+  #isWaking = false;
+  #hasRecalledInTurn = false;
+  /** The recall before this one. The first has none, so the replay of a start is not taken for writes. */
+  #latest = { position: Infinity, atMs: 0 };
+  #busyUntilMs = -Infinity;
+  #crowdedUntilMs = -Infinity;
+  #hasTime = false;
+
+  /**
+   * @param position Grows with every operation that the store applies.
+   * @param file The lmdb file. Without one, the main thread answers the cues with vectors.
+   */
+  constructor(
+    threads: RecallThreads,
+    { clock = backgroundClock, ram }: { readonly clock?: Clock; readonly ram?: RamKeeper },
+    position: () => number,
+    file?: string,
+  ) {
+    this.#threads = threads;
+    this.#clock = clock;
+    this.#position = position;
+    this.#file = file;
+    this.#pool = new RecallPool({
+      threadsMax: Math.min(threads.count, Math.floor((ram?.limitBytes ?? Infinity) / ramOfThreadBytes)),
+      start: (events) => this.#start(events),
+      sharesVectors: (table) => this.#sharesVectors(table),
+      hasRoom: () => ram?.shortage === undefined,
+      hasTime: () => this.#hasTime,
+      wake: () => this.#wake(),
+      onFailure: (error) => threads.onFailure?.(error),
+    });
+  }
+
+  /**
+   * Returns undefined if the caller is to recall by itself. The promise has no result if the time is up before the recall
+   * begins, or if the index is dropped or behind.
+   */
+  recall(
+    { space, index, cue }: Search,
+    options: RecallOptions,
+    inTime: () => boolean,
+  ): Promise<RecallResult | undefined> | undefined {
+    if (this.#threads.count === 0 || index.size < this.#threads.memoriesMin) return undefined;
+    const table = index.ownTable();
+    const staysHere = this.#isLone() || (cue.embedding !== undefined && !this.#sharesVectors(table));
+    if (staysHere && table.applied === table.accepted) return undefined;
+    // A message would copy the whole buffer of which the vector is a view.
+    const sent = cue.embedding === undefined ? cue : { ...cue, embedding: cue.embedding.slice() };
+    return new Promise((resolve, reject) => {
+      this.#pool.submit(
+        { table, task: { kind: 'recall', space, cue: sent, options }, inTime, resolve, reject },
+        staysHere,
+      );
+      this.#stopTicks ??= every(this.#clock, tickMs, () => this.#tick());
+    });
+  }
+
+  /** Resolves when the threads have freed what they kept. */
+  async endThreads(): Promise<void> {
+    this.#pool.endThreads();
+    await Promise.all(this.#ending);
+  }
+
+  /** No thread has the file open during the work: Windows would not replace it, and other systems would keep the old one. */
+  async withFileClosed(work: () => Promise<void>): Promise<void> {
+    this.#fileClosers++;
+    try {
+      await this.endThreads();
+      await work();
+    } finally {
+      this.#fileClosers--;
+    }
+  }
+
+  /** Recalls that have not been answered fail with `shutting_down`. */
+  async close(): Promise<void> {
+    this.#stopTicks?.();
+    this.#pool.close(new EngramError('shutting_down', 'the store was closed before the recall completed'));
+    await Promise.all(this.#ending);
+  }
+
+  #sharesVectors(table: GuardedTable): boolean {
+    return this.#file !== undefined && this.#fileClosers === 0 && table.asApplied.vectors.suitThreads;
+  }
+
+  #isLone(): boolean {
+    const now = nowMs(this.#clock);
+    const position = this.#position();
+    // One write between two recalls is a client that does both in turn.
+    const writesMax = Math.max(1, (now - this.#latest.atMs) / busyMs);
+    if (position - this.#latest.position > writesMax) this.#busyUntilMs = now + busyMs;
+    this.#latest = { position, atMs: now };
+    this.#hasTime = this.#threads.sharesWork && now >= this.#busyUntilMs;
+    if (!this.#pool.isIdle) this.#crowdedUntilMs = now + crowdedMs;
+    if (this.#hasRecalledInTurn) return false;
+    this.#hasRecalledInTurn = true;
+    this.#clock.soon(() => (this.#hasRecalledInTurn = false));
+    return this.#hasTime && now >= this.#crowdedUntilMs;
+  }
+
+  #start(events: RecallThreadEvents): PoolThread {
+    const [file, scratchArea] = [this.#file, this.#freeScratchAreas.at(-1)];
+    const vectors = file === undefined || scratchArea === undefined ? undefined : { file, scratchArea };
+    const thread = this.#threads.start(events, vectors);
+    if (vectors) this.#freeScratchAreas.pop();
+    return {
+      hasVectorAccess: vectors !== undefined,
+      send: (job) => thread.send(job),
+      interrupt: () => thread.interrupt(),
+      end: () => {
+        const ending: Promise<void> = Promise.resolve(thread.end()).then(() => {
+          this.#ending.delete(ending);
+          if (vectors) this.#freeScratchAreas.push(vectors.scratchArea);
+        });
+        this.#ending.add(ending);
+      },
+    };
+  }
+
+  #wake(): void {
+    if (this.#isWaking) return;
+    this.#isWaking = true;
+    this.#clock.soon(() => {
+      this.#isWaking = false;
+      this.#pool.advance();
+    });
+  }
+
+  #tick(): void {
+    this.#pool.tick();
+    if (this.#pool.needsTicks) return;
+    this.#stopTicks?.();
+    this.#stopTicks = undefined;
+  }
+}

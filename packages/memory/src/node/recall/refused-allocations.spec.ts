@@ -1,0 +1,147 @@
+/** `limitAllocations` stands in for an rlimit. Where only a very large space would reach it, a mock throws the same error. */
+import { parseSpaceId } from '@engram/kernel';
+import { systemClock } from '@engram/kernel/node';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { apply, forgotten, idOf, memoryOf, range, space, stored } from '../../../test/segment-fixtures.js';
+import { limitAllocations } from '../../core/growable.js';
+import { MemoryTable } from '../../core/memory-table.js';
+import { Postings } from '../../core/postings/postings.js';
+import { Evidence } from '../../core/ranking/evidence.js';
+import { analysed } from '../../core/text/analysed-memory.js';
+import { Vectors } from '../../core/vectors/vectors.js';
+import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../../testing/index.js';
+import { ExpiryTimes } from '../expiry-times.js';
+import { openMemoryStore } from '../memory-store.js';
+import { writeSegment, type SegmentWriterParts } from '../segments/write-segment.js';
+import { SpaceTable } from '../spaces/space-table.js';
+
+afterEach(() => {
+  limitAllocations(undefined);
+  vi.restoreAllMocks();
+});
+
+function refuse(): never {
+  throw new RangeError('Array buffer allocation failed');
+}
+
+const refuseNextPosting = () => vi.spyOn(Postings.prototype, 'append').mockImplementationOnce(refuse);
+const newWords = (number: number) =>
+  range(0, 12)
+    .map((at) => `a0b1c2d3e4f5a6b7c8d9e0x${number}y${at}`)
+    .join(' ');
+const noRam = expect.objectContaining({ code: 'capacity_exhausted', details: { resource: 'ram' } });
+const cue = { text: 'ferry to island3' };
+
+/** A store with a hundred memories, all of them indexed. */
+async function open(options = {}) {
+  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
+  const store = await openMemoryStore({ directory: 'none', database, clock: systemClock, ...options });
+  onTestFinished(() => store.close());
+  apply(
+    store,
+    range(0, 100).map((number) => stored(number)),
+  );
+  store.recall([space], cue);
+  return store;
+}
+
+test('a forget without RAM for the texts that wait costs only the index, until it is rebuilt', async () => {
+  const store = await open();
+  apply(store, [stored(100)]);
+  refuseNextPosting();
+
+  apply(store, [forgotten(3), stored(101)]);
+
+  expect([store.indexes.has(space), store.space(space)?.memories]).toEqual([false, 101]);
+  await store.indexes.rebuild(Infinity);
+  const spared = await open();
+  apply(spared, [stored(100), forgotten(3), stored(101)]);
+  expect(store.recall([space], cue)).toEqual(spared.recall([space], cue));
+});
+
+test('a text that was refused halfway leaves nothing in the next table', () => {
+  const [refused, next] = [new MemoryTable(), new MemoryTable()];
+  refused.add(memoryOf(1, 'ferry harbor island'));
+  refuseNextPosting();
+  expect(() => refused.readTexts()).toThrow('allocation failed');
+
+  next.add(memoryOf(2, 'apple pear plum'));
+  next.readTexts();
+
+  expect(range(0, 3).map((term) => next.postings.count(term))).toEqual([1, 1, 1]);
+});
+
+test('small spaces are analysed alike when their shared vocabulary cannot grow', () => {
+  let refusals = 0;
+  limitAllocations(() => ++refusals < 0);
+  for (let number = 0; number < 5_000; number++) {
+    const memory = memoryOf(number, newWords(number));
+    const { terms } = analysed(memory);
+    if (refusals === 0) continue;
+    expect(terms.toSorted()).toEqual(analysed(memory).terms.toSorted());
+    break;
+  }
+  expect(refusals).toBe(1);
+});
+
+test('with too many spaces waiting, a refusal drops the index whose texts were read', async () => {
+  const store = await open();
+  const embedding = Float32Array.of(1, 0);
+  const others = range(0, 1_024).map((at) => stored(1, 'ferry', { space: parseSpaceId(`other${at}`), embedding }));
+  apply(store, [stored(100)]);
+  refuseNextPosting();
+
+  apply(store, others);
+
+  expect([store.indexes.has(space), store.indexes.missing]).toEqual([false, 1]);
+});
+
+test('a purge without RAM for a compact index keeps the old one', async () => {
+  const store = await open();
+  apply(store, range(0, 60).map(forgotten));
+  const before = store.recall([space], cue);
+  const refusal = refuseNextPosting();
+
+  await store.purge.run();
+
+  expect(refusal).toHaveBeenCalled();
+  expect(store.recall([space], cue)).toEqual(before);
+});
+
+test('a late vector without RAM costs the index', async () => {
+  const store = await open();
+  vi.spyOn(Vectors.prototype, 'add').mockImplementationOnce(refuse);
+
+  expect(store.lateVectors.add(memoryOf(1), Float32Array.of(1, 0))).toBe(false);
+  expect(store.indexes.has(space)).toBe(false);
+});
+
+test('no segment is written of a table in which a change that had waited fails', async () => {
+  const state = new SpaceTable(() => 0, vi.fn()).open(space);
+  for (const number of range(0, 40)) state.add(memoryOf(number), 1);
+  const table = state.index.table!;
+  table.enter({ revoke: vi.fn() });
+  state.remove(idOf(1), memoryOf(1), 1);
+  vi.spyOn(Vectors.prototype, 'remove').mockImplementationOnce(refuse);
+  const parts = { files: { write: vi.fn() }, expiryTimes: new ExpiryTimes() } as unknown as SegmentWriterParts;
+
+  await expect(writeSegment(parts, 1, state, table, { isCancelled: false })).rejects.toThrow('no RAM');
+});
+
+test('a recall without RAM for the texts that wait drops the index', async () => {
+  const store = await open();
+  apply(store, [stored(100)]);
+  refuseNextPosting();
+
+  expect(() => store.recall([space], cue)).toThrow(noRam);
+  expect([store.indexes.has(space), store.space(space)?.memories]).toEqual([false, 101]);
+});
+
+test.each([0, 1])('with %i threads, a recall without RAM for its evidence is refused alone', async (count) => {
+  const store = await open({ recallThreads: simulatedThreads({ clock: systemClock, count }) });
+  const before = store.recall([space], cue);
+  vi.spyOn(Evidence.prototype, 'begin').mockImplementationOnce(refuse);
+
+  await expect(store.recallConcurrently([space], cue, { limit: 10 }, () => true)).rejects.toEqual(noRam);
+  expect(store.recall([space], cue)).toEqual(before);
+});

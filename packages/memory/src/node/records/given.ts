@@ -1,0 +1,42 @@
+import { describeValue, OptionsError } from '@engram/kernel';
+import type { Cue } from '../../core/index.js';
+import type { MemoryDraft } from './draft.js';
+
+/** A vector, also as embedding models return it. */
+export type Vector = Float32Array | readonly number[];
+
+/** A cue as users give it. */
+export interface GivenCue extends Omit<Cue, 'embedding'> {
+  readonly embedding?: Vector;
+}
+
+/** The optional fields of a memory as users give them. */
+export interface GivenDetails extends Partial<Omit<MemoryDraft, 'space' | 'id' | 'content' | 'embedding'>> {
+  readonly embedding?: Vector;
+}
+
+/** @throws OptionsError for something that is neither a text nor an object */
+export function cueOf(given: string | GivenCue): Cue {
+  if (typeof given === 'string') return { text: given };
+  if (typeof given !== 'object' || given === null)
+    throw new OptionsError(
+      'cue',
+      `must be a text, or an object with text, tags or others, not ${describeValue(given)}`,
+    );
+  const { embedding, ...cue } = given;
+  return embedding === undefined ? cue : { ...cue, embedding: vectorOf(embedding) };
+}
+
+/** The same fields as a store takes them. */
+export function detailsOf({
+  tags = [],
+  embedding,
+  ...details
+}: GivenDetails): Omit<MemoryDraft, 'space' | 'id' | 'content'> {
+  return embedding === undefined ? { ...details, tags } : { ...details, tags, embedding: vectorOf(embedding) };
+}
+
+/** Anything that is not an array of numbers is refused where memories and cues are checked. */
+function vectorOf(vector: Vector): Float32Array {
+  return Array.isArray(vector) ? Float32Array.from(vector as readonly number[]) : (vector as Float32Array);
+}

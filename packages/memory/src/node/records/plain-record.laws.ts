@@ -1,0 +1,94 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
+import { memoryWith } from '../../../test/memory-fixtures.js';
+import { fromMemoryFields, pack, toMemoryFields, unpackArray } from './memory-fields.js';
+import { decodeOperation, encodeOperation } from './operation-codec.js';
+import { loggedFields, plainLoggedMemory, plainMemory } from './plain-record.js';
+import { memoryRecord } from './record-codec.js';
+
+const text = fc.oneof(
+  fc.string({ unit: 'binary', maxLength: 40 }),
+  fc.constantFrom(0, 31, 32, 255, 256, 65_535, 65_536).map((length) => 'x'.repeat(length)),
+  fc.constantFrom('\ufeffmark', 'half \ud800'),
+);
+const time = fc.oneof(fc.integer({ min: -200, max: 200 }), fc.integer({ min: 2 ** 40, max: 2 ** 41 }));
+const embeddingOf = (length: number) => Float32Array.from({ length }, (_, at) => Math.sin(at));
+const memory = fc
+  .record({
+    content: text,
+    tags: fc.array(fc.string({ unit: 'binary', maxLength: 4 }), { maxLength: 17, size: 'max' }),
+    confidence: fc.constantFrom(0, 0.7, 1),
+    whenMs: time,
+    storedAtMs: time,
+    dimension: fc.constantFrom(0, 0, 63, 64),
+  })
+  .map(({ content, dimension, ...fields }) =>
+    memoryWith('m1', content, { ...fields, ...(dimension > 0 && { embedding: embeddingOf(dimension) }) }),
+  );
+/** Counted from the end or from before an embedding, where most of the structure is. */
+const damage = fc.record({
+  at: fc.oneof(fc.nat(60), fc.integer({ min: 250, max: 290 })),
+  byte: fc.nat(255),
+  cuts: fc.boolean(),
+});
+
+test('what the decoder of plain records returns, the general one returns too', () => {
+  fc.assert(
+    fc.property(memory, fc.option(damage, { freq: 2 }), (stored, damaged) => {
+      let bytes = Buffer.from(pack([1, ...toMemoryFields(stored)]));
+      if (damaged !== null) {
+        const at = bytes.length - 1 - (damaged.at % bytes.length);
+        if (damaged.cuts) bytes = bytes.subarray(0, at);
+        else bytes[at] = damaged.byte;
+      }
+      const plain = plainMemory(bytes, 0, 1, stored);
+      if (plain === undefined) return;
+      expect(plain).toStrictEqual(fromMemoryFields(unpackArray(bytes, 'it').slice(1), stored, 'it'));
+    }),
+    { numRuns: cases(3_000) },
+  );
+});
+
+test('a usual memory is plain, one with metadata or of another version is not', () => {
+  const usual = memoryWith('m1', 'Tea at five. '.repeat(30), { tags: ['home'], whenMs: 2 ** 40, storedAtMs: 2 ** 41 });
+  expect(plainMemory(pack([1, ...toMemoryFields(usual)]), 0, 1, usual)).toEqual(usual);
+  expect(plainLoggedMemory(encodeOperation({ kind: 'store', memory: usual }))).toEqual(usual);
+  const embedded = { ...usual, embedding: embeddingOf(384) };
+  expect(plainMemory(pack([1, ...toMemoryFields(embedded)]), 0, 1, usual)).toEqual(embedded);
+  expect(plainMemory(pack([2, ...toMemoryFields(usual)]), 0, 1, usual)).toBeUndefined();
+  expect(plainMemory(pack([1, ...toMemoryFields({ ...usual, metadata: {} })]), 0, 1, usual)).toBeUndefined();
+});
+
+const name = fc.constantFrom('abc', 'abd', 'abcd', 'n'.repeat(31), 'n'.repeat(32), 'n'.repeat(64));
+const store = fc.tuple(memory, name, name, fc.nat(5)).map(([stored, space, id, variant]) => ({
+  kind: 'store',
+  memory: { ...stored, space, id: id + id, ...(variant === 0 && { metadata: { b: 'é', 1: [0.1] } }) },
+  // This time ends in the byte of nil.
+  ...(variant === 1 && { idempotency: { key: 'k', fingerprint: 'f', expiresAtMs: 0xc0c0 } }),
+  ...(variant === 2 && { generation: 1 }),
+}));
+
+test('what the decoder of plain stores returns, the general one returns too', () => {
+  fc.assert(
+    fc.property(store, fc.option(damage, { freq: 2 }), (operation, damaged) => {
+      const bytes = Buffer.from(encodeOperation(operation));
+      if (damaged !== null) bytes[damaged.at % bytes.length] = damaged.byte;
+      const plain = plainLoggedMemory(bytes);
+      if (plain === undefined) return;
+      expect({ kind: 'store', memory: plain }).toStrictEqual(decodeOperation(new Uint8Array(bytes)));
+    }),
+    { numRuns: cases(2_000) },
+  );
+});
+
+test('a record that is copied from a logged store equals the one that is encoded', () => {
+  fc.assert(
+    fc.property(store, (operation) => {
+      const fields = loggedFields(operation, encodeOperation(operation));
+      expect(fields === undefined).toBe('idempotency' in operation || 'generation' in operation);
+      if (fields) expect(Buffer.compare(memoryRecord.ofFields(fields), memoryRecord.encode(operation.memory))).toBe(0);
+    }),
+    { numRuns: cases(1_000) },
+  );
+});

@@ -1,0 +1,127 @@
+import { isMemoryId, isSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
+import { memoryLimits, type Memory } from '../../core/index.js';
+import type { StoreOperation } from './operation.js';
+
+/**
+ * Decodes the msgpack array of the usual stored memory: one without metadata. A start reads each record, and
+ * the general decoder takes twice as long. This only saves time: it returns undefined for anything else, also for
+ * damaged bytes, and the general decoder decides.
+ */
+export function plainMemory(
+  bytes: Buffer,
+  from: number,
+  version: number,
+  { space, id }: Pick<Memory, 'space' | 'id'>,
+): Memory | undefined {
+  if (bytes[from] !== shortArray + 8 || bytes[from + 1] !== version) return undefined;
+  at = from + 2;
+  return readMemory(bytes, bytes.length, space, id);
+}
+
+/** The same for the usual logged operation, which each follower decodes: a store in format 1 without an idempotency key. */
+export function plainLoggedMemory(bytes: Buffer): Memory | undefined {
+  if (!isLoggedStore(bytes) || bytes[bytes.length - 1] !== nil || bytes[bytes.length - 2] !== nil) return undefined;
+  at = 3;
+  const space = readSpace(bytes);
+  const id = readText(bytes);
+  return space !== undefined && isMemoryId(id) ? readMemory(bytes, bytes.length - 1, space, id) : undefined;
+}
+
+/**
+ * The encoded fields of the memory within the valid bytes of a logged store. Undefined for one with a generation or an
+ * idempotency key.
+ */
+export function loggedFields({ idempotency }: StoreOperation, bytes: Uint8Array): Uint8Array | undefined {
+  if (idempotency !== undefined || !isLoggedStore(bytes)) return undefined;
+  const from = afterName(bytes, afterName(bytes, 3));
+  return from > 0 ? new Uint8Array(bytes.buffer, bytes.byteOffset + from, bytes.length - 1 - from) : undefined;
+}
+
+const isLoggedStore = (bytes: Uint8Array): boolean => bytes[0] === shortArray + 12 && bytes[1] === 1 && bytes[2] === 0;
+
+/** Where a text of up to 255 bytes ends. NaN for anything else. */
+function afterName(bytes: Uint8Array, from: number): number {
+  const kind = bytes[from] ?? nil;
+  if (kind === text8) return from + 2 + bytes[from + 1]!;
+  return kind >= shortText && kind < nil ? from + 1 + kind - shortText : NaN;
+}
+
+function readMemory(bytes: Buffer, end: number, space: SpaceId, id: MemoryId): Memory | undefined {
+  if (bytes[end - 1] !== nil) return undefined;
+  const content = readText(bytes);
+  const tagCount = (bytes[at++] ?? 0) - shortArray;
+  if (content === undefined || tagCount < 0 || tagCount > 15) return undefined;
+  const tags = new Array<string>(tagCount);
+  for (let index = 0; index < tagCount; index++) {
+    const tag = readText(bytes);
+    if (tag === undefined) return undefined;
+    tags[index] = tag;
+  }
+  const confidence = readNumber(bytes);
+  const whenMs = readNumber(bytes);
+  const storedAtMs = readNumber(bytes);
+  if (!Number.isFinite(confidence) || !isTime(whenMs) || !isTime(storedAtMs)) return undefined;
+  if (bytes[at] === nil && at + 2 === end) return { id, space, content, tags, confidence, whenMs, storedAtMs };
+  const embedding = readFloats(bytes);
+  if (embedding === undefined || at + 1 !== end) return undefined;
+  return { id, space, content, tags, confidence, whenMs, storedAtMs, embedding };
+}
+
+/** First bytes of msgpack values. The short ones have their length added. */
+const shortArray = 0x90;
+const shortText = 0xa0;
+const nil = 0xc0;
+const binary16 = 0xc5;
+const float64 = 0xcb;
+const text8 = 0xd9;
+const text16 = 0xda;
+
+/** The next byte to read. */
+let at = 0;
+
+/** Entries come in runs of one space. They share its name, which is then checked and hashed once. */
+let lastSpace: SpaceId | undefined;
+
+function readSpace(bytes: Buffer): SpaceId | undefined {
+  if (lastSpace !== undefined && skips(bytes, lastSpace)) return lastSpace;
+  const space = readText(bytes);
+  return (lastSpace = isSpaceId(space) ? space : undefined);
+}
+
+/** Moves past a short ASCII text, if that comes next. */
+function skips(bytes: Buffer, text: string): boolean {
+  if (shortText + text.length >= nil || bytes[at] !== shortText + text.length) return false;
+  for (let index = 0; index < text.length; index++) if (bytes[at + 1 + index] !== text.charCodeAt(index)) return false;
+  at += 1 + text.length;
+  return true;
+}
+
+function readText(bytes: Buffer): string | undefined {
+  const kind = bytes[at++] ?? nil;
+  let length = NaN;
+  if (kind >= shortText && kind < nil) length = kind - shortText;
+  else if (kind === text8) length = bytes[at++]!;
+  else if (kind === text16) length = 256 * bytes[at++]! + bytes[at++]!;
+  if (!(at + length <= bytes.length)) return undefined;
+  const text = bytes.toString(undefined, at, (at += length));
+  // Decoders differ in what they make of bytes that are not UTF-8.
+  return text.includes('\ufffd') ? undefined : text;
+}
+
+/** Undefined for anything but 64 to 16 383 of them. */
+function readFloats(bytes: Buffer): Float32Array | undefined {
+  const length = bytes[at++] === binary16 ? 256 * bytes[at++]! + bytes[at++]! : NaN;
+  if (!(length > 0 && length % 4 === 0 && at + length <= bytes.length)) return undefined;
+  return new Float32Array(bytes.buffer.slice(bytes.byteOffset + at, bytes.byteOffset + (at += length)));
+}
+
+/** NaN for anything but a small integer or a float. */
+function readNumber(bytes: Buffer): number {
+  const kind = bytes[at++] ?? nil;
+  if (kind < 0x80) return kind;
+  return kind === float64 && at + 8 <= bytes.length ? bytes.readDoubleBE((at += 8) - 8) : NaN;
+}
+
+function isTime(ms: number): boolean {
+  return Number.isInteger(ms) && Math.abs(ms) <= memoryLimits.timeMsMax;
+}
