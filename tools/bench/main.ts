@@ -11,14 +11,11 @@ import { measureBalance } from './figures/balance.js';
 import { measureBatch } from './figures/batch.js';
 import { measureBytes } from './figures/bytes.js';
 import { measureClusterWrites } from './figures/cluster-writes.js';
-import { measureDiscovery } from './figures/discovery.js';
-import { measureFailover } from './figures/failover.js';
 import { measureMillion, millionParts } from './figures/million.js';
 import { measureMixed } from './figures/mixed.js';
 import { measureNodes } from './figures/nodes.js';
 import { measureOverload, overloadParts } from './figures/overload.js';
 import { measurePeers, peerParts } from './figures/peers.js';
-import { measureComparison } from './figures/comparison.js';
 import { measurePatterns } from './figures/patterns.js';
 import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
@@ -26,15 +23,14 @@ import { measurePurge } from './figures/purge.js';
 import { measureRamLimit } from './figures/ram-limit.js';
 import { measureRamPlan } from './figures/ram-plan.js';
 import { measureRecall } from './figures/recall.js';
-import { measureRest } from './figures/rest.js';
 import { measureScatter } from './figures/scatter.js';
 import { measureSearch, searchParts } from './figures/search.js';
 import { measureSpaces } from './figures/spaces.js';
 import { measureStart } from './figures/start.js';
-import { measureStore } from './figures/store.js';
 import { measureStream } from './figures/stream.js';
 import { measureSwimRequests } from './figures/swim-requests.js';
 import { describeMachine, probeMachine } from './machine.js';
+import { programs } from './programs.js';
 import { renderReport, type Report } from './report.js';
 import { installPackages } from './search/peer-packages.js';
 import { select } from './selection.js';
@@ -42,7 +38,6 @@ import { corpusOfTurns } from './turns.js';
 import { fullSizes, quickSizes, shortSizes, withMemories, BenchContext, type Sizes } from './bench-context.js';
 
 const measurements: Readonly<Record<string, (world: BenchContext, parts: readonly string[]) => Promise<Figure>>> = {
-  store: measureStore,
   batch: measureBatch,
   mixed: measureMixed,
   recall: measureRecall,
@@ -50,20 +45,16 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
   agents: measureAgents,
   bytes: measureBytes,
   million: (world, parts) => inLargeWorld((large) => measureMillion(world, large, parts)),
-  discovery: measureDiscovery,
   stream: measureStream,
   balance: measureBalance,
-  failover: measureFailover,
   'rolling-restart': measureRollingRestart,
   'half-lost': measureHalfLost,
   'cluster-writes': measureClusterWrites,
   nodes: measureNodes,
-  rest: measureRest,
   'longest-turn': measureLongestTurn,
   purge: measurePurge,
   patterns: measurePatterns,
   'patterns-restart': measurePatternsRestart,
-  comparison: measureComparison,
   text: (world, parts) => measureSearch(world, 'text', parts),
   vectors: (world, parts) => measureSearch(world, 'vectors', parts, values.embeddings),
   'ram-limit': measureRamLimit,
@@ -94,6 +85,7 @@ const listOf = (lists: Readonly<Record<string, readonly string[]>>): string =>
     .join('\n');
 
 const help = `npm run bench -- [figure ...] [options]
+npm run bench -- program [its options]
 
 Measures Engram, and prints ratios to baselines of the same run. Without a figure it measures all of them, which takes
 about an hour. Run \`npm run build\` first. The last table has everything that has an aim.
@@ -112,7 +104,7 @@ etcd and PostgreSQL must be on the path. A system that is absent is left out, wi
 --install            installs the npm packages of those systems into .cache/bench-peers, and ends
 --cache DIR          keeps filled systems for later runs; Engram is filled again when its build has changed
 --chart FILE         draws overload:stores and overload:etcd as SVG
---only store,recall  the same as naming the figures
+--only batch,recall  the same as naming the figures
 --short              fewer and shorter rounds
 --quick              the same with few memories: shows that it works, not how well
 --memories 300000    another size of the space for text, vectors, mixed, recall, start and bytes
@@ -122,7 +114,10 @@ etcd and PostgreSQL must be on the path. A system that is absent is left out, wi
 --corpus DIR         conversations instead of generated memories
 --stale              allows a build that is older than the sources
 
-Progress is written to stderr, data to TMPDIR.`;
+Progress is written to stderr, data to TMPDIR.
+
+Programs run alone, and take none of those options:
+${[...programs].map(([name, { measures }]) => `  ${name.padEnd(16)}${measures}`).join('\n')}`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -162,7 +157,7 @@ const { wanted, unknown } = select([...positionals, ...(values.only?.split(',') 
 function complaint(): string | undefined {
   if (!(Number.isInteger(sizes.memories) && sizes.memories >= 1_000)) return '--memories takes a number from 1000.';
   if (unknown.length > 0)
-    return `No such figure: ${unknown.join(', ')}. Figures: ${Object.keys(measurements).join(', ')}.`;
+    return `No such figure: ${unknown.join(', ')}. Figures: ${Object.keys(measurements).join(', ')}. A program is named first, and alone: ${[...programs.keys()].join(', ')}.`;
   return values.stale ? undefined : complaintAboutBuild(['apps/server']);
 }
 

@@ -1,4 +1,4 @@
-/** The CPU time of `ownersOf` among 100 members, beside the npm package hashring: `npm run bench:owners`. */
+/** The CPU time of `ownersOf` among 100 members, beside the npm package hashring: `npm run bench -- owners`. */
 import { ownersOf } from '@engram/placement';
 import { median } from './ratio.js';
 import { installPackages, missingPackage, requirePackage } from './search/peer-packages.js';

@@ -59,15 +59,6 @@ export function schedulerSeconds(pid: number): { readonly running: number; reado
   }
 }
 
-/** How often the main thread of a process has waited for something and was woken. Undefined without /proc. */
-export function wakeUps(pid: number): number | undefined {
-  try {
-    return Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
-  } catch {
-    return undefined;
-  }
-}
-
 export interface ResidentBytes {
   readonly total: number;
   /** Without the pages of mapped files, which the system can drop at any time. Undefined without /proc. */

@@ -5,10 +5,10 @@ import { readSets } from '../retrieval/sets.js';
 import { commandTimes } from './command-times.js';
 import { promptRates } from './prompt-rates.js';
 
-const usage = `npm run bench:agents -- [--files N | --dir FOLDER]
+const usage = `npm run bench -- agent-commands [--files N | --dir FOLDER]
 
   --files  times an import, a sync and the hook for prompts of the built program, among this many files (default: 10000)
-  --dir    instead counts the prompts to which the hook adds memories, in the sets of \`npm run retrieval\``;
+  --dir    instead counts the prompts to which the hook adds memories, in the sets of \`npm run bench -- retrieval\``;
 
 const { values } = parseArgs({
   options: { files: { type: 'string', default: '10000' }, dir: { type: 'string' }, help: { type: 'boolean' } },

@@ -1,4 +1,4 @@
-/** What one change of a large value costs, and what deleted keys cost a new process, beside Yjs: `npm run bench:deltas`. */
+/** What one change of a large value costs, and what deleted keys cost a new process, beside Yjs: `npm run bench -- deltas`. */
 import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdtemp, rm, stat } from 'node:fs/promises';

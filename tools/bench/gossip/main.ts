@@ -1,4 +1,4 @@
-/** How long a change of a shared map takes to reach ten processes, beside plain TCP: `npm run bench:gossip`, after the build. */
+/** How long a change of a shared map takes to reach ten processes, beside plain TCP: `npm run bench -- gossip`, after the build. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';

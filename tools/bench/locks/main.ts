@@ -1,5 +1,5 @@
 /**
- * Locks per second and their p99, beside etcd's Lock API: `npm run bench:locks -- [--rounds 3] [--seconds 3]`. Each caller
+ * Locks per second and their p99, beside etcd's Lock API: `npm run bench -- locks [--rounds 3] [--seconds 3]`. Each caller
  * takes a lock and releases it at once, again and again. A call of `lock` returns before its release, so the next one waits for that.
  */
 import { fork, type ChildProcess } from 'node:child_process';

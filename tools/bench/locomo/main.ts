@@ -2,25 +2,24 @@
  * Measures the quality of recall: stores real conversations, asks real questions, and counts how much of the
  * evidence is among the first answers. The baseline is a plain BM25 on the same text.
  *
- *   npm run locomo -- [--dir DIRECTORY] [--vectors FILE] [--url http://127.0.0.1:7432] [--json]
- *   npm run locomo -- --compare [--dir DIRECTORY]... [--with EMBEDDER[,RERANKER[,HITS]]]... [--cache DIRECTORY]
+ *   npm run bench -- locomo [--dir DIRECTORY] [--vectors FILE] [--url http://127.0.0.1:7432] [--json]
+ *   npm run bench -- locomo --compare [--dir DIRECTORY]... [--with EMBEDDER[,RERANKER[,HITS]]]... [--cache DIRECTORY]
  *                                       prints one table of all folders and of ./records instead, also with the local models;
  *                                       `--with none` uses no model
- *   npm run locomo -- --not-stored ...  with the same options: prints how well a confidence tells that an answer is not stored
- *   npm run locomo -- --patterns 12     prints the largest patterns of each conversation instead
- *   npm run locomo -- --expand          prints what the topics of a recall add instead
+ *   npm run bench -- locomo --not-stored ...  with the same options: prints how well a confidence tells that an answer is not stored
+ *   npm run bench -- locomo --patterns 12     prints the largest patterns of each conversation instead
+ *   npm run bench -- locomo --expand          prints what the topics of a recall add instead
  *
  * With --url it uses the public API of a running server, otherwise the index in this process. With --vectors it also
  * measures vectors, alone and together with the text; topics are then found with their help. Any model can produce them; for all-MiniLM-L6-v2:
  *
- *   npm run --silent locomo -- --texts | python3 tools/bench/minilm/embed.py MODEL_FOLDER > vectors.jsonl
+ *   npm run --silent bench -- locomo --texts | python3 tools/bench/minilm/embed.py MODEL_FOLDER > vectors.jsonl
  *
  * The data (LoCoMo, CC BY-NC 4.0) is not part of this project. Its folder is set with --dir or ENGRAM_LOCOMO_DIR;
- * the default is ../shared/data/locomo next to the clone. Other conversations in the same format work as well.
+ * the default is ./records. Other conversations in the same format work as well.
  */
 import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { readVectors } from '../minilm/vectors.js';
 import { byWords, comparisonOf } from './comparison.js';
@@ -34,7 +33,7 @@ import { largestPatterns } from './largest-patterns.js';
 import { overHttp } from './over-http.js';
 import { render, reportOn } from './report.js';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
+const records = join(import.meta.dirname, 'records');
 
 const { values } = parseArgs({
   options: {
@@ -58,18 +57,24 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
   },
 });
-const directory = resolve(
-  values.dir?.[0] ?? process.env['ENGRAM_LOCOMO_DIR'] ?? resolve(root, '../shared/data/locomo'),
-);
-const conversations = readConversations(directory);
+const given = values.dir ?? [process.env['ENGRAM_LOCOMO_DIR'] ?? ''].filter(Boolean);
+const empty = given.find((folder) => readConversations(folder) === undefined);
+if (empty !== undefined) {
+  console.error(
+    `There are no conversations in ${resolve(empty)}. Give a folder of their JSON files with --dir or ENGRAM_LOCOMO_DIR.`,
+  );
+  process.exit(2);
+}
+if (given.length === 0)
+  console.error('Using only the two conversations of the project. --dir gives others, such as LoCoMo.');
+const conversations = readConversations(given[0] ?? records)!;
 const vectors = values.vectors === undefined ? undefined : readVectors(values.vectors);
 
 if (values.compare || values['not-stored']) {
-  const folders = [
-    ...(values.dir ?? [resolve(directory, '../vague'), directory]),
-    join(root, 'tools/bench/locomo/records'),
-  ];
-  const sets = folders.map((folder) => ({ name: basename(folder), conversations: readConversations(folder) ?? [] }));
+  const sets = [...given, records].map((folder) => ({
+    name: basename(folder),
+    conversations: readConversations(folder)!,
+  }));
   const all = sets.flatMap((set) => set.conversations);
   const models = await withModels(
     values.with.filter((choice) => choice !== 'none'),
@@ -84,10 +89,6 @@ if (values.compare || values['not-stored']) {
   } finally {
     await models.close();
   }
-} else if (conversations === undefined) {
-  const reason = `no conversations in ${directory}; give their folder with --dir or ENGRAM_LOCOMO_DIR`;
-  if (values.texts) throw new Error(reason);
-  console.log(values.json ? JSON.stringify({ skipped: reason }) : `skipped: ${reason}`);
 } else if (values.texts) {
   for (const { turns, questions } of conversations) {
     for (const text of [...turns.map(({ content }) => content), ...questions.map((question) => question.text)])

@@ -11,7 +11,7 @@ import { askAll, figuresOf, type Asked, type Outcome } from './measure.js';
  * (category 4). The other half describe it vaguely, in other words (category 3). After a change of the texts,
  * generate the vectors again:
  *
- *   npm run --silent locomo -- --dir tools/bench/locomo/boathouse --texts |
+ *   npm run --silent bench -- locomo --dir tools/bench/locomo/boathouse --texts |
  *     python3 tools/bench/minilm/embed.py MODEL_FOLDER > tools/bench/locomo/boathouse/vectors.jsonl
  */
 const fileOf = (name: string): string => fileURLToPath(new URL(`boathouse/${name}`, import.meta.url));

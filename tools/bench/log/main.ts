@@ -1,5 +1,5 @@
 /**
- * Appends per second to three replicas, beside NATS JetStream: `npm run bench:log -- [--rounds 3] [--seconds 2]`. One client
+ * Appends per second to three replicas, beside NATS JetStream: `npm run bench -- log [--rounds 3] [--seconds 2]`. One client
  * sends entries of 350 bytes over TCP to the primary or the leader. Only the replicas of `openLog` encrypt.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';

@@ -1,5 +1,5 @@
 /**
- * Measures membership between real processes on loopback, next to Serf in the same run: `npm run bench:membership`.
+ * Measures membership between real processes on loopback, next to Serf in the same run: `npm run bench -- membership`.
  *
  * All clusters run at the same time, with equal settings, and meet the same kills and pauses. The build is measured. On
  * Linux as root, each cluster gets its own network namespace, in which all packets are counted, UDP and TCP.

@@ -1,4 +1,4 @@
-/** Compares this build with another one: `npm run bench:against -- CHECKOUT`. */
+/** Compares this build with another one: `npm run bench -- against CHECKOUT`. */
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,10 +14,10 @@ import { CONNECTIONS } from './write-loads.js';
 import { engramSystem } from './engram-system.js';
 import { PeerCluster } from './peer-cluster.js';
 
-const usage = `npm run bench:against -- CHECKOUT [--nodes 3] [--rounds 8] [--warm-up 10] [--seconds 3] [--callers 64] [--sync-ms 5]
+const usage = `npm run bench -- against CHECKOUT [--nodes 3] [--rounds 8] [--warm-up 10] [--seconds 3] [--callers 64] [--sync-ms 5]
   compares writes; CHECKOUT must be built
   --sync-ms adds this time to each sync of the logs, on Linux
-npm run bench:against -- CHECKOUT [--recall] [--start] [--memories 100000] [--rounds 3] [--text FILE]
+npm run bench -- against CHECKOUT [--recall] [--start] [--memories 100000] [--rounds 3] [--text FILE]
   --recall  compares the index instead, from source: CPU time of several kinds of cues, and bytes
   --start   compares built nodes instead: CPU time to store the memories, and to start with them
   --text    takes the memories from this prose, not from invented words`;

@@ -10,7 +10,7 @@ import { loadPeers } from './peers.js';
 import { render, reportOn } from './report.js';
 import { readSets } from './sets.js';
 
-const usage = `npm run retrieval -- --dir FOLDER [--sets a,b] [--embedder NAME] [--shuffle] [--no-peers] [--json]
+const usage = `npm run bench -- retrieval --dir FOLDER [--sets a,b] [--embedder NAME] [--shuffle] [--no-peers] [--json]
 
   --dir       a folder with one JSON file per set
   --sets      only these, by file name without .json

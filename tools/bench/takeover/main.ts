@@ -1,4 +1,4 @@
-/** The time from `kill -9` of a leader until the next one, beside etcd: `npm run bench:takeover -- [--rounds 5]`. */
+/** The time from `kill -9` of a leader until the next one, beside etcd: `npm run bench -- takeover [--rounds 5]`. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { missing } from '../../e2e/harness/local-servers.js';

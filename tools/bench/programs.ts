@@ -1,0 +1,16 @@
+/** The benchmarks that run alone and have options of their own, by their name after `npm run bench --`. */
+export const programs: ReadonlyMap<string, { readonly file: string; readonly measures: string }> = new Map(
+  Object.entries({
+    against: { file: 'peers/against.ts', measures: 'this build beside that of another checkout' },
+    'agent-commands': { file: 'agents/main.ts', measures: 'imports, syncs and the hook for a prompt' },
+    deltas: { file: 'gossip/deltas.ts', measures: 'one change of a large shared value, beside Yjs' },
+    gossip: { file: 'gossip/main.ts', measures: 'the time until ten shared maps have a change' },
+    locks: { file: 'locks/main.ts', measures: 'locks, beside etcd' },
+    locomo: { file: 'locomo/main.ts', measures: 'the quality of recall in conversations' },
+    log: { file: 'log/main.ts', measures: 'replicated appends, beside NATS JetStream' },
+    membership: { file: 'membership/main.ts', measures: 'failure detection, beside Serf' },
+    owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
+    retrieval: { file: 'retrieval/main.ts', measures: 'the quality of recall, beside SQLite FTS5 and MiniSearch' },
+    takeover: { file: 'takeover/main.ts', measures: 'the time until a killed leader is replaced, beside etcd' },
+  }),
+);
