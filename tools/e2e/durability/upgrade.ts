@@ -4,7 +4,7 @@
  * another content or an erased memory, if writes were refused for too long, or if a format is written before it is finalized.
  *
  *     npm run durability:upgrade                                # from each release, which it builds from git once
- *     npm run durability:upgrade -- --release 38f1757c          # from one of them
+ *     npm run durability:upgrade -- --release 38f1757c          # from one of them; the flag may be repeated
  *     npm run durability:upgrade -- --from ../engram-before     # the root of a checkout that was built
  */
 import { spawnSync } from 'node:child_process';
@@ -23,18 +23,19 @@ import { buildRelease } from '../releases/build-release.js';
 import { root } from '../releases/releases.js';
 
 /** Those whose nodes work together with this build. */
-const releases = ['915489ee', '38f1757c'];
+const releases = ['a24d4638', '915489ee', '38f1757c'];
 
-const { values } = parseArgs({ options: { from: { type: 'string' }, release: { type: 'string' } } });
-if (values.from === undefined && values.release === undefined) {
-  const passed = releases.map((release) => {
+const { values } = parseArgs({ options: { from: { type: 'string' }, release: { type: 'string', multiple: true } } });
+const chosen = values.release ?? releases;
+if (values.from === undefined && chosen.length > 1) {
+  const passed = chosen.map((release) => {
     console.log(`From ${release}`);
     const args = [join(root, 'tools/run.mjs'), import.meta.filename, '--release', release];
     return spawnSync(process.execPath, args, { stdio: 'inherit' }).status === 0;
   });
   process.exit(passed.includes(false) ? 1 : 0);
 }
-const before: Program = { checkout: values.from === undefined ? buildRelease(values.release!) : resolve(values.from) };
+const before: Program = { checkout: values.from === undefined ? buildRelease(chosen[0]!) : resolve(values.from) };
 
 /** The longest time without any acknowledged write that a change of one node may cause: a hand-over on a busy machine. */
 const gapMsMax = 10_000;
