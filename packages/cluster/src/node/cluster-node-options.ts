@@ -20,6 +20,8 @@ export interface ClusterNodeOptions {
   readonly id: string;
   /** Directory of the log, the checkpoints and the votes of this node. Created if it does not exist. */
   readonly dataDirectory: string;
+  /** How long the start waits while another process holds the data directory, as during `pm2 reload`. @default 0 */
+  readonly waitForDirectoryMs?: number;
   /** `host:port` for membership, over UDP and TCP. Port 0 lets the system choose. @default '127.0.0.1:0' */
   readonly listen?: string;
   /** Where other nodes reach `listen`: a host, or `host:port`. They use its host for `listenPeers` too. @default `listen` */
@@ -110,7 +112,7 @@ export type ResolvedClusterNodeOptions = ReturnType<typeof resolveClusterNodeOpt
  * @throws OptionsError naming the option
  */
 export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'startClusterNode', others: object = {}) {
-  checkOptions<Omit<ClusterNodeOptions, 'host'>>(of, options, {
+  checkOptions<Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs'>>(of, options, {
     ...others,
     id: true,
     dataDirectory: true,

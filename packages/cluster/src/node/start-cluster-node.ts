@@ -35,6 +35,7 @@ import { ReplicatingNode } from './replicating-node.js';
 import { engramError } from './replicas/replication-performer.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
+import { waitForDirectory } from './storage/wait-for-directory.js';
 import { RequestStreams } from './transport/request-streams.js';
 
 /**
@@ -58,11 +59,15 @@ export async function startClusterNodeOn(
   tuning: NodeTuning = {},
 ): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
   const resolved = {
-    ...resolveClusterNodeOptions(options, 'startClusterNode', { host: true }),
+    ...resolveClusterNodeOptions(options, 'startClusterNode', { host: true, waitForDirectoryMs: true }),
     host: options.host ?? systemHost,
   };
   checkStateMachineMethods(state);
-  const directory = await host.openDirectory(options.dataDirectory, resolved.id, tuning.formats);
+  const directory = await waitForDirectory(
+    resolved.host,
+    () => host.openDirectory(options.dataDirectory, resolved.id, tuning.formats),
+    options.waitForDirectoryMs,
+  );
   return CloseStack.opening(async (opened) => {
     opened.defer(() => directory.release());
     const log = await openWriteAheadLog({

@@ -1,0 +1,32 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { startClusterNode } from '../start-cluster-node.js';
+
+let dataDirectory: string;
+beforeEach(async () => void (dataDirectory = await mkdtemp(join(tmpdir(), 'engram-wait-'))));
+afterEach(() => rm(dataDirectory, { recursive: true }));
+
+const start = (waitForDirectoryMs: number, id = 'a') =>
+  startClusterNode(
+    { id, dataDirectory, waitForDirectoryMs, policies: { partitions: 1 } },
+    { apply() {}, snapshot: () => [], merge() {} },
+  );
+
+test('a node takes the directory over when its holder closes, unless its time is over before', async () => {
+  const holder = await start(0);
+  const successor = start(600_000);
+  await expect(start(120)).rejects.toMatchObject({ code: 'data_directory_locked' });
+  await holder.close();
+  await (await successor).close();
+});
+
+test('a node does not wait for a directory that belongs to another id', async () => {
+  await (await start(0)).close();
+  await expect(start(600_000, 'b')).rejects.toMatchObject({ code: 'invalid_config' });
+});
+
+test.each([-1, NaN, Infinity, '5'])('a wait of %s is refused', async (waitMs) => {
+  await expect(start(waitMs as number)).rejects.toThrow('waitForDirectoryMs');
+});
