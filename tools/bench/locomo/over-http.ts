@@ -37,8 +37,18 @@ interface StoreAnswer {
 }
 
 /** The ids of the first hits for a cue, best first. */
-export async function recallIds(server: Dispatcher, space: string, cue: object): Promise<string[]> {
-  const answer = await post(server, '/api/v1/recall', { cue, spaces: [space], limit: cutOff });
+export async function recallIds(
+  server: Dispatcher,
+  space: string,
+  cue: object,
+  minConfidence?: number,
+): Promise<string[]> {
+  const answer = await post(server, '/api/v1/recall', {
+    cue,
+    spaces: [space],
+    limit: cutOff,
+    min_confidence: minConfidence,
+  });
   return (answer as RecallAnswer).memories.map((memory) => memory.id);
 }
 

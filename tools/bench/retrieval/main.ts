@@ -5,18 +5,20 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Client } from 'undici';
 import { startServerProcess } from '../../e2e/harness/server-process.js';
-import { engramAt } from './engram.js';
+import { engramAt, storeInNewSpace } from './engram.js';
 import { loadPeers } from './peers.js';
 import { render, reportOn } from './report.js';
 import { readSets } from './sets.js';
+import { renderThresholds, thresholdCosts, type ThresholdCost } from './thresholds.js';
 
-const usage = `npm run bench -- retrieval --dir FOLDER [--sets a,b] [--embedder NAME] [--shuffle] [--no-peers] [--json]
+const usage = `npm run bench -- retrieval --dir FOLDER [--sets a,b] [--embedder NAME] [--shuffle] [--no-peers] [--cutoffs] [--json]
 
   --dir       a folder with one JSON file per set
   --sets      only these, by file name without .json
   --embedder  starts the node with this model: minilm, e5, multilingual or a folder
   --shuffle   stores the memories in a random order, the same in every run
   --no-peers  scores only Engram
+  --cutoffs   prints instead what each min_confidence removes, and how many answers it loses
   --json      prints the figures as JSON
 
 A set is { "memories": [{ "id", "content" }], "questions": [{ "q", "evidence": [ids] }] }.
@@ -41,6 +43,7 @@ async function main(): Promise<void> {
       embedder: { type: 'string' },
       shuffle: { type: 'boolean', default: false },
       'no-peers': { type: 'boolean', default: false },
+      cutoffs: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
@@ -48,6 +51,13 @@ async function main(): Promise<void> {
   if (values.help) return console.log(usage);
   if (values.dir === undefined) throw new Error(usage);
   const sets = readSets(asTyped(values.dir), { names: values.sets?.split(','), shuffle: values.shuffle });
+  if (values.cutoffs)
+    return withNode(values.embedder, async (node) => {
+      const costs: Record<string, ThresholdCost[]> = {};
+      for (const set of sets)
+        costs[set.name] = await thresholdCosts(set, (memories) => storeInNewSpace(node, memories));
+      console.log(values.json ? JSON.stringify(costs, null, 2) : renderThresholds(costs));
+    });
   const peers = values['no-peers'] ? { peers: [], leftOut: [] } : await loadPeers();
   const report = await withNode(values.embedder, (node) =>
     reportOn(sets, engramAt(node), peers, (set) => process.stderr.isTTY && console.error(`${set} …`)),
