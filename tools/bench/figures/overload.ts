@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { missing } from '../../e2e/harness/local-servers.js';
 import type { BenchContext } from '../bench-context.js';
 import type { Figure, Finding, Unit } from '../figure.js';
+import { highestRate } from '../overload/capacity.js';
 import { overloadChart, type Panel } from '../overload/chart.js';
 import { allowedCores, pin, spin } from '../overload/cores.js';
 import { closedLoop, openLoop, type Tally } from '../overload/open-loop.js';
@@ -87,7 +88,7 @@ export async function measureOverload(
 
   const panels = trials.flatMap(({ panel }) => panel ?? []);
   if (chartFile !== undefined && panels.length > 0) writeFileSync(chartFile, overloadChart(panels));
-  const method = `Capacity is the rate of ${CONNECTIONS} callers that wait for their responses. Requests go to any server, and are given up ${PATIENCE_MS} ms after they were due. Half of the capacity follows each surge.`;
+  const method = `Capacity is the highest rate that is accepted while the offered rate rises. Requests go to any server, and are given up ${PATIENCE_MS} ms after they were due. Half of the capacity follows each surge.`;
   return { ...figure, findings: trials.flatMap(({ findings }) => findings), notes: [method, missingEtcd ?? []].flat() };
 }
 
@@ -119,7 +120,7 @@ class Trial {
   }
 
   async surges(load: string, senders: readonly Sender[], factors: readonly number[]): Promise<void> {
-    const capacity = await closedLoop(senders, CONNECTIONS, this.#world.sizes.roundMs);
+    const capacity = await this.#capacity(senders);
     this.#note(`${load}: capacity`, capacity, '/s');
     const steps: Panel['steps'][number][] = [];
     const rateOf = (count: number): number => (1_000 * count) / this.#forMs;
@@ -127,14 +128,14 @@ class Trial {
       const label = `${load} at ${factor} ×`;
       const aim = (given: Aim): Aim | undefined => (factor === SURGE ? given : undefined);
       const afterwards = factor > 1 && pause(this.#forMs).then(() => openLoop(senders, capacity / 2, AFTERWARDS_MS));
-      const { sent, accepted, refused, unanswered } = await this.#watch(
+      const { sent, accepted, acceptedPerSecond, refused, unanswered } = await this.#watch(
         label,
         senders,
         factor * capacity,
         factor === SURGE,
       );
       steps.push({ factor, accepted: rateOf(accepted), refused: rateOf(refused), unanswered: rateOf(unanswered) });
-      this.#note(`${label}: accepted ÷ capacity`, rateOf(accepted) / capacity, '×', aim({ atLeast: 0.8 }));
+      this.#note(`${label}: accepted ÷ capacity`, acceptedPerSecond / capacity, '×', aim({ atLeast: 0.8 }));
       this.#note(`${label}: answered in time`, 100 - (100 * unanswered) / sent, '%', aim({ atLeast: 95 }));
       if (!afterwards) this.#note(`${label}: refused`, refused, '', { atMost: 0 });
       else
@@ -157,12 +158,22 @@ class Trial {
 
   async besideBusySpace(busy: readonly Sender[], quiet: readonly Sender[]): Promise<void> {
     const label = `beside a space at ${SURGE} ×`;
-    const capacity = await closedLoop(busy, CONNECTIONS, this.#world.sizes.roundMs);
+    const capacity = await this.#capacity(busy);
     const { sent, accepted } = await this.#watch(label, quiet, FEW_PER_SECOND, true, this.#forMs, () =>
       openLoop(busy, SURGE * capacity, this.#forMs),
     );
     this.#note(`${label}: accepted`, (100 * accepted) / sent, '%', { atLeast: 95 });
     for (const sender of [...busy, ...quiet]) sender.close();
+  }
+
+  async #capacity(senders: readonly Sender[]): Promise<number> {
+    const lowerBound = await closedLoop(senders, CONNECTIONS, this.#world.sizes.roundMs);
+    return highestRate(lowerBound, async (perSecond) => {
+      const { acceptedPerSecond } = await openLoop(senders, perSecond, this.#forMs);
+      // The servers recover under a light load.
+      await openLoop(senders, lowerBound / 2, AFTERWARDS_MS);
+      return acceptedPerSecond;
+    });
   }
 
   /** Runs a load, and notes how the servers fare meanwhile. `disturb` begins with the load. */

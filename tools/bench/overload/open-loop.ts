@@ -9,6 +9,8 @@ export interface Tally extends Record<Outcome, number> {
   readonly latency: LatencyHistogram;
   /** When the last request that was not accepted was due, from the start. */
   lastFailureMs: number;
+  /** Until the last accepted response, so that a queue which drains after the load does not raise it. */
+  acceptedPerSecond: number;
 }
 
 /** Resolves when every request is answered or given up. */
@@ -21,6 +23,7 @@ export async function openLoop(
   const sent = Math.floor((perSecond * forMs) / 1_000);
   const tally = { sent, accepted: 0, refused: 0, unanswered: 0, latency: new LatencyHistogram(), lastFailureMs: 0 };
   const beganMs = performance.now();
+  let servedMs = forMs;
   await atFixedRate(
     perSecond,
     (count) => count >= sent,
@@ -29,11 +32,13 @@ export async function openLoop(
       const tookMs = performance.now() - dueMs;
       const outcome = tookMs > patienceMs ? 'unanswered' : told;
       tally[outcome] += 1;
-      if (outcome === 'accepted') tally.latency.record(tookMs);
-      else tally.lastFailureMs = Math.max(tally.lastFailureMs, dueMs - beganMs);
+      if (outcome === 'accepted') {
+        tally.latency.record(tookMs);
+        servedMs = Math.max(servedMs, performance.now() - beganMs);
+      } else tally.lastFailureMs = Math.max(tally.lastFailureMs, dueMs - beganMs);
     },
   );
-  return tally;
+  return { ...tally, acceptedPerSecond: (1_000 * tally.accepted) / servedMs };
 }
 
 /** The rate that callers reach who each wait for their response. */
