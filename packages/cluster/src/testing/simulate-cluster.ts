@@ -162,6 +162,8 @@ export async function simulateCluster<State extends StateMachine>(
 /** The cluster behind `simulateCluster`, before it has formed. Simulations of this repository use it to look inside. */
 export class Cluster<State extends StateMachine> extends Simulation implements SimulatedCluster<State> {
   readonly nodes: Machine<State>[] = [];
+  /** Shared by all machines. */
+  readonly program: Program = { optionsOf: () => ({}), stop: (node) => node.leave() };
   readonly #stateMachine: () => State;
   readonly #settings: Partial<ClusterNodeOptions> & { readonly join: readonly string[] };
   readonly #tuning: NodeTuning;
@@ -196,7 +198,15 @@ export class Cluster<State extends StateMachine> extends Simulation implements S
     const hasFounders = this.nodes.slice(0, join.length).every(({ isAlive }) => isAlive);
     const added = hasFounders ? [] : this.nodes.slice(join.length).filter(({ isAlive }) => isAlive);
     const settings = { ...this.#settings, join: [...join, ...added.map(({ swimAddress }) => swimAddress)] };
-    const node = new Machine(this.world, number, this.#stateMachine, settings, this.#tuning, this.#onEvent);
+    const node = new Machine(
+      this.world,
+      number,
+      this.#stateMachine,
+      settings,
+      this.#tuning,
+      this.#onEvent,
+      this.program,
+    );
     this.nodes.push(node.switchOn());
     return node;
   }
@@ -230,6 +240,14 @@ export class Cluster<State extends StateMachine> extends Simulation implements S
   }
 }
 
+/** What the program around a node does. */
+interface Program {
+  /** Options that it finds out at each start. */
+  optionsOf(machine: SimulatedMachine): Partial<ClusterNodeOptions>;
+  /** Handles SIGTERM. */
+  stop(node: ClusterNodeHandle): unknown;
+}
+
 /** A process on a simulated machine. */
 interface Process<State> {
   readonly env: SimEnv;
@@ -244,6 +262,7 @@ export class Machine<State extends StateMachine>
   extends SimulatedMachine<Process<State>>
   implements SimulatedNodeHandle<State>
 {
+  readonly #program: Program;
   readonly #stateMachine: () => State;
   readonly #settings: Partial<ClusterNodeOptions>;
   readonly #tuning: NodeTuning;
@@ -255,8 +274,10 @@ export class Machine<State extends StateMachine>
     settings: Partial<ClusterNodeOptions>,
     tuning: NodeTuning,
     onEvent: (event: SimulatedEvent) => void,
+    program: Program,
   ) {
     super(world, number, onEvent);
+    this.#program = program;
     this.#stateMachine = stateMachine;
     this.#settings = settings;
     this.#tuning = tuning;
@@ -336,12 +357,17 @@ export class Machine<State extends StateMachine>
       stop: () => {
         const { node } = process;
         process.node = undefined;
-        void (node?.leave() ?? Promise.resolve()).then(() => env.clock.soon(() => env.exit('has stopped')));
+        const exit = (how: string): void => env.clock.soon(() => env.exit(how));
+        Promise.resolve(node && this.#program.stop(node)).then(
+          () => exit('has stopped'),
+          (error: Error) => exit(`has stopped with an error: ${error.message}`),
+        );
       },
     };
     const host = this.hostOf(env);
     const options = {
       ...this.#settings,
+      ...this.#program.optionsOf(this),
       id: this.id,
       dataDirectory: '/data',
       listen: this.swimAddress,

@@ -2,12 +2,15 @@
  * Trials of many seeds: `npm run sweep -w @engram/cluster -- --seeds 1..1000`. `--transcript 400` also prints the last
  * trace lines of each failed trial. `--external`: an engine outside of the cluster keeps the map. `--turns`: the nodes
  * call `lead` and `lock` in place of `append`. `--turn-cores`: bare cores take turns, which is faster. `--account`: the nodes
- * withdraw from one account under `lock`.
+ * withdraw from one account under `lock`. `--pods`: an orchestrator replaces and scales the nodes; `--timeline` prints what
+ * happens, `--story NAME` plays one of `pods/stories.ts`, and `--only REGEXP` skips the seeds whose plan does not match.
  */
 import { parseArgs } from 'node:util';
 import { Sweep } from '../../src/testing/sweep.js';
 import { runAccountTrial } from './account-trial.js';
 import { runTrial } from './cluster-trial.js';
+import { runPodTrial } from './pods/pod-trial.js';
+import { setUpInWords, setUpOf } from './pods/stories.js';
 import { runTurnCores } from './turn-cores.js';
 import { runTurnTrial } from './turn-trial.js';
 
@@ -19,6 +22,10 @@ const { values } = parseArgs({
     turns: { type: 'boolean', default: false },
     'turn-cores': { type: 'boolean', default: false },
     account: { type: 'boolean', default: false },
+    pods: { type: 'boolean', default: false },
+    story: { type: 'string' },
+    only: { type: 'string', default: '' },
+    timeline: { type: 'boolean', default: false },
     verbose: { type: 'boolean', default: false },
   },
 });
@@ -32,7 +39,9 @@ const scenario = values.account
     ? 'turn-cores'
     : values.turns
       ? 'turn-trial'
-      : 'cluster-trial';
+      : values.pods
+        ? 'pod-trial'
+        : 'cluster-trial';
 const flags = (['external', 'turns', 'turn-cores', 'account'] as const)
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');
@@ -43,9 +52,21 @@ for (let seed = from; seed <= to; seed++) {
   if (values.account) sweep.add({ ...(await runAccountTrial(options)), scenario, seed, again });
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });
+  else if (values.pods) await sweepPods(seed);
   else {
     const report = await runTrial(options);
     sweep.add({ ...report, scenario, seed, again, voidBecause: report.void === undefined ? [] : [report.void] });
   }
 }
 process.exitCode = sweep.finish(performance.now());
+
+async function sweepPods(seed: number): Promise<void> {
+  const setUp = setUpOf(seed, values.story);
+  const title = setUpInWords(setUp);
+  if (!new RegExp(values.only).test(title)) return;
+  const { timeline, lines, ...report } = await runPodTrial(setUp, Number(values.transcript));
+  if (values.timeline) console.log([title, ...timeline].join('\n'));
+  const story = values.story === undefined ? '' : ` --story ${values.story}`;
+  const again = `npm run sweep -w @engram/cluster -- --pods --seeds ${seed}${story} --timeline`;
+  sweep.add({ ...report, lines: [...lines, title], scenario, seed, again });
+}

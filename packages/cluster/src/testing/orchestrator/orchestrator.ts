@@ -1,0 +1,184 @@
+import { EngramError, type Random } from '@engram/kernel';
+import type { SimulatedMachine } from '../simulated-machine.js';
+import type { Simulation } from '../simulation.js';
+import { decideForDeployment, decideForStatefulSet, type Decision, type Wanted } from './controllers.js';
+import { changeInWords, type OrchestratorPlan, type PodChange } from './plan.js';
+import { Pod, type PodEvent, type PodPorts } from './pod.js';
+
+/** What the orchestrator needs from a simulation. */
+export interface Fleet<Machine> {
+  /** Starts a machine with a new name and an empty disk. */
+  add(): Machine;
+  /** The readiness probe. */
+  probe(machine: Machine): boolean;
+  onChange?(change: PodChange): void;
+  onEvent?(machine: Machine, event: PodEvent): void;
+}
+
+const tickMs = 50;
+/** A change is stuck if no pod has become ready for the first time, or has gone, for this long beyond a grace period. */
+const progressMsMax = 60_000;
+
+/** Runs simulated machines as Kubernetes runs pods. */
+export class Orchestrator<Machine extends SimulatedMachine> {
+  readonly plan: OrchestratorPlan;
+  pods: readonly Pod<Machine>[];
+  readonly #simulation: Simulation;
+  readonly #fleet: Fleet<Machine>;
+  readonly #random: Random;
+  readonly #ports: PodPorts<Machine>;
+  /** Every machine that has had a pod; for a StatefulSet, by ordinal. */
+  readonly #machines: Map<number, Machine>;
+  readonly #wereReady = new Set<Machine>();
+  #wanted: Wanted;
+  #progressAtMs = 0;
+  #isClosed = false;
+
+  /** Takes over machines that are ready, and keeps their number up until `close`. */
+  constructor(simulation: Simulation, plan: OrchestratorPlan, running: readonly Machine[], fleet: Fleet<Machine>) {
+    this.plan = plan;
+    this.#simulation = simulation;
+    this.#fleet = fleet;
+    this.#random = simulation.world.random('orchestrator');
+    this.#machines = new Map(running.entries());
+    this.#ports = {
+      plan,
+      random: this.#random,
+      launch: (ordinal) => this.#launch(ordinal),
+      probe: (machine) => fleet.probe(machine),
+      report: (machine, event) => this.#report(machine, event),
+    };
+    this.pods = running.map((machine, ordinal) => new Pod(this.#ports, ordinal, 0, simulation.nowMs, machine));
+    this.#wanted = { replicas: running.length, revision: 0, maxSurge: 0, maxUnavailable: 0, isBlueGreen: false };
+    simulation.world.at(simulation.nowMs, () => this.#tick());
+  }
+
+  /** The machines that get requests. */
+  get serving(): Machine[] {
+    return this.pods.filter(({ isReady, phase }) => isReady && phase === 'running').map(({ machine }) => machine!);
+  }
+
+  /** Whether the wanted pods are ready, and no other is left. */
+  get isSettled(): boolean {
+    return this.#isRolledOut && this.pods.length === this.#wanted.replicas;
+  }
+
+  /** The addresses of the other pods, ready or not. Without any, those of earlier pods, so that no second cluster forms. */
+  peersOf(self: SimulatedMachine): string[] {
+    const others = this.pods.flatMap(({ machine }) => (machine && machine !== self ? [machine] : []));
+    const peers = others.length > 0 ? others : [...this.#machines.values()].filter((machine) => machine !== self);
+    return peers.map(({ swimAddress }) => swimAddress);
+  }
+
+  /**
+   * Makes the changes of the plan, and resolves when the pods have settled.
+   *
+   * @throws EngramError `deadline_exceeded` if a change is stuck
+   */
+  async play(): Promise<void> {
+    const crashes: Promise<void>[] = [];
+    for (const change of this.plan.changes) {
+      this.#fleet.onChange?.(change);
+      if (change.kind === 'crash' && change.afterMs)
+        crashes.push(this.#simulation.sleep(change.afterMs).then(() => this.#begin(change)));
+      else if (change.kind === 'wait') {
+        await this.#until(() => this.isSettled, 'The wait');
+        await this.#simulation.sleep(change.ms);
+      } else {
+        this.#begin(change);
+        await this.#until(() => this.#isRolledOut, `The change "${changeInWords(change)}"`);
+      }
+    }
+    await Promise.all(crashes);
+    await this.#until(() => this.isSettled, 'The last change');
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  get #isRolledOut(): boolean {
+    const { replicas, revision } = this.#wanted;
+    const active = this.pods.filter(({ isTerminating }) => !isTerminating);
+    return (
+      active.length === replicas &&
+      active.every((pod) => pod.revision === revision && pod.isReady && pod.phase === 'running')
+    );
+  }
+
+  #begin(change: Exclude<PodChange, { kind: 'wait' }>): void {
+    if (this.#isClosed) return;
+    const { nowMs } = this.#simulation;
+    const { replicas } = this.#wanted;
+    const revision = this.#wanted.revision + 1;
+    const alive = this.#random.shuffle(this.pods.filter(({ machine }) => machine?.isAlive));
+    const staying = alive.filter(({ isTerminating }) => !isTerminating);
+    switch (change.kind) {
+      case 'rollout': {
+        const { maxSurge = Math.ceil(replicas / 4), maxUnavailable = Math.floor(replicas / 4) } = change;
+        const limits = { maxSurge, maxUnavailable: maxSurge + maxUnavailable === 0 ? 1 : maxUnavailable };
+        this.#wanted = { replicas, revision, ...limits, isBlueGreen: false };
+        return;
+      }
+      case 'blue-green':
+        this.#wanted = { replicas, revision, maxSurge: replicas, maxUnavailable: 0, isBlueGreen: true };
+        return;
+      case 'scale':
+        this.#wanted = { ...this.#wanted, replicas: change.to };
+        return;
+      case 'drain':
+        return staying.slice(0, change.pods).forEach((pod) => pod.delete(nowMs));
+      case 'restart':
+        return staying.slice(0, change.pods).forEach((pod) => pod.stop(nowMs));
+      case 'crash':
+        return alive[0]?.crash(change.of, nowMs);
+    }
+  }
+
+  async #until(isDone: () => boolean, what: string): Promise<void> {
+    this.#progressAtMs = this.#simulation.nowMs;
+    this.#wereReady.clear();
+    while (!isDone()) {
+      if (this.#simulation.nowMs - this.#progressAtMs > this.plan.graceMs + progressMsMax) {
+        const late = this.pods.flatMap(({ isReady, machine }) => (isReady || !machine ? [] : [machine.id]));
+        throw new EngramError('deadline_exceeded', `${what} is stuck. These pods are not ready: ${late.join(', ')}.`, {
+          hint: 'A cluster that has lost a majority takes no new node.',
+        });
+      }
+      await this.#simulation.sleep(tickMs);
+    }
+  }
+
+  #tick(): void {
+    if (this.#isClosed) return;
+    const { nowMs, world } = this.#simulation;
+    for (const pod of this.pods) pod.advance(nowMs);
+    this.pods = this.pods.filter(({ phase }) => phase !== 'gone');
+    for (let decision = this.#decide(); decision; decision = this.#decide())
+      if ('remove' in decision) decision.remove.delete(nowMs);
+      else this.pods = [...this.pods, new Pod(this.#ports, decision.create, this.#wanted.revision, nowMs)];
+    world.at(nowMs + tickMs, () => this.#tick());
+  }
+
+  #decide(): Decision<Pod<Machine>> {
+    return this.plan.controller === 'deployment'
+      ? decideForDeployment(this.pods, this.#wanted)
+      : decideForStatefulSet(this.pods, this.#wanted, this.plan.isOrdered);
+  }
+
+  #launch(ordinal: number): Machine {
+    const place = this.plan.controller === 'deployment' ? this.#machines.size : ordinal;
+    const known = this.#machines.get(place);
+    known?.restart(this.plan.keepsDisks ? 'kept' : 'empty');
+    const machine = known ?? this.#fleet.add();
+    this.#machines.set(place, machine);
+    return machine;
+  }
+
+  #report(machine: Machine, event: PodEvent): void {
+    if (event === 'gone' || (event === 'ready' && !this.#wereReady.has(machine)))
+      this.#progressAtMs = this.#simulation.nowMs;
+    if (event === 'ready') this.#wereReady.add(machine);
+    this.#fleet.onEvent?.(machine, event);
+  }
+}

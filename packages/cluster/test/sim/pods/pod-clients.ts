@@ -1,0 +1,60 @@
+import { utf8Encode, type SpaceId } from '@engram/kernel';
+import { partitionOf } from '@engram/placement';
+import type { Ledger } from '../../../src/testing/ledger.js';
+import type { Cluster, Machine } from '../../../src/testing/simulate-cluster.js';
+
+export type PodMachine = Machine<Ledger>;
+
+/** Appends and locks, and remembers what the cluster has promised. */
+export class PodClients {
+  /** For each partition, a key and the acknowledged entries. */
+  readonly partitions: readonly { readonly key: string; readonly acknowledged: string[] }[];
+  readonly counts = { appends: 0, locks: 0 };
+  highestToken = 0;
+  readonly #cluster: Cluster<Ledger>;
+  readonly #violate: (text: string) => void;
+  #entries = 0;
+
+  constructor(cluster: Cluster<Ledger>, partitions: number, violate: (text: string) => void) {
+    this.#cluster = cluster;
+    this.#violate = violate;
+    this.partitions = Array.from({ length: partitions }, (_, partition) => {
+      let number = 0;
+      while (partitionOf(`k${number}` as SpaceId, partitions) !== partition) number++;
+      return { key: `k${number}`, acknowledged: [] };
+    });
+  }
+
+  /** Appends to the partitions in turn. */
+  async append(machine: PodMachine): Promise<void> {
+    const { key, acknowledged } = this.partitions[this.#entries % this.partitions.length]!;
+    const name = `e${this.#entries++}@${Math.round(this.#cluster.nowMs)}`;
+    await machine.append(key, utf8Encode(name));
+    acknowledged.push(name);
+    this.counts.appends++;
+  }
+
+  lock(machine: PodMachine, timeoutMs = 10_000): Promise<void> {
+    const work = ({ token }: { readonly token: number }): void => {
+      if (token <= this.highestToken) this.#violate(`token: ${machine.id} got ${token} after ${this.highestToken}`);
+      this.highestToken = Math.max(token, this.highestToken);
+      this.counts.locks++;
+    };
+    return machine.lock('job', work, { timeoutMs });
+  }
+
+  /** Every acknowledged entry must be on its primary. Without a primary, it must at least be on some node. */
+  checkEntries(mayLose: (partition: number) => boolean): void {
+    const running = this.#cluster.nodes.filter(({ node }) => node);
+    for (const [partition, { key, acknowledged }] of this.partitions.entries()) {
+      if (mayLose(partition)) continue;
+      const primary = this.#cluster.primaryOf(key);
+      const nowhere = acknowledged.filter((name) => !running.some(({ state }) => state.of(partition).has(name)));
+      const missing = primary ? acknowledged.filter((name) => !primary.state.of(partition).has(name)) : nowhere;
+      if (missing.length > 0)
+        this.#violate(
+          `lost: p${partition} lacks ${missing.length} of ${acknowledged.length} entries, first ${missing[0]}; ${nowhere.length} are on no node`,
+        );
+    }
+  }
+}

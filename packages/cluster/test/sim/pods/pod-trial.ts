@@ -1,0 +1,293 @@
+/** An orchestrator replaces and scales library nodes, while clients append and lock through the ready ones. */
+import { replicasOf, type ClusterMap } from '@engram/placement';
+import { Ledger } from '../../../src/testing/ledger.js';
+import { Orchestrator } from '../../../src/testing/orchestrator/orchestrator.js';
+import { changeInWords, defaultGraceMs, type PodChange } from '../../../src/testing/orchestrator/plan.js';
+import type { PodEvent } from '../../../src/testing/orchestrator/pod.js';
+import { Cluster } from '../../../src/testing/simulate-cluster.js';
+import { lostMajorities, type Loss } from './lost-majorities.js';
+import { PodClients, type PodMachine } from './pod-clients.js';
+import type { PodSetUp } from './stories.js';
+import { Timeline } from './timeline.js';
+
+const callEveryMs = 200;
+const watchEveryMs = 20;
+/** The longest that all pods may take to stop together. */
+const stopAllMsMax = 10_000;
+/** How long a crash or a SIGKILL explains failed calls and slow leaves. */
+const disturbsMs = 60_000;
+
+export interface PodReport {
+  readonly hash: string;
+  /** The first violation of each kind. */
+  readonly violations: readonly string[];
+  readonly voidBecause: readonly string[];
+  readonly facts: Readonly<Record<string, number>>;
+  readonly timeline: readonly string[];
+  readonly lines: readonly string[];
+}
+
+export function runPodTrial(setUp: PodSetUp, transcriptLines = 0): Promise<PodReport> {
+  return new PodTrial(setUp, transcriptLines).run();
+}
+
+/** The latest process of a machine. */
+interface Process {
+  /** Unlike that of the machine, it stays during a leave. */
+  node?: PodMachine['node'];
+  stoppedAtMs?: number;
+  endedBy?: Loss['by'];
+}
+
+class PodTrial {
+  readonly #setUp: PodSetUp;
+  readonly #cluster: Cluster<Ledger>;
+  readonly #clients: PodClients;
+  readonly #timeline: Timeline;
+  readonly #violations = new Map<string, string>();
+  readonly #facts: Record<string, number> = {};
+  readonly #processes = new Map<PodMachine, Process>();
+  readonly #storageIds = new Map<PodMachine, string>();
+  readonly #losses = new Map<string, Loss>();
+  /** The partitions, and the voters, that have lost their majority with an excuse. */
+  readonly #excused = new Set<number | 'voters'>();
+  #orchestrator!: Orchestrator<PodMachine>;
+  /** The newest map of any node. */
+  #map: ClusterMap | undefined;
+  #before: Pick<Loss, 'serving' | 'isAfterDeploy'> = { serving: [], isAfterDeploy: false };
+  #isDeploy = false;
+  /** The replicas that must stay where they are, while pods restart alone. */
+  #fixedReplicas: string | undefined;
+  #movedAtMs = -Infinity;
+  #disturbedAtMs = -Infinity;
+  #isServing = true;
+
+  constructor(setUp: PodSetUp, transcriptLines: number) {
+    const { seed, size, partitions } = setUp;
+    const node = { policies: { partitions } };
+    this.#setUp = setUp;
+    this.#cluster = new Cluster({ seed, nodes: size, node, stateMachine: () => new Ledger(), transcriptLines });
+    this.#clients = new PodClients(this.#cluster, partitions, (text) => this.#violate(text));
+    this.#timeline = new Timeline(this.#cluster);
+  }
+
+  async run(): Promise<PodReport> {
+    const cluster = this.#cluster;
+    try {
+      await this.#found();
+      await this.#play();
+      await this.#checkEnd();
+      if (this.#violations.size === 0) await this.#stopAll();
+    } catch (error) {
+      this.#violate(`thrown: ${(error as Error).stack}`);
+    }
+    return {
+      hash: cluster.hash(),
+      violations: [...this.#violations.values()],
+      voidBecause: [],
+      facts: { ...this.#facts, ...this.#clients.counts, 'simulated seconds': Math.round(cluster.nowMs / 1_000) },
+      timeline: this.#timeline.lines,
+      lines: cluster.transcript(),
+    };
+  }
+
+  async #found(): Promise<void> {
+    const cluster = this.#cluster;
+    const { plan, probe, isPermanent } = this.#setUp;
+    if (!(await cluster.run(60_000, () => cluster.nodes.every(({ isReady }) => isReady))))
+      throw new Error('the cluster has not formed');
+    await cluster.settle(Promise.all(this.#clients.partitions.map(() => this.#clients.append(cluster.nodes[0]!))));
+    for (const machine of cluster.nodes) this.#follow(machine);
+    this.#orchestrator = new Orchestrator(cluster, plan, cluster.nodes, {
+      add: () => cluster.addNode(),
+      probe: ({ isReady, node }) => isReady && (probe === 'ready' || node?.waitsFor === undefined),
+      onChange: (change) => this.#onChange(change),
+      onEvent: (machine, event) => this.#onEvent(machine, event),
+    });
+    cluster.program.optionsOf = (machine) => ({ join: this.#orchestrator.peersOf(machine) });
+    cluster.program.stop = (node) =>
+      (isPermanent ? node.leave({ permanent: true }) : node.leave()).catch(({ message }: Error) =>
+        this.#violateIfCalm(`leave rejected: ${node.id}: ${message}`),
+      );
+  }
+
+  async #play(): Promise<void> {
+    this.#watch();
+    void this.#serve();
+    const played = this.#orchestrator.play().catch(({ message }: Error) => this.#violate(`stuck: ${message}`));
+    let isOver = false;
+    void played.then(() => (isOver = true));
+    await this.#cluster.run(3_600_000, () => isOver || this.#excused.size > 0);
+    this.#fixedReplicas = undefined;
+    this.#isServing = false;
+  }
+
+  async #serve(): Promise<void> {
+    const random = this.#cluster.world.random('clients');
+    for (; this.#isServing; await this.#cluster.sleep(random.below(2 * callEveryMs))) {
+      const { serving } = this.#orchestrator;
+      if (serving.length === 0) continue;
+      const machine = random.pick(serving);
+      const process = this.#processes.get(machine)!;
+      const call = random.chance(0.2) ? 'lock' : 'append';
+      const fromMs = this.#cluster.nowMs;
+      this.#clients[call](machine).catch(({ message }: Error) => {
+        const tookMs = Math.round(this.#cluster.nowMs - fromMs);
+        if (process.stoppedAtMs === undefined)
+          this.#violateIfCalm(`${call} failed: on ${machine.id} after ${tookMs} ms: ${message}`);
+      });
+    }
+  }
+
+  async #checkEnd(): Promise<void> {
+    if (this.#excused.size > 0) return;
+    const [cluster, clients] = [this.#cluster, this.#clients];
+    const running = cluster.nodes.filter(({ node }) => node);
+    if (running.length === 0) return this.#violate('not ready: no pod runs');
+    this.#timeline.add('== last checks');
+    const unready = () => running.find(({ node }) => !node || node.waitsFor !== undefined);
+    if (!(await cluster.run(this.#violations.size > 0 ? 0 : 60_000, () => !unready(), 100)))
+      this.#violate(`not ready: ${unready()!.id} waits for ${unready()!.node?.waitsFor}`);
+    const appends = Array.from({ length: Math.max(running.length, clients.partitions.length) }, (_, at) =>
+      clients.append(running[at % running.length]!).catch(({ message }) => this.#violate(`not writable: ${message}`)),
+    );
+    // A holder that has crashed keeps the lock for its lease.
+    const locks = running.map((machine) =>
+      clients.lock(machine, 30_000).catch(({ message }) => this.#violate(`not lockable: ${message}`)),
+    );
+    await cluster.settle(Promise.all([...appends, ...locks]));
+    await cluster.run(5_000, () => clients.partitions.every(({ key }) => cluster.primaryOf(key)));
+    clients.checkEntries((partition) => this.#excused.has(partition));
+  }
+
+  async #stopAll(): Promise<void> {
+    if (this.#excused.size > 0) return;
+    const { nodes, nowMs } = this.#cluster;
+    this.#orchestrator.close();
+    this.#timeline.add('== all stop');
+    for (const process of this.#processes.values()) process.stoppedAtMs ??= nowMs;
+    for (const machine of nodes) machine.stop();
+    const late = (): string[] => nodes.filter(({ isAlive }) => isAlive).map(({ id }) => id);
+    if (!(await this.#cluster.run(stopAllMsMax, () => late().length === 0)))
+      this.#violate(`slow stop: ${late().join()} still run ${stopAllMsMax} ms after all pods got SIGTERM`);
+  }
+
+  #onChange(change: PodChange): void {
+    this.#timeline.add(`== ${changeInWords(change)}`);
+    this.#count(change.kind);
+    if (change.kind === 'wait' || change.kind === 'crash') return;
+    const { isPermanent, plan } = this.#setUp;
+    const { serving, isSettled } = this.#orchestrator;
+    if (change.kind !== 'restart') this.#isDeploy = change.kind !== 'scale' || change.to > serving.length;
+    const isLone = change.kind === 'restart' ? change.pods === 1 : change.kind === 'rollout' && plan.keepsDisks;
+    const isAtRest =
+      isSettled &&
+      this.#cluster.nowMs - this.#movedAtMs > 10_000 &&
+      this.#map!.roster.length === serving.length &&
+      this.#map!.table.every(({ moving }) => !moving);
+    // With two nodes, each majority depends on the one that restarts.
+    const isJudged = isLone && isAtRest && !isPermanent && serving.length > 2;
+    this.#fixedReplicas = isJudged ? replicaSetsOf(this.#map!) : undefined;
+    if (isJudged) this.#count('lone restarts judged');
+  }
+
+  #onEvent(machine: PodMachine, event: PodEvent): void {
+    if (event === 'starts') this.#follow(machine);
+    const { nowMs } = this.#cluster;
+    const { graceMs, keepsDisks } = this.#setUp.plan;
+    const process = this.#processes.get(machine)!;
+    const { stoppedAtMs } = process;
+    const took = stoppedAtMs === undefined ? '' : ` after ${Math.round(nowMs - stoppedAtMs)} ms`;
+    if (event !== 'gone') this.#timeline.add(`${machine.id} ${event}${took}`);
+    if (event === 'SIGTERM') process.stoppedAtMs = nowMs;
+    else if (event === 'exits' && stoppedAtMs === undefined) this.#violate(`start failed: ${machine.id}`);
+    else if (event === 'SIGKILL' && graceMs >= defaultGraceMs && this.#isCalm)
+      this.#violate(`slow leave: ${machine.id} has used up its grace period`);
+    else if (event === 'SIGKILL' || event === 'crashes') {
+      process.endedBy = event === 'crashes' ? 'crash' : event;
+      this.#disturbedAtMs = nowMs;
+      if (event === 'SIGKILL') this.#count(event);
+    } else if (event === 'gone' && !keepsDisks) {
+      const storageId = this.#storageIds.get(machine);
+      this.#storageIds.delete(machine);
+      if (storageId === undefined) return;
+      this.#losses.set(storageId, { atMs: nowMs, by: process.endedBy ?? 'leave', stoppedAtMs, ...this.#before });
+      this.#readMaps();
+      this.#judgeMajorities();
+    }
+  }
+
+  #follow(machine: PodMachine): void {
+    this.#processes.set(machine, {});
+    machine.onWarning = (message) => this.#timeline.update(`  ${machine.id} warns:`, message);
+  }
+
+  #watch(): void {
+    const { serving, isSettled } = this.#orchestrator;
+    this.#before = { serving: serving.map(({ id }) => id), isAfterDeploy: this.#isDeploy && isSettled };
+    for (const [machine, process] of this.#processes) {
+      const { node, id } = machine;
+      if (!node) continue;
+      if (!process.node) this.#storageIds.set(machine, node.driver.card.storageId);
+      process.node = node;
+      if (node.failure !== undefined) this.#violate(`node failed: ${id}: ${node.failure}`);
+      if (!serving.includes(machine)) this.#timeline.update(`  ${id} waits for`, node.waitsFor ?? 'its probe');
+    }
+    this.#readMaps();
+    this.#cluster.world.at(this.#cluster.nowMs + watchEveryMs, () => this.#watch());
+  }
+
+  #readMaps(): void {
+    const known = this.#map;
+    for (const { node } of this.#processes.values()) {
+      const map = node?.driver.map();
+      if (map && map.version > (this.#map?.version ?? -1)) this.#map = map;
+    }
+    if (!this.#map || this.#map === known) return;
+    this.#timeline.addMap(this.#map);
+    const replicas = replicaSetsOf(this.#map);
+    if (known && replicas !== replicaSetsOf(known)) this.#movedAtMs = this.#cluster.nowMs;
+    if (replicas !== (this.#fixedReplicas ?? replicas))
+      this.#violateIfCalm('moved: a lone restart with its disk has moved data');
+    this.#judgeMajorities();
+  }
+
+  #judgeMajorities(): void {
+    for (const { of, excuse } of lostMajorities(this.#map!, this.#losses, this.#setUp.isPermanent)) {
+      if (this.#excused.has(of)) continue;
+      const name = of === 'voters' ? of : `p${of}`;
+      this.#timeline.update(`!! majority of ${name} destroyed:`, excuse ?? 'no excuse');
+      if (excuse === undefined) {
+        if (this.#excused.size === 0) this.#violate(`majority destroyed: of ${name}`);
+        continue;
+      }
+      if (this.#excused.size === 0) this.#count(`excused (${excuse})`);
+      this.#excused.add(of);
+    }
+  }
+
+  get #isCalm(): boolean {
+    return this.#excused.size === 0 && this.#cluster.nowMs - this.#disturbedAtMs > disturbsMs;
+  }
+
+  #violateIfCalm(text: string): void {
+    if (this.#isCalm) this.#violate(text);
+  }
+
+  /** @param text Begins with its kind and a colon. */
+  #violate(text: string): void {
+    const kind = text.slice(0, text.indexOf(':'));
+    if (this.#violations.has(kind)) return;
+    this.#violations.set(kind, `${(this.#cluster.nowMs / 1_000).toFixed(2)} s: ${text}`);
+    this.#timeline.add(`!! ${text}`);
+    this.#count(`FAILED (${kind})`);
+  }
+
+  #count(fact: string): void {
+    this.#facts[fact] = (this.#facts[fact] ?? 0) + 1;
+  }
+}
+
+function replicaSetsOf({ table }: ClusterMap): string {
+  return table.map((placement) => [...replicasOf(placement).toSorted(), placement.moving?.to].join()).join(' ');
+}
