@@ -24,6 +24,7 @@ export {
 export type { ClusterSwim } from './node/membership/cluster-swim.js';
 export { ClusterKeyring } from './node/membership/cluster-keyring.js';
 export type { ClusterNodeEvents } from './node/node-events.js';
+export type { RecoveredState, RecoverOptions, RecoveryReport } from './node/recovery/recovery-report.js';
 export type { Durability } from './node/replicas/replicated-log.js';
 export type { ReplicatedValue, ValueHandle, ValueOptions } from './node/turns/replicated-value.js';
 export type { Entry, KeyRange, StateMachine } from './node/state-machine.js';

@@ -1,6 +1,7 @@
 import type { Instant, NodeId, Random, Wake } from '@engram/kernel';
 import {
   LeaseGranter,
+  type Accepted,
   type AcceptorState,
   type LeaseOptions,
   type LeaseRequest,
@@ -28,6 +29,8 @@ export interface BuiltInCoordinatorStart {
   readonly acceptor: AcceptorState<MapContent> | undefined;
   /** True only if no lease was ever granted from this disk. */
   readonly fresh: boolean;
+  /** If this node creates the first map, its version is above this number. @default 0 */
+  readonly tokensAbove?: number | undefined;
 }
 
 /** The coordinator in which nodes of the cluster vote: a register for the map, and leases that a majority grants. */
@@ -37,11 +40,13 @@ export class BuiltInCoordinator implements Coordinator {
   readonly #register: RegisterParticipant;
   readonly #granter: LeaseGranter;
   readonly #hasVoted: boolean;
+  readonly #firstVersion: number;
 
   constructor(start: BuiltInCoordinatorStart, lease: LeaseOptions, random: Random, ports: BuiltInCoordinatorPorts) {
     const { now, self, acceptor, fresh } = start;
     this.#self = self;
     this.#ports = ports;
+    this.#firstVersion = (start.tokensAbove ?? 0) + 1;
     this.#hasVoted = acceptor !== undefined;
     this.#register = new RegisterParticipant(self.id, self.storageId, acceptor, random, {
       send: (to, message) => ports.send(to, { kind: 'register', message }),
@@ -69,8 +74,14 @@ export class BuiltInCoordinator implements Coordinator {
   get staleVote(): number | undefined {
     return this.#register.staleVote;
   }
+  get vote(): Accepted<MapContent> | undefined {
+    return this.#register.vote;
+  }
+  replaceRegister(vote: Accepted<MapContent>, now: Instant): void {
+    this.#register.replace(vote, now);
+  }
   found(content: MapContent, then: (now: Instant) => void): void {
-    if (!this.#register.isFounding) this.#register.found(content, then);
+    if (!this.#register.isFounding) this.#register.found(content, then, this.#firstVersion);
   }
   read(
     then: RegisterCallback,

@@ -16,6 +16,7 @@ import {
   replicasOf,
   LeaseHolder,
   mapChanges,
+  type Accepted,
   type ClusterMap,
   type MapContent,
   type RegisterState,
@@ -105,6 +106,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #targets: MoveTargets;
   #state: RegisterState<MapContent> | undefined;
   #map: ClusterMap | undefined;
+  /** Maps below this version belong to a register that a recovery has replaced. */
+  #firstVersion = 0;
   readonly #ticks: Ticks;
   readonly #hasUnsent: (() => boolean) | undefined;
   readonly #steppingDown: SteppingDown;
@@ -153,7 +156,13 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#coordinator =
       this.#external ??
       new BuiltInCoordinator(
-        { now: start.now, self, acceptor: start.acceptor, fresh: start.fresh },
+        {
+          now: start.now,
+          self,
+          acceptor: start.acceptor,
+          fresh: start.fresh,
+          tokensAbove: options.founding.tokensAbove,
+        },
         lease,
         random.fork('register'),
         {
@@ -323,6 +332,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** The newest chosen map that this node knows. */
   get map(): ClusterMap | undefined {
     return this.#map;
+  }
+  /** The state of the register that contains `map`. @internal */
+  get chosen(): RegisterState<MapContent> | undefined {
+    return this.#state;
+  }
+  /** The last vote of this node. @internal */
+  get vote(): Accepted<MapContent> | undefined {
+    return this.#coordinator.vote;
   }
   get clusterId(): ClusterId | undefined {
     return this.#clusterId;
@@ -540,6 +557,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         return this.#replicate(currentReplicationInput(event.event), now);
       case 'admin-command':
         return this.#commandReceived(event.request, event.verb, now);
+      case 'recovery-planned':
+        if (!this.#map || this.#map.version < this.#firstVersion) return;
+        return this.#writer.changeForFailover(event.state.version - 1, event.state.value, () => undefined, now);
+      case 'register-replaced':
+        this.#firstVersion = event.firstVersion;
+        // A vote that this node has given in the new register must stay.
+        if ((this.vote?.state.version ?? 0) < event.firstVersion) this.#coordinator.replaceRegister?.(event.vote, now);
+        return;
       case 'slept':
         this.#turns.slept();
         return this.#lease.handle({ kind: 'slept' }, now);
@@ -619,7 +644,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Does everything that has become due through time or through received messages. */
   #tick(lateMs: number, now: Instant): void {
     if (this.#clusterId === undefined) return;
-    if (!this.#map) {
+    if (!this.#map || this.#map.version < this.#firstVersion) {
       if (this.#steppingDown.isLeaving) return;
       const bootstraps = this.#founds && this.#coordinator.mayFound;
       return bootstraps ? this.#bootstrapMap(this.#clusterId, now) : this.#source.askForMap(now);
@@ -735,7 +760,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   /** Applies a state of the register that is known to be chosen. */
   #learn(state: RegisterState<MapContent>, now: Instant): void {
-    if (this.#state && !saysMore(state, this.#state)) return;
+    if (state.version < this.#firstVersion || (this.#state && !saysMore(state, this.#state))) return;
     if (this.#source.isVoterChangePending(state, now)) return;
     if (this.#state?.version === state.version) return this.#votersSettled(state, now);
     const before = this.#map;

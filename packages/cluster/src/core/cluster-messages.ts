@@ -1,5 +1,13 @@
 import type { ClusterId, NodeId } from '@engram/kernel';
-import type { ClusterMap, MapChange, PlacementStrategy, RosterNode } from '@engram/placement/core';
+import type {
+  Accepted,
+  ClusterMap,
+  MapChange,
+  MapContent,
+  PlacementStrategy,
+  RegisterState,
+  RosterNode,
+} from '@engram/placement/core';
 import type { ReplicationEffect, ReplicationInput } from '@engram/replication/core';
 import type { AdminCommand, AdminAnswer } from './admin-commands.js';
 import type { DeprecatedClusterEvent, DeprecatedReplicationInput } from './deprecated-events.js';
@@ -87,6 +95,10 @@ export type ClusterEvent =
     }
   /** The work of a turn is over, so the next node may begin. Must follow each `turn-began`. */
   | { readonly kind: 'turn-finished'; readonly name: string; readonly token: number }
+  /** A recovery proposes this state to the voters, as the successor of the version before it. */
+  | { readonly kind: 'recovery-planned'; readonly state: RegisterState<MapContent> }
+  /** A recovery has begun a new register. Messages of nodes outside of it must not arrive any more. */
+  | { readonly kind: 'register-replaced'; readonly firstVersion: number; readonly vote: Accepted<MapContent> }
   | DeprecatedClusterEvent;
 
 /** Outputs of a cluster node. */
@@ -124,4 +136,6 @@ export interface BootstrapPolicies {
   readonly strategy: PlacementStrategy;
   /** How many nodes the bootstrapping node waits for before it places partitions, for at most `bootstrapWaitMs`. */
   readonly expect: number;
+  /** The versions of the map, and so the tokens of turns, begin above this number. @default 0 */
+  readonly tokensAbove?: number | undefined;
 }

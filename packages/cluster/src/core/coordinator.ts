@@ -1,5 +1,6 @@
 import type { Instant, NodeId, Wake } from '@engram/kernel';
 import type {
+  Accepted,
   ChangeRefusal,
   ClusterMap,
   LeaseReply,
@@ -45,6 +46,10 @@ export interface Coordinator {
   readonly mayFound: boolean;
   /** The version on the disk of a voter that has missed the last change. 0 if it never voted. */
   readonly staleVote?: number | undefined;
+  /** The last vote of this node, where nodes vote. */
+  readonly vote?: Accepted<MapContent> | undefined;
+  /** Leaves the register for the one that a recovery has begun, where nodes vote. */
+  replaceRegister?(vote: Accepted<MapContent>, now: Instant): void;
   /** Creates the first map, unless there is one. */
   found(content: MapContent, then: (now: Instant) => void, now: Instant): void;
   /**

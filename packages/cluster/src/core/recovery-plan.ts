@@ -113,23 +113,10 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
     } satisfies PartitionPlacement;
   });
   const lost = map.roster.filter(({ id }) => !hasStaying(id));
-  const chosen = leastCrowded(roster, areThreeSafer(roster) ? 3 : voterCount(roster.length)).map(({ id }) => id);
-  const version = versionAfter(known.version, wallClockMs);
+  const removed = [...(map.removed ?? []), ...lost.map(({ id, storageId }) => ({ id, storageId }))].slice(-removedMax);
+  const content = { ...contentOf(map), clusterId, roster, removed, table };
   return {
-    state: {
-      version,
-      votersVersion: version,
-      changeId: 'recovered',
-      voters: chosen.map((id) => ({ id, storageId: left.get(id)!.storageId })),
-      previousVoters: undefined,
-      value: {
-        ...contentOf(map),
-        clusterId,
-        roster,
-        removed: [...(map.removed ?? []), ...lost.map(({ id, storageId }) => ({ id, storageId }))].slice(-removedMax),
-        table,
-      },
-    },
+    state: recoveredState(content, versionAfter(known.version, wallClockMs)),
     partitions: outlook,
     lost: [...new Set([...lost.map(({ id }) => id), ...[...voters, ...previousVoters].map(({ id }) => id)])]
       .filter((id) => !hasStaying(id))
@@ -137,11 +124,19 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
   };
 }
 
+/** The first state of a new register, with voters from its roster. */
+export function recoveredState(value: MapContent, version: number): RegisterState<MapContent> {
+  const { roster } = value;
+  const chosen = leastCrowded(roster, areThreeSafer(roster) ? 3 : voterCount(roster.length));
+  const voters = chosen.map(({ id, storageId }) => ({ id, storageId }));
+  return { version, votersVersion: version, changeId: 'recovered', voters, previousVoters: undefined, value };
+}
+
 /**
  * Epoch and position identify an entry. If the lost nodes have used an epoch of the recovered cluster, the replicas differ
  * unnoticed after an undo. A replica refuses a step above `growingStepMax`, also from 0, so this leaves room for 256 recoveries.
  */
-const missedEpochsMax = 2 ** 14;
+export const missedEpochsMax = 2 ** 14;
 /** Two years of one change a second. A voter that has missed a sixteenth of this cannot follow its cluster any more. */
 const missedChangesMax = 2 ** 26;
 
@@ -149,7 +144,7 @@ const missedChangesMax = 2 ** 26;
  * The tokens of `lead` and `lock` are versions of the map, so the new map must be above all that the lost nodes made without
  * the survivors. No map changes once a microsecond, so the time in microseconds is above them. The step holds with a wrong clock.
  */
-function versionAfter(known: number, wallClockMs: number): number {
+export function versionAfter(known: number, wallClockMs: number): number {
   const byTime = Math.min(Math.floor(wallClockMs) * 1_000, growingMax - 2 ** 40);
   return byTime > known + missedChangesMax ? byTime : known + missedChangesMax;
 }
@@ -184,6 +179,6 @@ function checkSurvivors(survivors: readonly Survivor[], { value, voters }: Regis
     );
 }
 
-function leastLoaded(load: ReadonlyMap<NodeId, number>): NodeId {
+export function leastLoaded(load: ReadonlyMap<NodeId, number>): NodeId {
   return [...load].reduce((least, each) => (each[1] < least[1] ? each : least))[0];
 }

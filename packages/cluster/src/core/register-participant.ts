@@ -1,12 +1,14 @@
 import { assert, msBetween, unreachable, type Instant, type NodeId, type Random, type Wake } from '@engram/kernel';
 import {
   Acceptor,
+  compareBallots,
   decodeAcceptorState,
   encodeAcceptorState,
   initialState,
   isMajority,
   mapProblem,
   Proposer,
+  type Accepted,
   type AcceptorEffect,
   type AcceptorState,
   type Ballot,
@@ -63,6 +65,8 @@ export class RegisterParticipant {
   #written: RegisterState<MapContent> | undefined;
   #durable: RegisterState<MapContent> | undefined;
   #hasLostVote = false;
+  #isWriting = false;
+  #isReplaced = false;
 
   constructor(
     self: NodeId,
@@ -121,11 +125,31 @@ export class RegisterParticipant {
   }
 
   /** Creates a register, with this node as its only voter at first. */
-  found(content: MapContent, then: (now: Instant) => void): void {
+  found(content: MapContent, then: (now: Instant) => void, version = 1): void {
     assert(this.#acceptor.accepted === undefined && !this.#founding, 'a register is created once');
-    const state = initialState(content, [{ id: this.#self, storageId: this.#storageId }]);
+    const { ballot, state: first } = initialState(content, [{ id: this.#self, storageId: this.#storageId }]).accepted!;
+    const state = { promised: ballot, accepted: { ballot, state: version === 1 ? first : { ...first, version } } };
     this.#founding = { state, then };
     this.#persist(state);
+  }
+
+  /** The last vote of this node. */
+  get vote(): Accepted<MapContent> | undefined {
+    return this.#acceptor.accepted;
+  }
+
+  /** Leaves the register for the one that a recovery has begun. `vote` shows the new vote once it is durable. */
+  replace(accepted: Accepted<MapContent>, now: Instant): void {
+    const { promised } = this.#acceptor;
+    const state = { promised: compareBallots(promised, accepted.ballot) > 0 ? promised : accepted.ballot, accepted };
+    this.#isReplaced = true;
+    this.#founding = { state, then: () => undefined };
+    this.#toStore = undefined;
+    this.#proposers = this.#newProposers(accepted.state);
+    if (!this.#isWriting) this.#persist(state);
+    const waiting = [...this.#waiting.values()];
+    this.#waiting.clear();
+    for (const then of waiting) then({ kind: 'refused', refusal: { kind: 'indeterminate', current: undefined } }, now);
   }
 
   get isFounding(): boolean {
@@ -212,9 +236,12 @@ export class RegisterParticipant {
   }
 
   persisted(now: Instant): void {
+    this.#isWriting = false;
     this.#durable = this.#written;
     const founding = this.#founding;
     if (founding) {
+      // That was the last write of the replaced register.
+      if (this.#written !== founding.state.accepted?.state) return this.#persist(founding.state);
       this.#founding = undefined;
       this.#acceptor = new Acceptor(this.#storageId, founding.state);
       if (founding.state.accepted) this.learnVoters(founding.state.accepted.state);
@@ -227,9 +254,10 @@ export class RegisterParticipant {
   }
 
   persistFailed(now: Instant): void {
-    this.#hasLostVote ||= !this.#founding;
-    if (this.#founding) this.#founding = undefined;
-    else this.#acceptor.handle({ kind: 'persist-failed' }, now);
+    this.#isWriting = false;
+    this.#hasLostVote ||= !this.#founding || this.#isReplaced;
+    this.#founding = undefined;
+    if (this.#hasLostVote) this.#acceptor.handle({ kind: 'persist-failed' }, now);
   }
 
   #isStale(vote: RegisterState<MapContent> | undefined): boolean {
@@ -263,6 +291,7 @@ export class RegisterParticipant {
   }
 
   #deliver(from: NodeId, message: RegisterMessage<MapContent>, now: Instant): void {
+    if (message.to === 'acceptor' && this.#founding) return;
     if (message.to === 'acceptor')
       return this.#vote(this.#acceptor.handle({ kind: 'request-received', from, request: message.request }, now), now);
     this.#readTimeout.replied(from);
@@ -302,6 +331,7 @@ export class RegisterParticipant {
       round: state.promised.round,
     });
     this.#written = state.accepted?.state;
+    this.#isWriting = true;
     this.#ports.persist(bytes);
   }
 

@@ -86,6 +86,7 @@ import { FormatRecorder } from './admin/format-recorder.js';
 import { recordedFormat } from './storage/data-directory.js';
 import { ClusterRumour } from './membership/cluster-rumour.js';
 import { CoreWaiters } from './calls/core-waiters.js';
+import type { RecoveryPorts } from './recovery/recovery-ports.js';
 import { TurnChannel } from './turns/turn-channel.js';
 
 /** Parts that exist once the node belongs to a cluster. */
@@ -106,6 +107,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly links: PeerLinks;
   /** For `lead` and `lock`. @internal */
   readonly turns: TurnChannel;
+  /** For `recover`. @internal */
+  readonly recovery: RecoveryPorts;
   readonly #parts: ReplicatedParts;
   readonly #options: ReplicatedNodeOptions;
   readonly #state: StateStore;
@@ -162,6 +165,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       core: () => (this.#isWorking ? this.core : undefined),
       dispatch: (event) => this.#dispatch(event),
     });
+    this.recovery = {
+      founding: options.founding,
+      clusterId: () => this.#clusterId ?? this.#rumour?.clusterId,
+      confirmCluster: () => this.#rumour?.accept(),
+      storedVote: () => readAcceptor(state, options.dataDirectory)?.accepted,
+      dispatch: (event) => this.#dispatch(event),
+      stop: (reason) => this.#fail(new EngramError('invalid_config', reason)),
+    };
     this.#parts = parts;
     this.#options = options;
     this.#state = state;

@@ -71,6 +71,11 @@ export interface ClusterNodeOptions {
     /** How many replicas must have an entry before `append` resolves. @default 'quorum' */
     readonly ack?: AckLevel;
   };
+  /**
+   * The tokens of `lead` and `lock` in a new cluster start above this number, such as the highest token of an earlier
+   * cluster. Set it on all nodes. An existing cluster keeps counting. @default 0
+   */
+  readonly tokensAbove?: number;
   /** Receives log lines; a pino logger fits. @default warnings and errors are written to the console */
   readonly log?: ClusterNodeLog;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
@@ -94,6 +99,8 @@ export type ClusterNodeLog = Log;
 
 /** Few enough that a snapshot of every partition is cheap, and enough to spread over dozens of nodes. */
 const partitionsDefault = 64;
+/** Versions of the map end at 2^52. The time in microseconds stays below this until 2096. */
+const tokensAboveMax = 4e15;
 
 const consoleLog: ClusterNodeLog = {
   info: () => undefined,
@@ -130,6 +137,7 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     preset: true,
     zone: true,
     policies: true,
+    tokensAbove: true,
     log: true,
   });
   const { listen = '127.0.0.1:0', join = [], keys = [], policies = {}, zone = '', log = consoleLog } = options;
@@ -173,6 +181,15 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
   }))
     if (!Number.isSafeInteger(value) || value < 1) throw new OptionsError(name, 'must be a whole number from 1 on');
   if (replicas > followersMax + 1) throw new OptionsError('policies.replicas', `must be at most ${followersMax + 1}`);
+  const { tokensAbove } = options;
+  if (
+    tokensAbove !== undefined &&
+    !(Number.isInteger(tokensAbove) && tokensAbove >= 0 && tokensAbove <= tokensAboveMax)
+  )
+    throw new OptionsError(
+      'tokensAbove',
+      `must be a whole number from 0 to ${tokensAboveMax}, not ${describeValue(tokensAbove)}`,
+    );
   const host = listen.slice(0, listen.lastIndexOf(':'));
   if (
     keys.length === 0 &&
@@ -193,6 +210,7 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     ...(advertise !== undefined && { advertise }),
     ...(discovery.length > 0 && { discovery: discovery as readonly DiscoverySource[] }),
     ...(keyring && { keyring }),
+    ...(tokensAbove !== undefined && { tokensAbove }),
     expect,
     keys: keys.map((key) => Buffer.from(key, 'base64')),
     tls,

@@ -4,6 +4,7 @@ import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
 import type { ClusterSwim } from './membership/cluster-swim.js';
 import type { ClusterNodeEvents } from './node-events.js';
+import type { RecoverOptions, RecoveryReport } from './recovery/recovery-report.js';
 import type { Durability } from './replicas/replicated-log.js';
 import type { ReplicatedValue, ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './turns/turn.js';
@@ -134,6 +135,14 @@ export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
    *   missing or fails
    */
   read(key: string, options?: ValueOptions): Promise<Uint8Array>;
+  /**
+   * After the loss of a majority, gives up the nodes that are not running and makes a cluster of the others. Resolves
+   * when that takes writes. Call it on any survivor, and only if the lost nodes are stopped and not merely cut off. It
+   * changes nothing in a cluster that has its majorities.
+   *
+   * @throws EngramError `precondition_failed` if a survivor has failed or runs an earlier release; `deadline_exceeded`
+   */
+  recover(options?: RecoverOptions): Promise<RecoveryReport>;
   value<Value>(name: string): ValueHandle<Value>;
 }
 

@@ -87,6 +87,7 @@ export function settingsOfOptions(
         partition: tuning.partitionPolicy ?? 'majority',
         strategy: 'zone_aware',
         expect: expect ?? 1,
+        tokensAbove: options.tokensAbove,
       },
       replication: tuning.replication ?? {},
       ...(tuning.core && { timing: tuning.core }),

@@ -31,6 +31,9 @@ import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './calls/open-calls.js';
 import type { ValueOptions } from './turns/replicated-value.js';
+import { recover } from './recovery/recover.js';
+import { RecoveryMember } from './recovery/recovery-member.js';
+import type { RecoverOptions, RecoveryReport } from './recovery/recovery-report.js';
 import { ReplicatingNode } from './replicating-node.js';
 import { engramError } from './replicas/replication-performer.js';
 import type { StateMachine } from './state-machine.js';
@@ -100,6 +103,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   readonly #machine: StateMachine;
   readonly #clock: HybridClock;
   readonly #streams: RequestStreams;
+  readonly #recovery: RecoveryMember;
   readonly #stopCheckpoints: () => void;
   #checkpointed = 0;
   #checkpointing: Promise<void> | undefined;
@@ -126,6 +130,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     opened.use(replicating);
     const node = new StateMachineNode(host, options, directory, log, state, machine, replicating, clock, tuning);
     opened.defer(() => node.#stopCheckpoints());
+    await node.#recovery.open();
     await replicating.listen((method, request) => node.#answer(method, request));
     return node;
   }
@@ -157,6 +162,13 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       dialer: node.driver.links.dialer,
       connectTimeoutMs: 1_000,
       clock: host.clock,
+    });
+    this.#recovery = new RecoveryMember({
+      host,
+      node,
+      streams: this.#streams,
+      directory: directory.path,
+      log: options.log,
     });
     this.#stopCheckpoints = every(host.clock, tuning.checkpointEveryMs ?? checkpointEveryMs, () => {
       this.#checkpointing ??= this.#checkpoint().finally(() => (this.#checkpointing = undefined));
@@ -237,6 +249,10 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
 
   waitFor(token: SessionToken, timeoutMs?: number): Promise<boolean> {
     return this.node.waitFor(token, timeoutMs);
+  }
+
+  recover(options?: RecoverOptions): Promise<RecoveryReport> {
+    return recover(this.#recovery, options);
   }
 
   replica(key: string): ReplicaView {
@@ -339,6 +355,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     this.node.beginClose();
     this.#stopCheckpoints();
     await this.#streams.close();
+    await this.#recovery.close();
     await this.node.close();
     await this.#checkpointing;
     await this.#checkpoint();

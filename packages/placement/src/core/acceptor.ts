@@ -136,7 +136,8 @@ export class Acceptor<V> implements Core<AcceptorEvent<V>, AcceptorEffect<V>> {
     const highest = Math.max(promised.round, accepted?.ballot.round ?? 0);
     if (!isPlausibleNext(round, highest))
       return { kind: 'implausible', from, what: 'round', claimed: round, known: highest };
-    const version = accepted?.state.version;
+    // A node that has not voted for long still follows the chosen versions.
+    const version = accepted && Math.max(accepted.state.version, this.#chosen);
     if (version === undefined || request.kind === 'prepare' || isPlausibleNext(request.state.version, version))
       return undefined;
     return { kind: 'implausible', from, what: 'version', claimed: request.state.version, known: version };

@@ -69,6 +69,8 @@ const fullDiskPauseMs = 1_000;
 
 /** Forms or joins a cluster with the members that SWIM sees, then starts replication and keeps it informed of them. */
 export class ClusterMembership {
+  /** What `publish` says of the last recovery. @internal */
+  era: number | undefined;
   readonly #options: ClusterMembershipOptions;
   readonly #swim: SwimNode<MemberMetadata>;
   readonly #clock: Clock;
@@ -113,6 +115,11 @@ export class ClusterMembership {
   /** Why this node takes no part in the cluster. Undefined while it does. */
   get failure(): string | undefined {
     return this.#failure;
+  }
+
+  /** The other members, each with the last metadata of its process. @internal */
+  get met(): ReadonlyMap<NodeId, SwimMember<MemberMetadata>> {
+    return this.#met;
   }
 
   /** Which cluster the node belongs to, or what it waits for until it belongs to one. */
@@ -195,6 +202,7 @@ export class ClusterMembership {
       ...(driver.isInMinorityMode && { minorityMode: true }),
       ...(driver.lackOfRoom && { lackOfRoom: driver.lackOfRoom }),
       ...this.#options.condition?.(),
+      ...(this.era !== undefined && { era: this.era }),
       ...(keyIds && { keyIds: keyIds() }),
       ...(driver.newestFormat > 1 && { newestFormat: driver.newestFormat }),
       ...(clusterId !== undefined ? { clusterId } : expect !== undefined && { expect }),

@@ -44,6 +44,11 @@ export class ClusterRumour {
     if (message?.kind !== 'map' || message.state.value.clusterId !== this.clusterId) return;
     const isExternal = isKeptOutside(message.state);
     if (isExternal !== this.#isExternal) return this.#fail(otherCoordinator(isExternal));
+    this.accept();
+  }
+
+  /** Ends the wait: the cluster is known to exist. */
+  accept(): void {
     this.stop();
     this.#asking?.confirmed();
   }

@@ -1,4 +1,4 @@
-import { isClusterId, type ClusterId, type NodeId } from '@engram/kernel';
+import { growingMax, isClusterId, type ClusterId, type NodeId } from '@engram/kernel';
 import { jsonMetadata, type MetadataCodec } from '@engram/swim';
 import type { LackOfRoom, NodeInfo } from '../../core/index.js';
 
@@ -48,6 +48,8 @@ export interface MemberMetadata extends NodeServices, NodeCondition {
   readonly keyIds?: readonly string[];
   /** The newest format of a cluster that it reads. Absent for format 1. */
   readonly newestFormat?: number;
+  /** The first map version after its last recovery, or 0. Absent for a node without `recover`. @internal */
+  readonly era?: number;
   /** Absent while it has room. */
   readonly lackOfRoom?: LackOfRoom;
 }
@@ -59,7 +61,7 @@ export interface MemberMetadata extends NodeServices, NodeCondition {
 export const memberMetadata: MetadataCodec<MemberMetadata> = jsonMetadata((value) => {
   const fields = (value ?? {}) as Record<string, unknown>;
   const { http, grpc, version, clusterId, expect, storageId, zone, rack, minorityMode, keyIds, newestFormat } = fields;
-  const { problems, warnings, syncMs, slowDisk } = fields;
+  const { problems, warnings, syncMs, slowDisk, era } = fields;
   const { reason, cannotWrite } = (fields['lackOfRoom'] ?? {}) as Record<string, unknown>;
   if ((http !== undefined && !isHostAndPort(http)) || !isHostAndPort(grpc) || !isShortText(version))
     throw new TypeError('this is not the metadata of an Engram node');
@@ -80,6 +82,7 @@ export const memberMetadata: MetadataCodec<MemberMetadata> = jsonMetadata((value
     ...(areShortTexts(warnings) && { warnings }),
     ...(typeof syncMs === 'number' && syncMs > 0 && { syncMs }),
     ...(slowDisk === true && { slowDisk }),
+    ...(typeof era === 'number' && Number.isInteger(era) && era >= 0 && era < growingMax && { era }),
   };
 });
 

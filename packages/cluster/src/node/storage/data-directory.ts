@@ -8,6 +8,7 @@
  *   swim-epoch       generation of the latest start of a cluster node; written by membership
  *   swim-peers.json  last known addresses of other nodes; written by membership, and safe to lose
  *   cluster.json     the cluster that the node belongs to, or its votes while one was formed; written by membership
+ *   recovery.json    the era of a library node whose cluster was recovered
  *   wal/             the write-ahead log: all acknowledged writes
  *   store/           the embedded store: the entries of the log that were applied
  *   cluster/         the identity of this disk and its votes in the cluster, in a log of its own

@@ -201,6 +201,7 @@ export class PeerLinks {
   #refusedCalls = 0;
   #streamsMade = 0;
   #closed = false;
+  #admits: (peer: NodeId) => boolean = () => true;
 
   constructor(options: PeerLinksOptions) {
     this.#options = options;
@@ -222,6 +223,13 @@ export class PeerLinks {
       this.checkAddresses();
       this.dialer.detours?.sweep();
     });
+  }
+
+  /** Exchanges control messages and entries only with these peers from now on. Requests pass as before. @internal */
+  admitOnly(admits: (peer: NodeId) => boolean): void {
+    this.#admits = admits;
+    const open = [...this.#streams.values()].map(({ frames }) => frames);
+    for (const frames of [...this.#opening, ...open]) frames.close('the cluster was recovered');
   }
 
   /** Sets who answers the requests that other nodes forward. Without it, they are refused. */
@@ -279,6 +287,7 @@ export class PeerLinks {
       });
       return;
     }
+    if (!this.#admits(to)) return;
     let link = this.#control.get(to);
     if (link === undefined) {
       link = new ControlLink({
@@ -288,7 +297,9 @@ export class PeerLinks {
         stream: this.#streamOptions('register'),
         timings: this.#timings,
         log: this.#options.log,
-        received: (payload) => this.#options.onControl(to, payload),
+        received: (payload) => {
+          if (this.#admits(to)) this.#options.onControl(to, payload);
+        },
         random: this.#options.random ?? Math.random,
         clock: this.#clock,
       });
@@ -300,7 +311,7 @@ export class PeerLinks {
   /** Opens a replication stream. The result is `opened` or `failed`, after this call has returned. */
   openStream(peer: NodeId): void {
     const { replication, self } = this.#options;
-    if (peer === self || !this.dialer.canCall(peer)) {
+    if (peer === self || !this.#admits(peer) || !this.dialer.canCall(peer)) {
       this.#clock.soon(() => replication.failed(peer));
       return;
     }
@@ -445,10 +456,12 @@ export class PeerLinks {
   #listenerOf(channel: FrameChannel, peer: NodeId, frames: FrameStream): FrameListener {
     switch (channel) {
       case 'replication':
+        if (!this.#admits(peer)) throw new EngramError('not_ready', `${peer} is not part of the recovered cluster.`);
         return this.#listener('accepted', peer, () => frames);
       case 'register': {
         const source = { peer, frames };
         const received = (payload: Uint8Array): void => {
+          if (!this.#admits(peer)) return;
           this.#handling = source;
           this.#options.onControl(peer, payload);
           this.#handling = undefined;

@@ -1,0 +1,179 @@
+/** Decides from the surveys of the running nodes what their cluster needs to take writes again. */
+import type { ClusterId, NodeId } from '@engram/kernel';
+import {
+  contentOf,
+  isQuorum,
+  removedMax,
+  replicasOf,
+  voterKey,
+  type MapContent,
+  type PartitionPlacement,
+} from '@engram/placement/core';
+import { readableFormats } from '../cluster-formats.js';
+import type { BootstrapPolicies } from '../cluster-messages.js';
+import { firstMap } from '../first-map.js';
+import { leastLoaded, missedEpochsMax, recoveredState, versionAfter, type PartitionOutlook } from '../recovery-plan.js';
+import { decodeQueue, queuePrefix, QueueValues } from '../turns/turn-queue.js';
+import { hasDisk, newestStates, type MapState, type Survey } from './survey.js';
+
+type DataState = PartitionOutlook['state'];
+
+export interface Losses {
+  readonly survivors: readonly NodeId[];
+  readonly lostNodes: readonly NodeId[];
+  readonly partitions: readonly DataState[];
+  readonly values: DataState;
+}
+
+export interface PlannedRecovery {
+  /** `change-map`: the voters choose the state like any other. `begin-era`: it is the first state of a new register. */
+  readonly kind: 'change-map' | 'begin-era';
+  readonly losses: Losses;
+  readonly state: MapState;
+}
+
+export type RecoveryStep =
+  | PlannedRecovery
+  | { readonly kind: 'none'; readonly losses: Losses }
+  | { readonly kind: 'wait' | 'refuse'; readonly reason: string };
+
+export interface RecoveryFacts {
+  readonly self: NodeId;
+  readonly clusterId: ClusterId;
+  /** For a cluster whose map no survivor knows. */
+  readonly founding: BootstrapPolicies;
+  readonly wallClockMs: number;
+  /** A random number, so that groups of survivors which do not see each other begin different eras. */
+  readonly salt: number;
+}
+
+/** @param surveys One of each live member. */
+export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFacts): RecoveryStep {
+  const members = surveys.filter(({ isExcluded }) => !isExcluded);
+  const failed = members.find(({ failure }) => failure !== undefined);
+  if (failed) return { kind: 'refuse', reason: `${failed.card.id} must be restarted or stopped (${failed.failure})` };
+  if (new Set(members.map(({ era }) => era)).size > 1)
+    return { kind: 'wait', reason: 'some nodes have yet to follow the last recovery' };
+  const newest = newestStates(members);
+  const [known] = newest;
+  const survivors = members.filter(({ card }) => !hasDisk(known?.value.removed, card));
+  if (!survivors.some(({ card }) => card.id === facts.self))
+    return { kind: 'refuse', reason: 'the cluster has gone on without this node' };
+  const disks = new Set(survivors.map(({ card }) => voterKey(card)));
+  if (known && newest.every((state) => isQuorum(state, disks))) return stepWithVoters(survivors);
+  if (survivors.some(({ holdsLease }) => holdsLease))
+    return { kind: 'wait', reason: 'voters that seem lost still grant leases' };
+  return newEra(survivors, known, facts);
+}
+
+/** Whether this plan has taken effect, or that of a simultaneous call. Only a recovery raises epochs so far. */
+export function hasTakenEffect({ state }: PlannedRecovery, surveys: readonly Survey[]): boolean {
+  const table = newestChosen(surveys)?.value.table;
+  return state.value.table.every(({ epoch }, at) => (table?.[at]?.epoch ?? 0) > epoch - missedEpochsMax / 2);
+}
+
+function newestChosen(surveys: readonly Survey[]): MapState | undefined {
+  return newestStates(surveys.map((survey) => ({ ...survey, vote: undefined })))[0];
+}
+
+function stepWithVoters(survivors: readonly Survey[]): RecoveryStep {
+  const known = newestChosen(survivors);
+  if (known === undefined || known.version < survivors[0]!.era)
+    return { kind: 'wait', reason: 'the voters have yet to confirm the map' };
+  const version = known.version + 1;
+  const { value, losses } = withoutLostNodes(known.value, survivors, version, 'whole');
+  const hasMajority = (placement: PartitionPlacement): boolean =>
+    2 * replicasOf(placement).filter((id) => losses.lostNodes.includes(id)).length < replicasOf(placement).length;
+  return known.value.table.every(hasMajority)
+    ? { kind: 'none', losses: { ...losses, lostNodes: [] } }
+    : { kind: 'change-map', losses, state: { ...known, version, value } };
+}
+
+function newEra(survivors: readonly Survey[], known: MapState | undefined, facts: RecoveryFacts): PlannedRecovery {
+  const { self, clusterId, founding, wallClockMs, salt } = facts;
+  const highest = Math.max(known?.version ?? 0, founding.tokensAbove ?? 0, ...survivors.map((each) => each.highestEra));
+  const version = versionAfter(highest, wallClockMs) + salt;
+  const cards = survivors.map(({ card }) => card);
+  const newestFormatOf = (id: NodeId): number | undefined => survivors.find(({ card }) => card.id === id)?.newestFormat;
+  const map =
+    known?.value ??
+    firstMap(
+      clusterId,
+      cards,
+      { founding, formats: readableFormats },
+      { id: self, newestFormatOf, hasEntries: () => false },
+    );
+  const { value, losses } = withoutLostNodes(map, survivors, version, known ? 'behind' : 'gone');
+  return { kind: 'begin-era', losses, state: recoveredState(withoutTurns(value, version), version) };
+}
+
+/** @param mapState What is left of the map itself. While it is `whole`, the surviving primaries are at work. */
+function withoutLostNodes(
+  map: MapContent,
+  survivors: readonly Survey[],
+  version: number,
+  mapState: DataState,
+): { readonly value: MapContent; readonly losses: Losses } {
+  const roster = survivors.map(({ card }) => ({ ...card, state: 'active' as const }));
+  const lost = map.roster.filter((node) => !hasDisk(roster, node)).map(({ id, storageId }) => ({ id, storageId }));
+  const isLeft = (id: NodeId): boolean => mapState !== 'gone' && !lost.some((node) => node.id === id);
+  const load = new Map(roster.map(({ id }) => [id, 0]));
+  const placed = map.table.map((placement, partition): [PartitionPlacement, DataState] => {
+    const replicas = replicasOf(placement);
+    const counted = replicas.filter(isLeft);
+    if (mapState === 'whole' && counted.length === replicas.length && isLeft(placement.moving?.to ?? placement.primary))
+      return [placement, 'whole'];
+    const ends = survivors.map(({ card: { id }, replicas }) => ({ id, ...(replicas.get(partition) ?? noReplica) }));
+    // A learner, or a node that has yet to remove its former replica, may have more than the replicas of the map.
+    const [best] = ends
+      .filter(({ id, hasEntries }) => hasEntries || counted.includes(id))
+      .sort((a, b) => b.epoch - a.epoch || b.seq - a.seq || load.get(a.id)! - load.get(b.id)!);
+    const hasPrimary = isLeft(placement.primary);
+    const primary = mapState === 'whole' && hasPrimary ? placement.primary : (best?.id ?? leastLoaded(load));
+    load.set(primary, load.get(primary)! + 1);
+    const deposed = new Set([...(placement.previousPrimaries?.nodes ?? []), placement.primary]);
+    deposed.delete(primary);
+    const next = {
+      epoch: Math.max(placement.epoch, ...ends.map(({ promised }) => promised)) + missedEpochsMax,
+      primary,
+      followers: counted.filter((id) => id !== primary),
+      ...(deposed.size > 0 && { previousPrimaries: { nodes: [...deposed], since: version } }),
+    };
+    if (best === undefined) return [next, 'gone'];
+    // The replicas may have moved in a map that only the lost nodes knew.
+    const isOutdated = mapState !== 'whole' && (best.hasEntries ? best.epoch : best.promised) > placement.epoch;
+    return [next, !isOutdated && (hasPrimary || 2 * counted.length > replicas.length) ? 'whole' : 'behind'];
+  });
+  const removed = [...(map.removed ?? []), ...lost].slice(-removedMax);
+  return {
+    value: { ...contentOf(map), roster, ...(removed.length > 0 && { removed }), table: placed.map(([next]) => next) },
+    losses: {
+      survivors: roster.map(({ id }) => id),
+      lostNodes: lost.map(({ id }) => id).sort(),
+      partitions: placed.map(([, state]) => state),
+      values: mapState,
+    },
+  };
+}
+
+const noReplica = { epoch: 0, seq: 0, promised: 0, hasEntries: false };
+
+/**
+ * Waiting nodes queue again, because the lost voters may have granted higher tokens than theirs. A turn with a lease of its
+ * own stays as a challenged claim of no process, so that its successor waits for that lease.
+ */
+function withoutTurns(map: MapContent, version: number): MapContent {
+  const queues = new QueueValues(map.values);
+  for (const [key, text] of Object.entries(map.values ?? {})) {
+    const head = key.startsWith(queuePrefix) ? decodeQueue(text)?.claims[0] : undefined;
+    if (head === undefined) continue;
+    queues.put(
+      key.slice(queuePrefix.length),
+      head.leaseMs === undefined
+        ? { claims: [], deposed: { since: version, nodes: [] } }
+        : { claims: [{ ...head, run: '', generation: 0, challenged: version }] },
+    );
+  }
+  const values = queues.toRecord();
+  return values ? { ...map, values } : map;
+}

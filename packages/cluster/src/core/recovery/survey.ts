@@ -1,0 +1,44 @@
+import type { NodeId } from '@engram/kernel';
+import type { Accepted, MapContent, RegisterState } from '@engram/placement/core';
+import type { NodeInfo } from '../cluster-messages.js';
+import { saysMore } from '../map-source.js';
+import type { ReplicaEnd } from '../recovery-plan.js';
+
+export type MapState = RegisterState<MapContent>;
+
+/** What a running node tells a recovery about itself. */
+export interface Survey {
+  readonly card: NodeInfo;
+  readonly newestFormat: number;
+  /** The first map version of the register that the node takes part in. 0 until a recovery has replaced the register. */
+  readonly era: number;
+  /** The highest era that it has heard of, even if that never began. */
+  readonly highestEra: number;
+  /** Whether it knows that the cluster has gone on without it. */
+  readonly isExcluded: boolean;
+  readonly failure: string | undefined;
+  /** The other members that it takes for alive. */
+  readonly sees: readonly NodeId[];
+  readonly holdsLease: boolean;
+  /** The partitions for which it takes writes. */
+  readonly leads: readonly number[];
+  readonly chosen: MapState | undefined;
+  readonly vote: Accepted<MapContent> | undefined;
+  readonly replicas: ReadonlyMap<number, ReplicaEnd & { readonly hasEntries: boolean }>;
+}
+
+/** The newest states that these nodes know, chosen ones first. There are several if changes have competed. */
+export function newestStates(surveys: readonly Survey[]): readonly MapState[] {
+  const states = [
+    ...surveys.flatMap(({ chosen }) => chosen ?? []),
+    ...surveys.flatMap(({ vote }) => vote?.state ?? []),
+  ];
+  return states.filter((state) => !states.some((other) => saysMore(other, state)));
+}
+
+type Disk = Pick<NodeInfo, 'id' | 'storageId'>;
+
+/** Whether a list has this node with this disk. */
+export function hasDisk(disks: readonly Disk[] | undefined, { id, storageId }: Disk): boolean {
+  return disks?.some((disk) => disk.id === id && disk.storageId === storageId) === true;
+}

@@ -1,0 +1,184 @@
+/** The call `recover`: surveys the live members and takes the next step, until their cluster takes writes. */
+import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type SpaceId } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import { ballotZero, checkMap } from '@engram/placement/core';
+import {
+  hasTakenEffect,
+  nextRecoveryStep,
+  type Losses,
+  type PlannedRecovery,
+  type RecoveryStep,
+} from '../../core/recovery/next-step.js';
+import type { Survey } from '../../core/recovery/survey.js';
+import { checkTimeout } from '../calls/open-calls.js';
+import type { RecoveryMember } from './recovery-member.js';
+import type { RecoveredState, RecoverOptions, RecoveryReport } from './recovery-report.js';
+
+const pauseMs = 200;
+
+export async function recover(member: RecoveryMember, options: RecoverOptions = {}): Promise<RecoveryReport> {
+  checkOptions('recover', options, { dryRun: true, timeoutMs: true });
+  const { dryRun = false, timeoutMs = 60_000 } = options;
+  if (typeof dryRun !== 'boolean')
+    throw new OptionsError('dryRun', `must be true or false, not ${describeValue(dryRun)}`);
+  checkTimeout(timeoutMs);
+  return new RecoverCall(member, dryRun, timeoutMs).run();
+}
+
+class RecoverCall {
+  readonly #member: RecoveryMember;
+  readonly #isDryRun: boolean;
+  readonly #timeoutMs: number;
+  readonly #writable = new Set<number>();
+  #attempt: PlannedRecovery | undefined;
+  #waitsFor = 'some nodes have yet to answer';
+  #isOver = false;
+
+  constructor(member: RecoveryMember, isDryRun: boolean, timeoutMs: number) {
+    this.#member = member;
+    this.#isDryRun = isDryRun;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async run(): Promise<RecoveryReport> {
+    const late = `The recovery did not end within ${this.#timeoutMs} ms`;
+    try {
+      const terms = { timeoutMs: this.#timeoutMs, late, isWrite: !this.#isDryRun };
+      return await this.#member.parts.node.calls.settle(this.#repeat(), terms);
+    } catch (error) {
+      if ((error as Error).message !== late) throw error;
+      throw this.#unfinished('deadline_exceeded', `${late}: ${this.#waitsFor}.`);
+    } finally {
+      this.#isOver = true;
+    }
+  }
+
+  async #repeat(): Promise<RecoveryReport> {
+    const { host, node } = this.#member.parts;
+    await node.seedsContacted;
+    for (; ; await sleep(host.clock, pauseMs)) {
+      this.#checkActive();
+      const outcome = await this.#round().catch((error: unknown) => {
+        if (error instanceof EngramError && error.retryable) return error.message;
+        throw error;
+      });
+      if (typeof outcome !== 'string') return outcome;
+      this.#waitsFor = outcome;
+    }
+  }
+
+  /** Returns the report, or why another round is needed. */
+  async #round(): Promise<RecoveryReport | string> {
+    const surveys = await this.#surveyAll();
+    const step = this.#nextStep(surveys);
+    const done = this.#attempt && hasTakenEffect(this.#attempt, surveys) ? this.#attempt : undefined;
+    switch (step.kind) {
+      case 'wait':
+        return step.reason;
+      case 'refuse':
+        throw this.#unfinished('precondition_failed', `The cluster cannot be recovered from here: ${step.reason}.`);
+      case 'none':
+        for (const { leads } of surveys) for (const partition of leads) this.#writable.add(partition);
+        if (!this.#isDryRun && this.#writable.size < step.losses.partitions.length)
+          return 'some partitions take no writes yet';
+        return this.#report((done ?? step).losses, done !== undefined);
+      default:
+        if (this.#isDryRun) return this.#report(step.losses, true);
+        // They may only be restarting, so giving them up takes another call.
+        if (done)
+          throw this.#unfinished(
+            'precondition_failed',
+            `${step.losses.lostNodes.join(', ')} failed during the recovery.`,
+          );
+        return this.#perform(step, surveys);
+    }
+  }
+
+  /** The surveys of all live members, in the order of their ids. */
+  async #surveyAll(): Promise<readonly Survey[]> {
+    const member = this.#member;
+    const { id } = member.parts.node;
+    const { others } = member;
+    const answers = await Promise.all(
+      others.map(({ name, metadata }) =>
+        member.survey(name).catch((error: unknown) => {
+          // A node that belongs to no cluster has no data, and joins later.
+          if (metadata && metadata.clusterId === undefined) return [];
+          throw error;
+        }),
+      ),
+    );
+    const surveys = [...answers.flat(), await member.survey(id)];
+    const asked = new Set([id, ...others.map(({ name }) => name)]);
+    const missed = surveys.flatMap(({ sees }) => sees).find((name) => !asked.has(name));
+    if (missed) throw new EngramError('unavailable', `the nodes do not agree on whether ${missed} is alive`);
+    return surveys.sort((a, b) => (a.card.id < b.card.id ? -1 : 1));
+  }
+
+  #nextStep(surveys: readonly Survey[]): RecoveryStep {
+    const { host, node } = this.#member.parts;
+    const { recovery, coordinator } = node.driver;
+    const clusterId = recovery.clusterId();
+    if (coordinator.name !== 'builtin') return { kind: 'refuse', reason: `${coordinator.name} keeps its map` };
+    if (clusterId === undefined) return { kind: 'wait', reason: `this node has met no cluster (${node.waitsFor})` };
+    return nextRecoveryStep(surveys, {
+      self: node.id,
+      clusterId,
+      founding: recovery.founding,
+      wallClockMs: host.wallClockMs(),
+      salt: host.random.fork(`era ${nowMs(host.clock)}`).below(2 ** 20),
+    });
+  }
+
+  async #perform(plan: PlannedRecovery, surveys: readonly Survey[]): Promise<string> {
+    const member = this.#member;
+    const { node, log } = member.parts;
+    const { state, losses } = plan;
+    checkMap(state.value);
+    this.#checkActive();
+    // Logged first, because a crash would take the report with it.
+    if (JSON.stringify(losses) !== JSON.stringify(this.#attempt?.losses)) {
+      const { stateOf: _, ...details } = this.#report(losses, true);
+      log.warn(details, 'recovering the cluster without its lost nodes');
+    }
+    this.#attempt = plan;
+    this.#writable.clear();
+    if (plan.kind === 'change-map') {
+      node.driver.recovery.dispatch({ kind: 'recovery-planned', state });
+      return 'the voters have yet to accept the new map';
+    }
+    const { era } = surveys.find(({ card }) => card.id === node.id)!;
+    for (const id of losses.survivors)
+      if (!(await member.reserve(id, era, state.version))) return `${id} takes part in another recovery`;
+    this.#checkActive();
+    await member.enter(era, state.version, { ballot: ballotZero, state });
+    return 'the other nodes have yet to follow';
+  }
+
+  #checkActive(): void {
+    if (this.#isOver || this.#member.parts.node.isClosing)
+      throw new EngramError('shutting_down', 'This node is closed.');
+  }
+
+  #unfinished(code: 'deadline_exceeded' | 'precondition_failed', message: string): EngramError {
+    if (this.#attempt === undefined) return new EngramError(code, message, { hint: 'Nothing was changed.' });
+    return new EngramError(code, message, {
+      hint: 'Call recover again. The log of this node says what this call may have given up.',
+      details: { indeterminate: true },
+    });
+  }
+
+  #report({ partitions, ...losses }: Losses, isNeeded: boolean): RecoveryReport {
+    const { driver } = this.#member.parts.node;
+    const all = (state: RecoveredState): number[] => [...partitions.keys()].filter((at) => partitions[at] === state);
+    return {
+      isNeeded,
+      ...losses,
+      partitions: { whole: all('whole'), behind: all('behind'), gone: all('gone') },
+      stateOf(key) {
+        if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);
+        return partitions[driver.partitionOf(key as SpaceId)]!;
+      },
+    };
+  }
+}

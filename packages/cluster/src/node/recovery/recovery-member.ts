@@ -1,0 +1,215 @@
+import { EngramError, growingMax, isNodeId, type Log, type NodeId } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import type { Accepted, MapContent } from '@engram/placement/core';
+import type { SwimMember } from '@engram/swim';
+import { EraReservation, meetEra } from '../../core/recovery/eras.js';
+import { hasDisk, type Survey } from '../../core/recovery/survey.js';
+import type { Host } from '../host.js';
+import type { MemberMetadata } from '../membership/member-metadata.js';
+import type { ReplicatingNode } from '../replicating-node.js';
+import type { RequestStreams } from '../transport/request-streams.js';
+import { readEra, writeEra } from './era-file.js';
+import { decodeSurvey, encodeSurvey } from './survey-codec.js';
+
+const surveyMethod = '/engram.cluster.Recovery/Survey';
+const reserveMethod = '/engram.cluster.Recovery/Reserve';
+const callMs = 3_000;
+const meetEveryMs = 500;
+const pollMs = 10;
+const excludedReason =
+  'its cluster was recovered without it; save what you need of its state, then start it with an empty data directory';
+
+export interface RecoveryParts {
+  readonly host: Host;
+  readonly node: ReplicatingNode;
+  readonly streams: RequestStreams;
+  readonly directory: string;
+  readonly log: Log;
+}
+
+type Member = SwimMember<MemberMetadata>;
+
+/** The part of every node in recoveries: it answers surveys, keeps nodes of other eras out, and enters a new era. */
+export class RecoveryMember {
+  readonly parts: RecoveryParts;
+  readonly #reservation = new EraReservation();
+  /** The generations of members that have stopped for good, so that they are not asked again. */
+  readonly #excluded = new Map<NodeId, number>();
+  #era = 0;
+  #entering: Promise<void> | undefined;
+  #isMeeting = false;
+  #isExcluded = false;
+
+  constructor(parts: RecoveryParts) {
+    this.parts = parts;
+  }
+
+  /** Must be called before the node listens. @throws EngramError `store_damaged` */
+  async open(): Promise<void> {
+    const { host, node, directory } = this.parts;
+    this.#era = await readEra(directory, host.files, () => node.driver.recovery.storedVote()?.state.version ?? 0);
+    node.membership.era = this.#era;
+    node.driver.links.admitOnly((peer) => this.#admits(peer));
+    node.peers.observe({ onMembers: () => void this.#meetOtherEras() });
+    this.#answer(surveyMethod, () => encodeSurvey(this.#ownSurvey()));
+    this.#answer(reserveMethod, (request) => {
+      const [by, from, era] = JSON.parse(request.toString());
+      return Buffer.of(
+        Number(isNodeId(by) && Number.isInteger(era) && era < growingMax && this.#reserve(by, from, era)),
+      );
+    });
+  }
+
+  /** Resolves when nothing more is written to the directory of a node that closes. */
+  async close(): Promise<void> {
+    await this.#entering?.catch(() => undefined);
+  }
+
+  /** The other members that are alive or suspect. */
+  get others(): readonly Member[] {
+    return [...this.parts.node.membership.met.values()].filter(({ state }) => state === 'alive' || state === 'suspect');
+  }
+
+  async survey(id: NodeId): Promise<Survey> {
+    return id === this.parts.node.id ? this.#ownSurvey() : decodeSurvey(await this.#call(id, surveyMethod, []));
+  }
+
+  /** Reserves a survivor for the step from one era to the next. */
+  async reserve(id: NodeId, from: number, era: number): Promise<boolean> {
+    const by = this.parts.node.id;
+    return id === by ? this.#reserve(by, from, era) : (await this.#call(id, reserveMethod, [by, from, era]))[0] === 1;
+  }
+
+  /** Stores the first vote of an era, and then publishes it. Does nothing if another era has come first. */
+  async enter(from: number, era: number, vote: Accepted<MapContent>): Promise<void> {
+    if (this.#entering || from !== this.#era || !this.#reservation.allows(era, this.parts.host.clock.now())) return;
+    await (this.#entering = this.#enter(era, vote).finally(() => (this.#entering = undefined)));
+  }
+
+  async #enter(era: number, vote: Accepted<MapContent>): Promise<void> {
+    const { host, node, directory, log } = this.parts;
+    const { driver } = node;
+    driver.recovery.confirmCluster();
+    await this.#until(() => driver.core !== undefined);
+    await writeEra(directory, host.files, era, this.#era);
+    this.#era = era;
+    driver.links.admitOnly((peer) => this.#admits(peer));
+    driver.recovery.dispatch({ kind: 'register-replaced', firstVersion: era, vote });
+    await this.#until(() => (driver.core?.vote?.state.version ?? 0) >= era);
+    node.membership.era = era;
+    log.info({ era }, 'this node takes part in a recovered cluster');
+    void node.peers.publish();
+    void this.#meetOtherEras();
+  }
+
+  async #until(isDone: () => boolean): Promise<void> {
+    for (; ; await sleep(this.parts.host.clock, pollMs)) {
+      if (this.parts.node.isClosing) throw new EngramError('shutting_down', 'This node is closed.');
+      if (this.#failure !== undefined) throw new EngramError('not_ready', this.#failure);
+      if (isDone()) return;
+    }
+  }
+
+  get #failure(): string | undefined {
+    const { failure, driver } = this.parts.node;
+    return failure ?? (driver.hasLostVote ? 'its disk has failed to store a vote' : undefined);
+  }
+
+  /** Eras only rise, so of two nodes the later one always refuses, however old its news of the other. */
+  #admits(peer: NodeId): boolean {
+    if (this.#era === 0) return true;
+    const { membership, driver } = this.parts.node;
+    const metadata = membership.met.get(peer)?.metadata;
+    if (metadata === undefined || metadata.era !== undefined) return metadata?.era === this.#era;
+    // An earlier release knows no eras. It may run here after a rollback.
+    const known = [driver.core?.chosen, driver.core?.vote?.state].find((state) => state && state.version >= this.#era);
+    return known !== undefined && !hasDisk(known.value.removed, { id: peer, storageId: metadata.storageId ?? '' });
+  }
+
+  async #meetOtherEras(): Promise<void> {
+    const { host, node } = this.parts;
+    const { met } = node.membership;
+    for (const { metadata } of met.values()) this.#reservation.heardOf(metadata?.era ?? 0);
+    for (const id of this.#excluded.keys()) if (!met.has(id)) this.#excluded.delete(id);
+    if (this.#isMeeting) return;
+    this.#isMeeting = true;
+    const isOfOtherEra = ({ name, generation, metadata }: Member): boolean =>
+      (metadata?.era ?? this.#era) !== this.#era && this.#excluded.get(name) !== generation;
+    while (!node.isClosing && node.failure === undefined && this.others.some(isOfOtherEra)) {
+      // What fails here is repeated in the next round, and neither waits for a member that has just died.
+      for (const member of this.others.filter(isOfOtherEra)) this.#meet(member).catch(() => undefined);
+      await sleep(host.clock, meetEveryMs);
+    }
+    this.#isMeeting = false;
+  }
+
+  async #meet({ name, generation }: Member): Promise<void> {
+    const other = await this.survey(name);
+    if (other.isExcluded) this.#excluded.set(name, generation);
+    const verdict = meetEra(this.#ownSurvey(), other);
+    if (verdict.kind === 'enter') return this.enter(this.#era, other.era, verdict.vote);
+    if (verdict.kind === 'stay') return;
+    this.#isExcluded = true;
+    this.parts.node.driver.recovery.stop(excludedReason);
+  }
+
+  #reserve(by: NodeId, from: number, era: number): boolean {
+    return !this.#entering && from === this.#era && this.#reservation.reserve(by, era, this.parts.host.clock.now());
+  }
+
+  #ownSurvey(): Survey {
+    const { host, node } = this.parts;
+    const { driver } = node;
+    const { core } = driver;
+    const isStarting = !core && node.membership.formation().state === 'joined' && this.#failure === undefined;
+    if (this.#entering || isStarting) throw new EngramError('unavailable', `${node.id} is joining the cluster`);
+    const partitions = driver.replication()?.partitions ?? [];
+    return {
+      card: driver.card,
+      newestFormat: driver.newestFormat,
+      era: node.membership.era ?? 0,
+      highestEra: this.#reservation.highest,
+      isExcluded: this.#isExcluded || driver.isRemoved,
+      failure: this.#failure,
+      sees: this.others.map(({ name }) => name),
+      holdsLease: core?.holdsLease(host.clock.now()) === true,
+      leads: partitions.map(({ partition }) => partition).filter((partition) => driver.leads(partition)),
+      chosen: core?.chosen,
+      vote: core?.vote,
+      replicas: new Map(
+        partitions.map(({ partition, position, promised, entriesSetAside }) => [
+          partition,
+          { ...position, promised, hasEntries: position.seq + entriesSetAside > 0 },
+        ]),
+      ),
+    };
+  }
+
+  #answer(method: string, respond: (request: Buffer) => Buffer): void {
+    const { driver, id } = this.parts.node;
+    driver.answerCall(method, async (_, request) => {
+      try {
+        return { outcome: 'answered', response: respond(request), metadata: undefined };
+      } catch (error) {
+        return { outcome: 'failed', error, context: { node: id } };
+      }
+    });
+  }
+
+  async #call(id: NodeId, method: string, fields: readonly unknown[]): Promise<Buffer> {
+    const request = Buffer.from(JSON.stringify(fields));
+    const outcome = await this.parts.streams.to(id)?.call({ method, request, metadata: new Map(), timeoutMs: callMs });
+    if (outcome?.kind === 'answered') return Buffer.from(outcome.response);
+    if (outcome?.kind !== 'refused' || outcome.error.retryable)
+      throw new EngramError('unavailable', `${id} does not answer, and is not known to be dead`);
+    if (this.parts.node.membership.met.get(id)?.metadata?.era !== undefined) throw outcome.error;
+    throw new EngramError(
+      'precondition_failed',
+      `${id} runs an earlier release, which cannot take part in a recovery.`,
+      {
+        hint: 'Restart it with this release and its data directory, or stop it to give up its data.',
+        details: { node: id },
+      },
+    );
+  }
+}

@@ -1,0 +1,16 @@
+import type { ClusterId } from '@engram/kernel';
+import type { Accepted, MapContent } from '@engram/placement/core';
+import type { BootstrapPolicies, ClusterEvent } from '../../core/index.js';
+
+/** What a recovery needs from the driver of a node. */
+export interface RecoveryPorts {
+  readonly founding: BootstrapPolicies;
+  /** The cluster that the node belongs to, or has only heard of. */
+  clusterId(): ClusterId | undefined;
+  /** Lets the node join the cluster that it has heard of, without waiting for its map. */
+  confirmCluster(): void;
+  storedVote(): Accepted<MapContent> | undefined;
+  dispatch(event: ClusterEvent): void;
+  /** Ends replication until the next start. */
+  stop(reason: string): void;
+}

@@ -1,0 +1,33 @@
+import { EngramError } from '@engram/kernel';
+import {
+  ballotZero,
+  clusterMapCodec,
+  decodeAcceptorState,
+  encodeAcceptorState,
+  type Accepted,
+  type MapContent,
+} from '@engram/placement/core';
+import type { Survey } from '../../core/recovery/survey.js';
+
+/** JSON, with the maps as a voter stores them. */
+export function encodeSurvey({ chosen, vote, replicas, ...plain }: Survey): Buffer {
+  const maps = { chosen: encodeVote(chosen && { ballot: ballotZero, state: chosen }), vote: encodeVote(vote) };
+  return Buffer.from(JSON.stringify({ ...plain, ...maps, replicas: [...replicas] }));
+}
+
+/** @throws for bytes that are no survey */
+export function decodeSurvey(bytes: Buffer): Survey {
+  const { chosen, vote, replicas, ...plain } = JSON.parse(bytes.toString());
+  return { ...plain, chosen: decodeVote(chosen)?.state, vote: decodeVote(vote), replicas: new Map(replicas) };
+}
+
+function encodeVote(accepted: Accepted<MapContent> | undefined): string {
+  const state = { promised: accepted?.ballot ?? ballotZero, accepted };
+  return Buffer.from(encodeAcceptorState(state, clusterMapCodec)).toString('base64');
+}
+
+function decodeVote(text: string): Accepted<MapContent> | undefined {
+  const decoded = decodeAcceptorState(Buffer.from(text, 'base64'), clusterMapCodec);
+  if (decoded.kind === 'decoded') return decoded.message.accepted;
+  throw new EngramError('invalid_argument', `The map of another node cannot be read: ${decoded.reason}.`);
+}

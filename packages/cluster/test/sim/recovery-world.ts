@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import type { ClusterNodeOptions, RecoverOptions, RecoveryReport } from '../../src/index.js';
+import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
+import { pageView, PageViews } from '../page-views.js';
+
+class ReadableViews extends PageViews {
+  readKey(page: string): Uint8Array {
+    return Buffer.from(JSON.stringify(this.totals(page)));
+  }
+}
+
+export type Node = Machine<ReadableViews>;
+export const keys = Array.from({ length: 16 }, (_, at) => `key-${at}`);
+
+/** A simulated cluster that remembers its acknowledged writes and its tokens. */
+export class RecoveryWorld extends Cluster<ReadableViews> {
+  readonly tokens: number[] = [];
+  readonly #acknowledged = new Map(keys.map((key) => [key, [] as string[]]));
+  #writes = 0;
+
+  static async formed(seed: number, nodes: number, options: Partial<ClusterNodeOptions> = {}): Promise<RecoveryWorld> {
+    const node = { policies: { partitions: 8 }, ...options };
+    const world = new RecoveryWorld({ seed, nodes, node, stateMachine: () => new ReadableViews() });
+    await world.expectWorking();
+    return world;
+  }
+
+  get running(): Node[] {
+    return this.nodes.filter(({ isAlive, node }) => isAlive && node?.failure === undefined);
+  }
+
+  get voters(): Node[] {
+    const { voters } = this.running[0]!.node!.driver.map()!;
+    return this.nodes.filter((node) => voters.some(({ id }) => id === node.id));
+  }
+
+  async write(node: Node, key: string): Promise<void> {
+    const name = `write-${++this.#writes}`;
+    await node.append(key, pageView(key, name, 1));
+    this.#acknowledged.get(key)!.push(name);
+  }
+
+  async takeToken(node: Node): Promise<void> {
+    await node.lock('lock', ({ token }) => void this.tokens.push(token));
+  }
+
+  recover(node: Node, options?: RecoverOptions): Promise<RecoveryReport> {
+    return this.settle(
+      node.within((handle) => handle.recover(options)),
+      90_000,
+    );
+  }
+
+  /** Stops expecting the writes that a report gives up. */
+  excuse(report: Pick<RecoveryReport, 'stateOf'>): void {
+    for (const key of keys) if (report.stateOf(key) !== 'whole') this.#acknowledged.set(key, []);
+  }
+
+  /** Every node gets ready and takes a lock, tokens have risen, and every key takes a write and has all earlier ones. */
+  async expectWorking(nodes = this.nodes.some(({ node }) => node) ? this.running : this.nodes): Promise<void> {
+    const unready = (): string[] =>
+      nodes.flatMap(({ id, node, isReady }) =>
+        isReady && !node?.waitsFor ? [] : `${id}: ${node?.failure ?? node?.waitsFor}`,
+      );
+    await this.run(60_000, () => unready().length === 0);
+    assert.deepEqual(unready(), []);
+    for (const node of nodes) await this.settle(this.takeToken(node));
+    assert.deepEqual(
+      this.tokens,
+      [...new Set(this.tokens)].sort((a, b) => a - b),
+    );
+    const check = async (key: string, at: number): Promise<void> => {
+      const node = nodes[at % nodes.length]!;
+      await this.write(node, key);
+      const expected = [...this.#acknowledged.get(key)!];
+      const stored = JSON.parse(Buffer.from(await node.read(key)).toString());
+      assert.deepEqual(
+        expected.filter((name) => !(name in stored)),
+        [],
+        `${key} lacks acknowledged writes`,
+      );
+    };
+    await this.settle(Promise.all(keys.map(check)));
+  }
+}
