@@ -23,6 +23,7 @@ export {
 } from './node/cluster-node.js';
 export type { ClusterSwim } from './node/membership/cluster-swim.js';
 export { ClusterKeyring } from './node/membership/cluster-keyring.js';
+export type { LeaveOptions } from './node/leave.js';
 export type { ClusterNodeEvents } from './node/node-events.js';
 export type { RecoveredState, RecoverOptions, RecoveryReport } from './node/recovery/recovery-report.js';
 export type { Durability } from './node/replicas/replicated-log.js';

@@ -61,7 +61,7 @@ import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
 import { DiskWatch, type DiskCondition } from './disk-watch.js';
-import { StandIns } from './stand-ins.js';
+import { Leaves } from './leaving/leaves.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
 import { MoveTargets, type StalledTarget } from './move-targets.js';
@@ -112,7 +112,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #hasUnsent: (() => boolean) | undefined;
   readonly #steppingDown: SteppingDown;
   readonly #disk: DiskWatch;
-  readonly #standIns: StandIns;
+  readonly #leaves: Leaves;
   readonly #assignments: Assignments;
   readonly #fencedEpochs = new FencedEpochs();
   readonly #failovers: Failovers;
@@ -217,7 +217,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     });
     this.#reconciler = new ReplicaReconciler(this.#id, {
       leads: (partition) => !this.#room.cannotWrite(this.#id) && this.#isCurrentPrimary(partition, this.#now),
-      isAlive: (node) => this.#room.canWrite(node),
+      isAlive: (node) => this.#room.canWrite(node) && this.#neighbours.isCountedOn(node),
       lackOfRoom: (node) => this.#room.lackOf(node),
       progressOf: (node, partition) => this.#replication?.progressOf(partition, node) ?? 0,
       follows: (node, partition) =>
@@ -254,15 +254,15 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       canLead: (node) => this.#room.canWrite(node),
       syncMsOf: (node) => this.#neighbours.syncMsOf(node),
     });
-    this.#standIns = new StandIns({
+    this.#leaves = new Leaves(this.#options.absentNodes, start.fresh, {
       id: this.#id,
-      isAbsent: (node) =>
-        !this.#neighbours.isAlive(node) ||
-        (this.#neighbours.isSuspect(node) && this.#replication?.hasLost(node) === true),
+      neighbours: this.#neighbours,
       hasLost: (node) => this.#replication?.hasLost(node) === true,
       canStore: (node) => !this.#signs.declines(node) && this.#room.lackOf(node) === undefined,
-      others: () => this.#neighbours.others,
       holdsLease: (now) => this.#lease.isHeld(now),
+      areVotersSettled: () => this.#state?.previousVoters === undefined,
+      hasUnsent: (now) => this.#hasWritesToPassOn(now),
+      isInCharge: (map) => this.#duties.isInCharge(map),
     });
     this.#unheard = new Unheard(this.#id);
     this.#source = new MapSource(
@@ -271,6 +271,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         known: () => this.#state,
         clusterId: () => this.#clusterId,
         isRemoved: () => this.#isRemoved,
+        areVotersGone: (now) => this.#neighbours.areVotersGone(now),
         others: () => this.#neighbours.others,
         send: (to, message) => this.#outbox.send(to, message),
         learn: (state, now) => this.#learn(state, now),
@@ -402,9 +403,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   get isRemoved(): boolean {
     return this.#isRemoved;
   }
-  /** Whether the vote and the replicas of an absent node are moving, so that this node can leave. @internal */
-  get isFindingStandIns(): boolean {
-    return this.#standIns.isSearching;
+  /** How far this node and others have got with leaving. @internal */
+  get leaves(): Pick<Leaves, 'outcome' | 'awaited'> {
+    return this.#leaves;
   }
   /** Why this node cannot use the map in the external engine. Undefined if it can, and while the engine does not answer. */
   get externalProblem(): ExternalProblem | undefined {
@@ -575,8 +576,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'turn-finished':
         return this.#turns.finished(event.name, event.token, now);
       case 'leave-planned':
-        if (this.#map && this.#neighbours.isInRoster) this.#standIns.begin(this.#map, event.forgets, now);
-        return this.#standIns.isSearching ? this.#ticks.dueAt(now) : undefined;
+        this.#leaves.plan({ permanent: false, timeoutMs: this.#options.lostMs, ...event }, now);
+        return this.#ticks.dueAt(now);
       case 'leave':
         this.#commands.abandon();
         return this.#steppingDown.leave(this.#map !== undefined, now);
@@ -634,7 +635,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return (
       this.#lease.isHeld(now) &&
       !this.#writer.isChanging &&
-      !this.#standIns.isSearching &&
+      !this.#leaves.isPlanned &&
       this.#disk.condition.state === 'ok' &&
       this.#assignments.held + this.#reconciler.held + this.#commands.held === 0 &&
       this.#map?.roster.every(({ id }) => (this.#coordinator.lastUntil(id) ?? now) >= now) === true
@@ -644,6 +645,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Does everything that has become due through time or through received messages. */
   #tick(lateMs: number, now: Instant): void {
     if (this.#clusterId === undefined) return;
+    this.#leaves.watch(this.#map, now);
     if (!this.#map || this.#map.version < this.#firstVersion) {
       if (this.#steppingDown.isLeaving) return;
       const bootstraps = this.#founds && this.#coordinator.mayFound;
@@ -651,10 +653,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     }
     this.#assignments.activateHeldBack(this.#map, now);
     this.#steppingDown.setDiskUnfit(this.#disk.watch(this.#map, lateMs, now), now);
-    this.#standIns.watch(now);
     if (this.#steppingDown.isLeaving || this.#steppingDown.isHandingOver)
       return this.#steppingDown.handAllOver(this.#map, now);
-    if (!this.#neighbours.isInRoster) this.#source.askOthers(now);
+    if (!this.#neighbours.isInRoster || this.#neighbours.areVotersGone(now)) this.#source.askOthers(now);
     if (this.#state?.previousVoters !== undefined) this.#source.settleVoters(now);
     if (this.#state && this.#lease.awaitsVoters) this.#lease.ask(this.#state, now);
     const silentAt = this.#signs.update(this.#map, now);
@@ -673,7 +674,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // A new epoch would end the failover of the partitions that this node cannot write.
     const mayTend = !this.#steppingDown.isInMinorityMode && unwritable.size === 0;
     const mine =
-      withNodeRegistered(this.#map, this.#card) ??
+      (this.#leaves.isPlanned ? undefined : withNodeRegistered(this.#map, this.#card)) ??
+      this.#leaves.next(this.#map, now) ??
       (mayTend ? this.#changeAsPrimary(this.#map, now) : undefined) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#writer.change(mine, undefined, now);
@@ -681,8 +683,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // Without a lease this node is unreachable or its log has failed. The other nodes then maintain the map.
     if (!this.#lease.isHeld(now)) return;
     this.#relieve(this.#map, now);
-    const standIn = this.#standIns.next(this.#map, this.#map.policies.strategy ?? this.#options.founding.strategy, now);
-    if (standIn) return this.#writer.change(standIn.content, standIn.voters, now);
     this.#duties.perform(this.#map, now);
     this.#turns.propose(this.#map, now);
   }
@@ -727,9 +727,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** The map without this node, once it is decommissioned and the other nodes have all its data. */
   #leaveRoster(map: ClusterMap, now: Instant): MapContent | undefined {
     const removal = withoutDecommissioned(map, (id) => id === this.#id);
-    const offers =
-      removal && this.#replication?.status(now).partitions.some(({ entriesSetAside }) => entriesSetAside > 0);
-    return offers || (removal && this.#hasUnsent?.()) ? undefined : removal;
+    return removal && !this.#hasWritesToPassOn(now) ? removal : undefined;
+  }
+
+  #hasWritesToPassOn(now: Instant): boolean {
+    const offers = this.#replication?.status(now).partitions.some(({ entriesSetAside }) => entriesSetAside > 0);
+    return offers === true || this.#hasUnsent?.() === true;
   }
 
   /** Has the primary of a partition hand it over, whether that is this node or another. */
@@ -768,6 +771,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#state = state;
     this.#map = map;
     this.#neighbours.updateMap(map);
+    this.#leaves.mapChanged(map, before, now);
+    if (this.#leaves.isPlanned) this.#ticks.dueAt(now);
     if (!this.#isRemoved && isRemoved(map, this.#id, this.#storageId)) {
       this.#isRemoved = true;
       // The node has no duties left. Further lease requests would only disturb the remaining nodes.

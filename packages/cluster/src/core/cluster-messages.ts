@@ -38,6 +38,8 @@ export interface SeenNode {
   readonly newestFormat?: number;
   /** Whether it takes turns, and cannot read a queue in which one has a lease of its own. @default false */
   readonly lacksTurnLeases?: boolean;
+  /** Whether its release ignores the marks of leaving nodes. @default false @internal */
+  readonly lacksLeaveMarks?: boolean;
   /** Whether its release relays connections between other nodes. @default false @internal */
   readonly canRelay?: boolean;
   /** About how long a sync of its log takes, in milliseconds. Absent while that is short. @internal */
@@ -79,10 +81,15 @@ export type ClusterEvent =
    */
   | { readonly kind: 'minority-mode-set'; readonly isOn: boolean }
   /**
-   * The node wants to leave, and goes on working while `isFindingStandIns`. `forgets`: absent nodes without a vote or a
-   * replica leave the roster.
+   * The node wants to leave, and goes on working until it is its turn. `permanent`: it hands over its vote and replicas.
+   * `forgets`: the map need not remember its disk then.
    */
-  | { readonly kind: 'leave-planned'; readonly forgets: boolean }
+  | {
+      readonly kind: 'leave-planned';
+      readonly forgets: boolean;
+      readonly permanent?: boolean;
+      readonly timeoutMs?: number;
+    }
   /** The node must stop. It hands over its partitions, then requests no more leases. */
   | { readonly kind: 'leave' }
   /** This node wants a turn with a name, or no longer. `generation` is that of this process in membership. */

@@ -38,6 +38,8 @@ export interface ClusterCoreOptions {
    * @default 300_000
    */
   readonly lostMs?: number;
+  /** What becomes of an absent node when another one joins. @default 'await' */
+  readonly absentNodes?: 'await' | 'replace' | 'forget';
   /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
   readonly bootstrapWaitMs?: number;
   /** @default those of this release */
@@ -56,6 +58,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     tickMs: 200,
     stabilizationMs: 10_000,
     lostMs: lostAfterMs,
+    absentNodes: 'await' as const,
     bootstrapWaitMs: 5_000,
     formats: readableFormats,
     dataFormat: 1,

@@ -5,6 +5,7 @@ import type { ClusterCoreOptions } from './cluster-options.js';
 import { controllerOf, failedPrimaries, nextMoves, nextVoters, type TargetStanding } from './controller.js';
 import type { Failovers } from './failovers.js';
 import type { FailureSigns } from './failure-signs.js';
+import { stillVacating } from './leaving/leave-marks.js';
 import type { MapWriter } from './map-writer.js';
 import type { MoveTargets } from './move-targets.js';
 import type { NodeDirectory } from './node-directory.js';
@@ -13,6 +14,8 @@ import { withoutLocations } from './voter-spread.js';
 
 /** How often the controller compares the table with the planned one. */
 const planEveryMs = 1_000;
+/** The same while a node hands over its replicas, for which it may have little time. */
+const hurriedPlanEveryMs = 150;
 /** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
 const missingCalmMs = 1_000;
 
@@ -47,6 +50,13 @@ export class ControllerDuties {
     return controllerOf(map, (id) => this.#isThere(id));
   }
 
+  /** Whether this node moves what vacating nodes have. It is the controller, unless that ignores their marks. */
+  isInCharge(map: ClusterMap): boolean {
+    const { id: self, neighbours } = this.#ports;
+    const candidates = [this.controllerOf(map) ?? [], map.roster.map(({ id }) => id)].flat();
+    return candidates.find((id) => this.#isThere(id) && !neighbours.ignoresLeaveMarks(id)) === self;
+  }
+
   /** The only duty that needs no lease. */
   addFirstVoters(map: ClusterMap, now: Instant): void {
     const voters = this.controllerOf(map) === this.#ports.id ? this.#nextVoters(map) : undefined;
@@ -57,6 +67,7 @@ export class ControllerDuties {
   perform(map: ClusterMap, now: Instant): void {
     const { id: self, neighbours, signs, failovers, writer } = this.#ports;
     if (this.controllerOf(map) !== self) {
+      if (stillVacating(map).length > 0 && this.isInCharge(map)) this.#deputize(map, now);
       if (signs.areNone) return;
       const failing = failedPrimaries(map, (id) => signs.has(id));
       return failovers.startFor(failing, map, now);
@@ -78,6 +89,15 @@ export class ControllerDuties {
     this.#plannedAt = undefined;
   }
 
+  /** Takes no vote from a live node: the controller, which still counts the absent ones, would give it back. */
+  #deputize(map: ClusterMap, now: Instant): void {
+    const { neighbours, writer } = this.#ports;
+    const voters = this.#nextVoters(map);
+    if (voters && map.voters.every((voter) => voters.includes(voter) || !neighbours.isCountedOn(voter.id)))
+      return writer.change(contentOf(map), voters, now);
+    this.#planMoves(map, () => false, now);
+  }
+
   #planMoves(map: ClusterMap, isLost: (node: NodeId) => boolean, now: Instant): void {
     const { neighbours, targets, writer } = this.#ports;
     const { stabilizationMs, founding } = this.#options;
@@ -87,11 +107,15 @@ export class ControllerDuties {
       return (standing ?? 'doubtful') === 'doubtful' && this.#ports.hasSlowDisk(id) ? 'repairs-only' : standing;
     };
     // While a node is being decommissioned, moves do not wait for stable membership.
+    const isHurried = stillVacating(map).length > 0;
     const mayBalance =
-      map.roster.some(({ state }) => state === 'decommissioning') || neighbours.isStable(stabilizationMs, now);
+      isHurried ||
+      map.roster.some(({ state }) => state === 'decommissioning') ||
+      neighbours.isStable(stabilizationMs, now);
     if (
       (!mayBalance && !neighbours.isStable(missingCalmMs, now)) ||
-      (this.#plannedAt !== undefined && msBetween(this.#plannedAt, now) < planEveryMs)
+      (this.#plannedAt !== undefined &&
+        msBetween(this.#plannedAt, now) < (isHurried ? hurriedPlanEveryMs : planEveryMs))
     )
       return;
     this.#plannedAt = now;
@@ -119,9 +143,9 @@ export class ControllerDuties {
     const seen = neighbours.lacksTurnLeases ? withoutLocations(map) : map;
     return nextVoters(
       seen,
-      (id) => (isFirstStep ? neighbours.isAlive(id) : this.#canStore(id)),
+      (id) => (isFirstStep ? neighbours.isCountedOn(id) : this.#canStore(id)),
       isLost,
-      (id) => !neighbours.isAlive(id),
+      (id) => !neighbours.isCountedOn(id),
     );
   }
 
@@ -136,6 +160,6 @@ export class ControllerDuties {
    */
   #isThere(id: NodeId): boolean {
     const { neighbours, signs } = this.#ports;
-    return neighbours.isAlive(id) && !signs.isCutOff(id) && !signs.declines(id);
+    return neighbours.isCountedOn(id) && !signs.isCutOff(id) && !signs.declines(id);
   }
 }

@@ -19,6 +19,7 @@ import type { NodeInfo } from './cluster-messages.js';
 import { isRemoved } from './admin-commands.js';
 import { caretakersOf, isKeptOutside } from './coordinator.js';
 import { addOldFields, withCurrentFields } from './deprecated-fields.js';
+import { withVacatingDecommissioned } from './leaving/leave-marks.js';
 import { areThreeSafer, betterVoter, leastCrowded, mostCrowded } from './voter-spread.js';
 
 /**
@@ -53,7 +54,7 @@ export function nextVoters(
   isAway: (node: NodeId) => boolean = (node) => !isAlive(node),
 ): readonly Voter[] | undefined {
   if (isKeptOutside(map)) return undefined;
-  const { roster, voters } = map;
+  const { roster, voters } = withVacatingDecommissioned(map);
   const nodes = new Map(roster.map((node) => [node.id, node]));
   const without = (voter: Voter): readonly Voter[] => voters.filter((each) => each !== voter);
   // A voter that has lost its disk never answers again. A voter outside the roster must not vote.
@@ -83,15 +84,17 @@ export function nextVoters(
     Math.min(3, voterCount(members.length)),
   );
   const wanted = most > 3 && areThreeSafer([...staying.filter(({ id }) => !isLost(id)), ...newcomers]) ? 3 : most;
-  // The replacement of a live voter is added before that voter is removed.
+  const leavers = voters.filter((voter) => !stays(voter) && canGo(voter));
+  const leaver = leavers.find(({ id }) => !isAlive(id)) ?? leavers[0];
+  // The replacement of a live voter is added before that voter is removed. Several are replaced one by one.
+  if (leaver && voters.length > Math.max(3, wanted)) return without(leaver);
   if (voters.filter(stays).length < wanted) {
     // Two voters are worse than one: neither may fail.
-    const missing = voters.length === 1 ? 2 : 1;
+    const missing = voters.length === 1 && wanted > 1 ? 2 : 1;
     if (newcomers.length >= missing) return [...voters, ...leastCrowded(newcomers, missing, staying).map(voterOf)];
   }
   // The replacement is away. With two voters, one lost disk would stop the cluster for good.
   if (voters.filter(stays).length < Math.min(3, wanted)) return undefined;
-  const leaver = voters.find((voter) => !stays(voter) && canGo(voter));
   if (leaver) return without(leaver);
   const voterFor = (node: RosterNode | undefined): Voter | undefined => voters.find(({ id }) => id === node?.id);
   const absent = voters.find(({ id }) => !isAlive(id));
@@ -202,7 +205,8 @@ export function nextMoves(
   const mayLead = (node: NodeId): boolean => isAlive(node) && !isResting(node);
   const isRepair = (from: NodeId | undefined): boolean => from === undefined || !isAlive(from);
   const nodes = [...standings.keys()];
-  const plan = planPlacement(withoutLost(map, isLost), undefined, {
+  const planned = withVacatingDecommissioned(map);
+  const plan = planPlacement(withoutLost(planned, isLost), undefined, {
     strategy,
     full: nodes.filter((id) => standings.get(id) === 'full'),
     avoided: nodes.filter((id) => !isSound(id)),
@@ -218,11 +222,16 @@ export function nextMoves(
   };
   const table = [...map.table];
   const handOvers: PlannedHandover[] = [];
-  const isActive = (node: NodeId): boolean => map.roster.some(({ id, state }) => id === node && state === 'active');
+  const isActive = (node: NodeId): boolean => planned.roster.some(({ id, state }) => id === node && state === 'active');
+  const leaving = new Set(planned.roster.filter(({ state }) => state === 'decommissioning').map(({ id }) => id));
   const isCalm = ({ moving, followers: replicas }: PartitionPlacement): boolean =>
     !moving && replicas.length <= map.policies.followersWanted;
-  for (const { partition, from, to } of preview.replicas) {
+  for (const { partition, from: plannedFrom, to } of preview.replicas) {
     const placement = table[partition] as PartitionPlacement;
+    // Of several replicas that go, an absent one is replaced first, and the primary last.
+    const going = plannedFrom === undefined ? [] : placement.followers.filter((id) => leaving.has(id));
+    const from =
+      going.find((id) => !isAlive(id)) ?? (plannedFrom === placement.primary ? going[0] : undefined) ?? plannedFrom;
     const { moving, ...still } = placement;
     const kind = !isRepair(from) ? 'balance' : isSound(to) ? 'soundRepair' : 'repair';
     if (free[kind] <= 0 || (missingOnly && from !== undefined)) continue;

@@ -32,6 +32,8 @@ export interface MapSourcePorts {
   clusterId(): ClusterId | undefined;
   /** Whether this node was decommissioned. */
   isRemoved(): boolean;
+  /** Whether most voters of the known map are gone. Others may have replaced them while this node heard nothing. */
+  areVotersGone(now: Instant): boolean;
   /** Nodes that may know the map. */
   others(): readonly NodeId[];
   send(to: NodeId, message: ControlMessage): void;
@@ -113,7 +115,7 @@ export class MapSource {
 
   /**
    * Another node has sent a map. A voter that has accepted this change learns here that it was chosen. Other nodes ask
-   * the voters. A node that knows no voters asks those that the message names.
+   * the voters. A node that knows no live voters asks those that the message names.
    */
   heardOfMap(from: NodeId, state: RegisterState<MapContent>, now: Instant): void {
     const known = this.#ports.known();
@@ -126,7 +128,7 @@ export class MapSource {
       });
     const accepted = this.#ports.coordinator.acceptedAs(state);
     if (accepted) return this.#ports.learn(accepted, now);
-    if (!known) this.#ports.coordinator.heardRumour(state);
+    if (!known || this.#ports.areVotersGone(now)) this.#ports.coordinator.heardRumour(state);
     this.#heardOf(from, state.version);
     this.askVoters(now, this.#patienceMs());
   }

@@ -1,6 +1,7 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap, MapChange } from '@engram/placement/core';
 import type { TargetStanding } from './controller.js';
+import { markOf } from './leaving/leave-marks.js';
 import type { NodeDirectory } from './node-directory.js';
 import type { RoomDirectory } from './room-directory.js';
 
@@ -63,6 +64,7 @@ export class MoveTargets {
     }
     const targets = map.table.flatMap(({ moving }) => (moving ? [moving.to] : []));
     this.#waiting = new Map(targets.map((to) => [to, succeeded.has(to) ? now : (this.#waiting.get(to) ?? now)]));
+    for (const node of map.roster) if (markOf(node)) failed.delete(node.id);
     // A node that has failed or lacks room gets no replicas anyway. Each primary gives up by itself, but that is one round.
     const stalled = [...failed].filter(
       (node) => this.#neighbours.isAlive(node) && !this.#room.lackOf(node) && this.#retryInMs(node, now) === 0,

@@ -2,6 +2,8 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap, RosterNode } from '@engram/placement/core';
 import type { NodeInfo, SeenNode } from './cluster-messages.js';
 import { storagesOf } from './assignments.js';
+import { isKeptOutside } from './coordinator.js';
+import { hasDeparted, isVacating } from './leaving/leave-marks.js';
 
 /** How long after the start of this node a node of the map may be unknown to membership before it counts as failed. */
 export const startupGraceMs = 5_000;
@@ -16,6 +18,8 @@ export class NodeDirectory {
   #seen: ReadonlyMap<NodeId, SeenNode> = new Map();
   #roster: ReadonlyMap<NodeId, RosterNode> = new Map();
   #storages: ReadonlyMap<NodeId, string> = new Map();
+  /** Empty if no node votes. */
+  #voters: readonly NodeId[] = [];
   /** Live nodes with another disk than the roster names, and since when. */
   readonly #otherDisks = new Map<NodeId, Instant>();
   /** Failed nodes of the roster, and since when. */
@@ -57,6 +61,14 @@ export class NodeDirectory {
   /** Whether a live node cannot read a queue in which a turn has a lease of its own. @internal */
   get lacksTurnLeases(): boolean {
     return [...this.#seen.values()].some(({ alive, lacksTurnLeases }) => alive && lacksTurnLeases === true);
+  }
+  /** Whether a live node runs a release that ignores the marks of leaving nodes. @internal */
+  get lacksLeaveMarks(): boolean {
+    return this.others.some((id) => this.ignoresLeaveMarks(id));
+  }
+  /** @internal */
+  ignoresLeaveMarks(id: NodeId): boolean {
+    return this.#seen.get(id)?.lacksLeaveMarks === true;
   }
   /** The sync time that another node announces. @internal */
   syncMsOf(id: NodeId): number | undefined {
@@ -112,6 +124,7 @@ export class NodeDirectory {
 
   updateMap(map: ClusterMap): void {
     this.#storages = storagesOf(map);
+    this.#voters = isKeptOutside(map) ? [] : map.voters.map(({ id }) => id);
     const staying = map.roster.filter(({ id }) => this.#roster.has(id) && !this.isLeavingForGood(id));
     this.#roster = new Map(map.roster.map((node) => [node.id, node]));
     for (const { id } of staying) this.#silentLeavers.set(id, undefined);
@@ -151,6 +164,21 @@ export class NodeDirectory {
     return seen?.alive === true && (seen.card === undefined || seen.card.storageId === this.#storages.get(id));
   }
 
+  /** Whether the node is alive, and has not had its turn to leave. @internal */
+  isCountedOn(id: NodeId): boolean {
+    return this.isAlive(id) && !hasDeparted(this.#roster.get(id));
+  }
+
+  /** Whether the node has told membership that it leaves. @internal */
+  hasLeft(id: NodeId): boolean {
+    return this.#seen.get(id)?.hasLeft === true;
+  }
+
+  /** Whether the vote and the replicas of the node move to others, because it leaves or is being replaced. @internal */
+  isVacating(id: NodeId): boolean {
+    return isVacating(this.#roster.get(id));
+  }
+
   isSuspect(id: NodeId): boolean {
     return this.#seen.get(id)?.suspect === true;
   }
@@ -163,6 +191,12 @@ export class NodeDirectory {
     return !this.isAlive(id);
   }
 
+  /** Whether so many voters have failed or left that the others are no majority. @internal */
+  areVotersGone(now: Instant): boolean {
+    const gone = this.#voters.filter((id) => this.isLost(id, now)).length;
+    return gone > 0 && 2 * gone >= this.#voters.length;
+  }
+
   /** Whether the node has been failed for `ms`, as observed since the start of this node. */
   isGoneFor(ms: number, id: NodeId, now: Instant): boolean {
     return msBetween(this.#gone.get(id) ?? now, now) >= ms;
@@ -173,9 +207,9 @@ export class NodeDirectory {
     return msBetween(this.#otherDisks.get(id) ?? now, now) > otherDiskMs;
   }
 
-  /** Whether the node takes replicas and primaries: it is neither draining nor decommissioning. */
+  /** Whether the node takes replicas and primaries: it is not draining, decommissioning or vacating. */
   isActive(id: NodeId): boolean {
-    return this.#roster.get(id)?.state === 'active';
+    return this.#roster.get(id)?.state === 'active' && !this.isVacating(id);
   }
 
   /** Whether the node is known to have given no sign of life since it was decommissioned. */
@@ -194,7 +228,9 @@ export class NodeDirectory {
 
   /** Whether a node outside `ids` takes replicas, now or after it is undrained. */
   hasHeirBeside(ids: readonly NodeId[]): boolean {
-    return [...this.#roster.values()].some(({ id, state }) => state !== 'decommissioning' && !ids.includes(id));
+    return [...this.#roster.values()].some(
+      ({ id, state }) => state !== 'decommissioning' && !this.isVacating(id) && !ids.includes(id),
+    );
   }
 
   /** True if membership has not changed for `forMs`, or if the wait is disabled. */

@@ -6,10 +6,12 @@ import {
   type ClusterMap,
   type MapContent,
   type PartitionPlacement,
+  type RosterNode,
 } from '@engram/placement/core';
 import { comparePositions, type AckLevel, type Position } from '@engram/replication/core';
 import type { LackOfRoom } from './cluster-messages.js';
 import { HandoverTimeout } from './handover-timeout.js';
+import { hasDeparted, isVacating } from './leaving/leave-marks.js';
 import { MoveWatch } from './move-watch.js';
 
 /** What the reconciler needs from the cluster node. */
@@ -74,6 +76,8 @@ const handoverPauseMs = 1_500;
  * once: with fewer map changes it is done sooner.
  */
 const underWayMax = 64;
+
+const nodeIn = ({ roster }: ClusterMap, node: NodeId): RosterNode | undefined => roster.find(({ id }) => id === node);
 
 /**
  * Maintains the replicas of all partitions of which this node is primary. The set of replicas changes by one at a
@@ -256,7 +260,10 @@ export class ReplicaReconciler {
     if (this.held > 0) return false;
     if (this.#looked?.map !== map) this.#looked = { map, isDone: map.table.every((each) => this.#isDone(each, map)) };
     const { hasOtherDisk, isDecommissioning } = this.#ports;
-    return this.#looked.isDone && !map.roster.some(({ id }) => hasOtherDisk(id) || isDecommissioning(id));
+    return (
+      this.#looked.isDone &&
+      !map.roster.some((node) => hasOtherDisk(node.id) || isDecommissioning(node.id) || isVacating(node))
+    );
   }
 
   #isDone({ primary, followers, moving, provisional }: PartitionPlacement, { policies }: ClusterMap): boolean {
@@ -298,29 +305,21 @@ export class ReplicaReconciler {
     // If a majority has failed permanently, no quorum can confirm entries. The primary has all that it acknowledged.
     const abandoned = this.#isQuorumThere(placement) ? undefined : replicas.find((id) => this.#isAbandoned(id));
     if (abandoned !== undefined) return this.#removeReplica(abandoned, 'local', 0, partition, placement, now);
-    const isTooMany = replicas.length > map.policies.followersWanted;
-    // A primary that must leave hands over instead.
-    const leaver = isTooMany
-      ? this.#ports.isActive(this.#self)
-        ? this.#surplus(replicas)
-        : undefined
-      : moving
-        ? undefined
-        : this.#ports.hasReplacementNode(placement)
-          ? undefined
-          : replicas.find((id) => this.#ports.isDecommissioning(id));
+    const leaver = this.#toRemove(map, placement);
+    // A vacating node stays until it has offered its diverged entries.
     if (leaver !== undefined)
       return this.#removeReplica(
         leaver,
         replicas.every((id) => this.#ports.isAlive(id)) ? 'all' : 'quorum',
-        this.#ports.isAlive(leaver) ? partingMs : 0,
+        this.#ports.isAlive(leaver) && !isVacating(nodeIn(map, leaver)) ? partingMs : 0,
         partition,
         placement,
         now,
       );
     if (!moving) return provisional && this.#haveAllOffered(partition, placement, now) ? recovered : undefined;
     const { from, to } = moving;
-    if (this.#ports.lackOfRoom(to)) return still;
+    const target = nodeIn(map, to);
+    if (this.#ports.lackOfRoom(to) || isVacating(target) || hasDeparted(target)) return still;
     this.#moves.observe(
       partition,
       placement.epoch,
@@ -356,6 +355,21 @@ export class ReplicaReconciler {
       };
     }
     return this.#moves.isHopeless(partition, now) ? still : undefined;
+  }
+
+  /** The follower that is one too many, or that leaves while no node can take its place. */
+  #toRemove(map: ClusterMap, placement: PartitionPlacement): NodeId | undefined {
+    const { isAlive, isActive, isDecommissioning, hasReplacementNode } = this.#ports;
+    const { followers, moving } = placement;
+    const keepsMajority = (id: NodeId): boolean =>
+      2 * (this.#there(placement) - Number(isAlive(id))) > followers.length;
+    const vacating = followers.filter((id) => isVacating(nodeIn(map, id)) && keepsMajority(id));
+    const first = vacating.find((id) => !isAlive(id)) ?? vacating.at(-1);
+    // A primary that must leave hands over instead.
+    if (followers.length > map.policies.followersWanted)
+      return first ?? (isActive(this.#self) ? this.#surplus(followers) : undefined);
+    if (moving || hasReplacementNode(placement)) return undefined;
+    return (isActive(this.#self) ? first : undefined) ?? followers.find(isDecommissioning);
   }
 
   /** A node that is only restarting may have the only other copy of an acknowledged entry. */

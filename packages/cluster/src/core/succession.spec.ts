@@ -164,6 +164,7 @@ describe('a voter', () => {
     const ports = {
       coordinator,
       known: () => first,
+      areVotersGone: () => false,
       clusterId: () => map.clusterId,
       learn: (state: unknown) => learned.push(state),
       notice: nothing,

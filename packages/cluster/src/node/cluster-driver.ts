@@ -50,6 +50,7 @@ import {
   type SessionToken,
   type WriteRefusal,
 } from '@engram/replication/core';
+import type { LeavePlan } from '../core/leaving/departure.js';
 import { adminError } from './admin/admin-error.js';
 import type { CoordinatorStatus } from './etcd/external-engine.js';
 import { ExternalRequests } from './etcd/external-requests.js';
@@ -550,9 +551,9 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     }
   }
 
-  /** Begins to replace absent nodes, if this one could not leave otherwise. See `ClusterCore.isFindingStandIns`. @internal */
-  planLeave(forgets: boolean): void {
-    if (this.#running && this.#failure === undefined) this.#dispatch({ kind: 'leave-planned', forgets });
+  /** Asks for this node's turn to leave. `ClusterCore.leaves` has the outcome. @internal */
+  planLeave(plan: LeavePlan): void {
+    this.#dispatch({ kind: 'leave-planned', ...plan });
   }
 
   /**

@@ -3,6 +3,7 @@ import type { AckLevel, SessionToken } from '@engram/replication/core';
 import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
 import type { ClusterSwim } from './membership/cluster-swim.js';
+import type { LeaveOptions } from './leave.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { RecoverOptions, RecoveryReport } from './recovery/recovery-report.js';
 import type { Durability } from './replicas/replicated-log.js';
@@ -52,7 +53,7 @@ export interface RunningNode extends AsyncDisposable {
   readonly address: string;
   /**
    * Resolves when the cluster accepts writes and has as many voters and replicas as its live nodes allow, and the
-   * replicas of this node have caught up.
+   * replicas of this node have caught up. A node that has been ready stays so, even if its cluster loses a majority.
    *
    * @throws EngramError when the node has failed, or with the reason of the signal
    */
@@ -79,11 +80,13 @@ export interface RunningNode extends AsyncDisposable {
    */
   removeNode(id: string, options?: { readonly signal?: AbortSignal }): Promise<void>;
   /**
-   * Hands over to other nodes, then closes. Writes continue elsewhere without a failover. The node keeps its vote and
-   * its replicas, so that it can come back. If a majority depends on it because another node is absent, live nodes first
-   * take the place of that one. That takes at most five minutes, and `close` ends it.
+   * Waits for this node's turn, hands over to other nodes, then closes. Writes continue elsewhere without a failover. The node
+   * keeps its vote and its replicas for its return, unless the leave is permanent, a newcomer is there to take them, or a
+   * majority depends on them. `close` ends the wait.
+   *
+   * @throws EngramError `unavailable` if it gave up while the cluster needed it. The node is closed then too.
    */
-  leave(): Promise<void>;
+  leave(options?: LeaveOptions): Promise<void>;
   /** Closes without a hand-over of partitions. Everything that was acknowledged is on disk. */
   close(): Promise<void>;
 }

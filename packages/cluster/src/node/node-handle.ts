@@ -1,5 +1,7 @@
 import { EngramError, type NodeId } from '@engram/kernel';
 import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
+import type { LeavePlan } from '../core/leaving/departure.js';
+import { leavePlanOf, type LeaveOptions } from './leave.js';
 import type { ClusterNodeEvents } from './node-events.js';
 import type { ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
@@ -9,8 +11,9 @@ import type { Leader, LockAttempt, Turn, TurnOptions } from './turns/turn.js';
 export abstract class NodeHandle implements RunningNodeHandle {
   /** Membership and replication of the node. */
   protected readonly node: ReplicatingNode;
-  /** Whether `leave` drops absent nodes without a replica from the roster. A purge must know every disk that had data. */
+  /** Whether the map forgets nodes that have handed everything over. A purge must know every disk that had data. */
   protected readonly forgetsAbsentNodes: boolean = false;
+  #leaving: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(node: ReplicatingNode) {
@@ -77,12 +80,18 @@ export abstract class NodeHandle implements RunningNodeHandle {
     return this.node.removeNode(id, options);
   }
 
-  async leave(): Promise<void> {
+  async leave(options?: LeaveOptions): Promise<void> {
+    const plan = leavePlanOf(options, this.forgetsAbsentNodes);
+    return (this.#leaving ??= this.#leave(plan));
+  }
+
+  async #leave(plan: LeavePlan): Promise<void> {
     const turnsEnded = this.node.turns.close();
     if (turnsEnded) await turnsEnded;
-    if (!this.isClosing) await this.node.findStandIns(this.forgetsAbsentNodes);
+    const failure = this.isClosing && !plan.permanent ? undefined : await this.node.awaitTurnToLeave(plan);
     if (!this.isClosing) await this.node.handOver();
     await this.close();
+    if (failure) throw failure;
   }
 
   close(): Promise<void> {

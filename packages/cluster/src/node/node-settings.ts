@@ -90,7 +90,7 @@ export function settingsOfOptions(
         tokensAbove: options.tokensAbove,
       },
       replication: tuning.replication ?? {},
-      ...(tuning.core && { timing: tuning.core }),
+      timing: { absentNodes: 'replace', ...tuning.core },
       formats: tuning.formats,
       engine: tuning.engine?.(id, host.clock),
       ack: policies.ack,

@@ -11,7 +11,7 @@ import type { ExternalEngine } from './etcd/external-engine.js';
 export interface NodeTuning {
   readonly replication?: ReplicationOptions;
   readonly log?: LogOptions;
-  readonly core?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs'>;
+  readonly core?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs' | 'absentNodes'>;
   /** How often the state is written to disk and the log truncated, in milliseconds. @default 5000 */
   readonly checkpointEveryMs?: number;
   /** The formats of a cluster that the node reads. @default those of this release */

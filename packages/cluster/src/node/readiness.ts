@@ -1,6 +1,7 @@
-import type { NodeId } from '@engram/kernel';
+import type { Clock, NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import { nextVoters } from '../core/controller.js';
+import { markOf } from '../core/leaving/leave-marks.js';
 import { withoutLocations } from '../core/voter-spread.js';
 import type { ClusterDriver } from './cluster-driver.js';
 import type { ClusterMembership } from './membership/cluster-membership.js';
@@ -8,7 +9,7 @@ import { copiesWantedOf } from './replicas/replica-count.js';
 
 /**
  * Decides when a node is ready: its cluster accepts writes and would survive the next failure, and its replicas have
- * caught up.
+ * caught up. It stays ready from then on. Otherwise a fault of the cluster would take all its nodes out of a load balancer.
  */
 export class Readiness {
   readonly #id: NodeId;
@@ -16,10 +17,11 @@ export class Readiness {
   readonly #membership: ClusterMembership;
   /** By partition, the entry up to which the replica here must have caught up. */
   readonly #targets = new Map<number, number>();
-  /** A replica that a ready node gets later is filled before it counts. */
-  #isCaughtUp = false;
+  readonly #clock: Clock;
+  #isReady = false;
 
-  constructor(id: NodeId, driver: ClusterDriver, membership: ClusterMembership) {
+  constructor(id: NodeId, driver: ClusterDriver, membership: ClusterMembership, clock: Clock) {
+    this.#clock = clock;
     this.#id = id;
     this.#driver = driver;
     this.#membership = membership;
@@ -27,6 +29,12 @@ export class Readiness {
 
   /** What the node waits for. Undefined once it is ready. */
   waitsFor(): string | undefined {
+    const missing = this.#isReady ? undefined : this.#missing();
+    this.#isReady = missing === undefined;
+    return missing;
+  }
+
+  #missing(): string | undefined {
     const map = this.#driver.map();
     const formation = this.#membership.formation();
     if (formation.state === 'forming') return formation.reason;
@@ -35,16 +43,19 @@ export class Readiness {
     if (map === undefined)
       return `the map of the cluster, from ${name === 'builtin' ? 'a majority of its voters' : name}`;
     if (!this.#driver.hasQuorum()) return name === 'builtin' ? 'a majority of the voters' : `a lease from ${name}`;
-    const isAlive = (node: NodeId): boolean => node === this.#id || this.#driver.core?.isAlive(node) === true;
+    const awaited = this.#driver.core?.leaves.awaited(map, this.#clock.now());
+    if (awaited !== undefined) return awaited;
+    const leaving = map.roster.filter(markOf).map(({ id }) => id);
+    const isAlive = (node: NodeId): boolean =>
+      node === this.#id || (this.#driver.core?.isAlive(node) === true && !leaving.includes(node));
     // A controller of an earlier release never spreads the voters.
     if (nextVoters(map, isAlive) && nextVoters(withoutLocations(map), isAlive)) return 'the next voters of the cluster';
     if (this.#driver.core?.staleVote === 0) return 'its first vote, which stores the map on its disk';
     const holders = map.roster.filter(({ id, state }) => state === 'active' && isAlive(id)).length;
-    // Replicas of a failed node count: they are replaced only after some minutes, and writes do not wait for that.
+    // Replicas of a failed node count: without a newcomer, they are replaced only after some minutes.
     const replicas = Math.min(...map.table.map((placement) => replicasOf(placement).length));
     if (replicas < Math.min(copiesWantedOf(map), holders)) return 'replicas that are being filled';
-    this.#isCaughtUp ||= this.#hasCaughtUp(map);
-    return this.#isCaughtUp ? undefined : 'entries that the replicas of this node lack';
+    return this.#hasCaughtUp(map) ? undefined : 'entries that the replicas of this node lack';
   }
 
   /** Whether the replicas here have every entry that their primaries had when this node first heard from them. */

@@ -14,13 +14,14 @@ import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
 import { PeerKeys } from '@engram/rpc';
 import type { CallHandler } from '@engram/rpc/internal/node';
-import { lostAfterMs } from '../core/controller.js';
+import type { LeavePlan } from '../core/leaving/departure.js';
 import { ClusterDriver } from './cluster-driver.js';
 import type { ClusterMembership } from './membership/cluster-membership.js';
 import type { ClusterMember, ReplicaView } from './cluster-node.js';
 import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
 import type { Host } from './host.js';
+import { awaitTurnToLeave } from './leave.js';
 import { NodeMembership } from './membership/node-membership.js';
 import { libraryVersion } from './membership/member-metadata.js';
 import { settingsOfOptions, type NodeSettings } from './node-settings.js';
@@ -187,7 +188,7 @@ export class ReplicatingNode {
       generation: () => peers.swim.self.generation,
       mapChanged: (limitMs) => driver.mapChanged(limitMs),
     });
-    this.#readiness = new Readiness(this.id, driver, this.membership);
+    this.#readiness = new Readiness(this.id, driver, this.membership, host.clock);
     peers.observe({ onJoined: () => events.changed(), onMembers: (others) => events.membersSeen(others) });
   }
 
@@ -337,21 +338,9 @@ export class ReplicatingNode {
     if (this.isClosing) throw new EngramError('shutting_down', 'This node is closed.');
   }
 
-  /** Waits until this node can leave without costing a majority, as far as live nodes can replace absent ones. @internal */
-  async findStandIns(forgets: boolean): Promise<void> {
-    const { clock } = this.#host;
-    const { log } = this.#settings;
-    const isWaiting = (): boolean =>
-      this.driver.core?.isFindingStandIns === true && !this.isClosing && this.failure === undefined;
-    const endsAtMs = nowMs(clock) + lostAfterMs;
-    this.driver.planLeave(forgets);
-    if (isWaiting()) log.info({}, 'before this node leaves, others take the place of absent nodes');
-    while (isWaiting() && nowMs(clock) < endsAtMs) await sleep(clock, 50);
-    if (isWaiting())
-      log.warn(
-        {},
-        'this node leaves before absent nodes were replaced; some writes may fail until one of them is back',
-      );
+  /** Waits until this node can stop without costing a majority. Returns the error of a leave that has given up. @internal */
+  awaitTurnToLeave(plan: LeavePlan): Promise<EngramError | undefined> {
+    return awaitTurnToLeave(this, plan, this.#host.clock, this.#settings.log);
   }
 
   /** Hands partitions over to other nodes and announces that this node leaves. `close` must follow. */

@@ -126,7 +126,12 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       files: host.files,
       observe: (hlc) => void clock.observe(hlc, host.wallClockMs()),
     });
-    const replicating = await ReplicatingNode.open(host, options, { log, state, directory: directory.path, tuning });
+    const replicating = await ReplicatingNode.open(host, options, {
+      log,
+      state,
+      directory: directory.path,
+      tuning: { ...tuning, core: { absentNodes: 'forget', ...tuning.core } },
+    });
     opened.use(replicating);
     const node = new StateMachineNode(host, options, directory, log, state, machine, replicating, clock, tuning);
     opened.defer(() => node.#stopCheckpoints());

@@ -17,7 +17,7 @@ test('all nodes are replaced by nodes with new names, without a failed call or a
   const { problems, appends, locks, longestRoster } = await rollingDeploy({ seed: 1, generations: 1 });
   expect(problems).toEqual([]);
   expect(Math.min(appends, locks)).toBeGreaterThan(10);
-  expect(longestRoster).toBe(5);
+  expect(longestRoster).toBe(4);
 });
 
 test('a rolling restart moves no replica and no vote, although a node is to spare', async () => {
@@ -57,8 +57,10 @@ test('a node that was replaced while it was away comes back with its disk, and c
     for (const name of ['early', 'late']) expect(cluster.isOnEveryReplica(partition, name)).toBe(true);
 });
 
-test('a node does not wait to leave when no node can replace the absent one', async () => {
+test('the second of three nodes that leave hands everything to the third', async () => {
   const cluster = await TestCluster.formed({ seed: 1, nodes: 3 });
   await leave(cluster, cluster.nodes[0]!);
-  await leave(cluster, cluster.nodes[1]!, 900);
+  await leave(cluster, cluster.nodes[1]!, 3_000);
+  expect(await cluster.until(() => cluster.everyPartitionLeads, 1_000)).toBe(true);
+  await leave(cluster, cluster.nodes[2]!, 900);
 });

@@ -22,7 +22,14 @@ import type { SwimMember, SwimNode } from '@engram/swim';
 import type { FormationRecord, FormationStatus, JoinedHow } from '../../core/index.js';
 import type { ClusterDriver } from '../cluster-driver.js';
 import { FormationDriver, type Initialized } from './formation-driver.js';
-import { canRelay, nodeInfoOf, type MemberMetadata, type NodeCondition, type NodeServices } from './member-metadata.js';
+import {
+  canRelay,
+  lacksLeaveMarks,
+  nodeInfoOf,
+  type MemberMetadata,
+  type NodeCondition,
+  type NodeServices,
+} from './member-metadata.js';
 import type { PlacementView } from '../admin/placement-view.js';
 import type { FormationFile } from '../storage/formation-file.js';
 
@@ -161,6 +168,7 @@ export class ClusterMembership {
           ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),
           ...(metadata?.version === '1' && { lacksTurnLeases: true }),
           ...(metadata && canRelay(metadata.version) && { canRelay: true }),
+          ...(metadata && lacksLeaveMarks(metadata.version) && { lacksLeaveMarks: true }),
           ...(metadata?.syncMs !== undefined && { syncMs: metadata.syncMs }),
           ...(metadata?.slowDisk && { hasSlowDisk: true }),
           ...(metadata?.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),

@@ -12,7 +12,12 @@ export interface NodeServices {
 }
 
 /** The `version` of a node of a library. Those of version 1 cannot read a queue in which a turn has a lease of its own. */
-export const libraryVersion = '2';
+export const libraryVersion = '3';
+
+/** Whether a node with this `version` ignores the marks of leaving nodes, as libraries and servers do before 0.4. */
+export function lacksLeaveMarks(version: string): boolean {
+  return /^([12]$|0\.[0-3]\.)/.test(version);
+}
 
 /** Whether a node with this `version` relays connections, as libraries and servers do from 0.3 on. */
 export function canRelay(version: string): boolean {

@@ -1,4 +1,5 @@
 import { replicasOf, type ClusterMap } from '@engram/placement';
+import { markOf } from '../../../src/core/leaving/leave-marks.js';
 
 /** What happened to the pods and the map, for people. */
 export class Timeline {
@@ -23,7 +24,7 @@ export class Timeline {
   addMap({ version, voters, roster, table }: ClusterMap): void {
     const parts = [
       ['voters', voters.map(({ id }) => id).join()],
-      ['roster', roster.map(({ id, state }) => (state === 'active' ? id : `${id}(${state})`)).join()],
+      ['roster', roster.map((node) => (markOf(node) ? `${node.id}(${markOf(node)})` : node.id)).join()],
       ...table.map((placement, partition) => {
         const move = placement.moving ? ` ${placement.moving.from ?? ''}>${placement.moving.to}` : '';
         return [`p${partition}`, replicasOf(placement).join() + move];

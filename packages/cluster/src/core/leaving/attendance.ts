@@ -1,0 +1,68 @@
+import type { Instant, NodeId } from '@engram/kernel';
+import { replicasOf, type ClusterMap } from '@engram/placement/core';
+import { isKeptOutside } from '../coordinator.js';
+import type { NodeDirectory } from '../node-directory.js';
+import { hasDeparted, markOf } from './leave-marks.js';
+
+export interface AttendancePorts {
+  readonly id: NodeId;
+  readonly neighbours: NodeDirectory;
+  /** Whether replication has lost its connection to the node. */
+  hasLost(node: NodeId): boolean;
+  /** Whether a node can take a vote and replicas. */
+  canStore(node: NodeId): boolean;
+}
+
+/** Which nodes of a map are there and which stay, as this node sees it, and what that means for the majorities. */
+export class Attendance {
+  readonly #ports: AttendancePorts;
+
+  constructor(ports: AttendancePorts) {
+    this.#ports = ports;
+  }
+
+  /** False at the first doubt: a connection ends before membership has spread the news. */
+  isPresent(node: NodeId): boolean {
+    const { id, neighbours, hasLost } = this.#ports;
+    return node === id || (neighbours.isCountedOn(node) && !neighbours.isSuspect(node) && !hasLost(node));
+  }
+
+  /** The nodes that have left or very likely failed, and are not being replaced. */
+  absent({ roster }: ClusterMap, now: Instant): readonly NodeId[] {
+    const { id: self, neighbours, hasLost } = this.#ports;
+    const hasFailed = (id: NodeId): boolean => neighbours.isLost(id, now) || (neighbours.isSuspect(id) && hasLost(id));
+    return roster
+      .filter((node) => node.id !== self && markOf(node) !== 'replaced' && (hasDeparted(node) || hasFailed(node.id)))
+      .map(({ id }) => id);
+  }
+
+  /** The live nodes that are not leaving, and take replicas. */
+  staying({ roster }: ClusterMap): readonly NodeId[] {
+    const { neighbours, canStore, hasLost } = this.#ports;
+    return roster
+      .filter((node) => node.state === 'active' && markOf(node) === undefined)
+      .map(({ id }) => id)
+      .filter((id) => neighbours.isAlive(id) && !(neighbours.isSuspect(id) && hasLost(id)) && canStore(id));
+  }
+
+  /** Whether the staying nodes are enough to keep as many replicas as there are, and up to three voters. */
+  areEnoughStaying(map: ClusterMap, without?: NodeId): boolean {
+    const followers = map.table.reduce((most, each) => Math.max(most, each.followers.length), 0);
+    const needed = Math.max(1 + Math.min(followers, map.policies.followersWanted), Math.min(3, map.voters.length));
+    return this.staying(map).filter((id) => id !== without).length >= needed;
+  }
+
+  /** The voters, and the replicas of each partition, as far as this node is among them. */
+  ownGroups(map: ClusterMap): readonly (readonly NodeId[])[] {
+    const groups = [map.voters.map(({ id }) => id), ...map.table.map(replicasOf)];
+    return groups.filter((group) => group.includes(this.#ports.id));
+  }
+
+  hasMajority(group: readonly NodeId[], without: readonly NodeId[] = []): boolean {
+    return 2 * group.filter((id) => !without.includes(id) && this.isPresent(id)).length > group.length;
+  }
+
+  haveVotersMajority(map: ClusterMap): boolean {
+    return isKeptOutside(map) || this.hasMajority(map.voters.map(({ id }) => id));
+  }
+}

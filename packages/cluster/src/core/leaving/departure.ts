@@ -1,0 +1,198 @@
+import { msBetween, type Instant, type NodeId } from '@engram/kernel';
+import type { ClusterMap, MapContent } from '@engram/placement/core';
+import { withoutDecommissioned } from '../admin-commands.js';
+import type { NodeDirectory } from '../node-directory.js';
+import type { Attendance } from './attendance.js';
+import {
+  hasDeparted,
+  holdersIn,
+  markOf,
+  stillVacating,
+  withMark,
+  withVacatingDecommissioned,
+  type LeaveMark,
+} from './leave-marks.js';
+import type { Turnover } from './turnover.js';
+
+/** How long a node waits before it moves anything, because all nodes may be stopping. */
+const graceMs = 1_000;
+/** The same where an absent node is likely to be back soon, or to get a successor. */
+const patienceMs = 5_000;
+/** How long a node that may return waits while no hand-over is possible. */
+const pointlessMs = 3_000;
+/** How long any node does. It is below the 30 s that Kubernetes grants, so that the failure is still reported. */
+const blockedMs = 20_000;
+
+export interface DeparturePorts {
+  readonly id: NodeId;
+  readonly neighbours: NodeDirectory;
+  holdsLease(now: Instant): boolean;
+  /** Whether the last change of the voters is complete. Until then, the previous ones are needed too. */
+  areVotersSettled(): boolean;
+  /** Whether this node has writes that it has yet to pass to their primaries. */
+  hasUnsent(now: Instant): boolean;
+}
+
+export interface LeavePlan {
+  readonly permanent: boolean;
+  /** Whether the roster may forget this disk. If not, a permanent leave records it as removed. */
+  readonly forgets: boolean;
+  readonly timeoutMs: number;
+}
+
+/**
+ * `free`: the node may stop. `unaided`: it may, but only because nobody can take anything over. `gave-up`: it has to stop
+ * while the cluster needs it.
+ */
+export type LeaveOutcome =
+  { readonly kind: 'free' } | { readonly kind: 'unaided' | 'gave-up'; readonly reason: string };
+
+/**
+ * Decides when this node may stop. Each step is a compare-and-set of the map, so of two nodes that leave at once, one sees the
+ * mark of the other.
+ *
+ * ```text
+ * every majority holds without it, or nobody stays ──▶ away ──▶ free
+ * otherwise ──▶ waiting ──▶ handing-over ──▶ it has no vote and no replica ──▶ free
+ * ```
+ *
+ * A node that leaves permanently, or has a successor, begins with `handing-over`.
+ */
+export class Departure {
+  readonly #plan: LeavePlan;
+  readonly #ports: DeparturePorts;
+  readonly #attendance: Attendance;
+  readonly #turnover: Turnover;
+  readonly #since: Instant;
+  #unblockedAt: Instant;
+  /** The last mark that this process has proposed. One in the map may be from an earlier process. */
+  #proposed: LeaveMark | undefined;
+  /** Whether another live node has been leaving at the same time, which is how an orchestrator stops them. */
+  #hasCompany = false;
+  #outcome: LeaveOutcome | undefined;
+
+  constructor(plan: LeavePlan, attendance: Attendance, turnover: Turnover, ports: DeparturePorts, now: Instant) {
+    this.#plan = plan;
+    this.#attendance = attendance;
+    this.#turnover = turnover;
+    this.#ports = ports;
+    this.#since = this.#unblockedAt = now;
+  }
+
+  /** Undefined while the node must go on working. */
+  get outcome(): LeaveOutcome | undefined {
+    return this.#outcome;
+  }
+
+  /** Must be called regularly, and soon after each change of the map. */
+  watch(map: ClusterMap | undefined, now: Instant): void {
+    if (this.#outcome) return;
+    if (this.#isFree(map, now)) return void (this.#outcome = { kind: 'free' });
+    const { permanent, timeoutMs } = this.#plan;
+    const obstacle = map ? this.#obstacle(map) : 'this node does not know the map of its cluster';
+    const reason = obstacle ?? (this.#ports.holdsLease(now) ? undefined : 'the voters grant this node no lease');
+    if (reason === undefined) this.#unblockedAt = now;
+    const isUnaided = obstacle !== undefined && !permanent;
+    const isLate = msBetween(this.#since, now) >= timeoutMs;
+    if (!isLate && msBetween(this.#unblockedAt, now) < (isUnaided ? pointlessMs : blockedMs)) return;
+    const leavers = map?.roster.filter(markOf).map(({ id }) => id);
+    this.#outcome =
+      map && !permanent && this.#proposed === 'handing-over' && this.#canBeSpared(map, leavers)
+        ? { kind: 'free' }
+        : { kind: isUnaided ? 'unaided' : 'gave-up', reason: reason ?? `it took more than ${timeoutMs} ms` };
+  }
+
+  /** The next change of the map, if one is due. */
+  next(map: ClusterMap, now: Instant): MapContent | undefined {
+    if (this.#outcome) return undefined;
+    const { id: self, neighbours, holdsLease } = this.#ports;
+    const leavers = map.roster.filter((node) => node.id !== self && markOf(node) && markOf(node) !== 'replaced');
+    this.#hasCompany ||= leavers.some(({ id }) => neighbours.isAlive(id));
+    if (this.#isEverybodyLeaving(map)) {
+      this.#proposed = 'away';
+      return withMark(map, [self, ...leavers.map(({ id }) => id)], 'away');
+    }
+    const mark = this.#dueMark(map, now);
+    this.#proposed = mark;
+    if (mark !== this.#ownMark(map)) return withMark(map, [self], mark);
+    if (mark === 'handing-over' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
+    const replaces = mark === 'handing-over' || (this.#hasWaited(map, now) && this.#attendance.areEnoughStaying(map));
+    return replaces && holdsLease(now) && this.#hasHeir(map) ? this.#turnover.withAbsentReplaced(map, now) : undefined;
+  }
+
+  #isFree(map: ClusterMap | undefined, now: Instant): boolean {
+    const { neighbours } = this.#ports;
+    if (!map) return neighbours.others.length === 0;
+    if (!neighbours.isInRoster) return true;
+    const mark = this.#proposed && this.#ownMark(map);
+    if (mark === 'away' || (mark === 'replaced' && this.#proposed === 'away')) return true;
+    if (mark === 'handing-over' && this.#isEmpty(map, now)) return this.#plan.forgets || !this.#plan.permanent;
+    // Such a node need not wait for a change of the map, or cannot make one.
+    return this.#isEverybodyLeaving(map) && (map.roster.length === 1 || !this.#attendance.haveVotersMajority(map));
+  }
+
+  #dueMark(map: ClusterMap, now: Instant): LeaveMark {
+    const { id: self, neighbours } = this.#ports;
+    // A controller of an earlier release would give a live node its vote and replicas back.
+    if (neighbours.lacksLeaveMarks) return this.#canBeSpared(map) ? 'away' : 'waiting';
+    if (this.#plan.permanent || this.#proposed === 'handing-over') return 'handing-over';
+    const hasSuccessor = this.#turnover.hasNewcomer(now) && this.#attendance.areEnoughStaying(map, self);
+    if (hasSuccessor || stillVacating(map).some((node) => !hasDeparted(node))) return 'handing-over';
+    if (this.#canBeSpared(map)) return 'away';
+    return this.#hasWaited(map, now) ? 'handing-over' : 'waiting';
+  }
+
+  #hasWaited(map: ClusterMap, now: Instant): boolean {
+    const wouldShrink = !this.#attendance.areEnoughStaying(map, this.#ports.id);
+    const isPatient = map.roster.some(hasDeparted) && (this.#turnover.doDisksLast || (wouldShrink && this.#hasCompany));
+    return msBetween(this.#since, now) >= (isPatient ? patienceMs : graceMs);
+  }
+
+  #canBeSpared(map: ClusterMap, together: readonly NodeId[] = []): boolean {
+    const without = [this.#ports.id, ...together];
+    const holds = (group: readonly NodeId[]): boolean => this.#attendance.hasMajority(group, without);
+    return this.#ports.areVotersSettled() && this.#attendance.ownGroups(map).every(holds);
+  }
+
+  #isEmpty(map: ClusterMap, now: Instant): boolean {
+    const { id, areVotersSettled, hasUnsent } = this.#ports;
+    return areVotersSettled() && !holdersIn(map).has(id) && !hasUnsent(now);
+  }
+
+  /** A member that the roster lacks is about to register. One that has failed may return. */
+  #isEverybodyLeaving({ roster }: ClusterMap): boolean {
+    const { id: self, neighbours } = this.#ports;
+    return (
+      roster.every((node) => node.id === self || markOf(node) || neighbours.hasLeft(node.id)) &&
+      neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))
+    );
+  }
+
+  #hasHeir(map: ClusterMap): boolean {
+    return this.#attendance.staying(map).some((id) => id !== this.#ports.id);
+  }
+
+  /** Why nothing that this node still has can be handed over. */
+  #obstacle(map: ClusterMap): string | undefined {
+    const attendance = this.#attendance;
+    if (!attendance.haveVotersMajority(map)) return 'most voters are unreachable';
+    if (!this.#hasHeir(map)) return 'no node that stays is reachable and has room';
+    const groups = attendance.ownGroups(map);
+    if (groups.length > 0 && !groups.some((group) => attendance.hasMajority(group)))
+      return `most replicas of ${groups.length} partitions are unreachable`;
+    if (this.#ports.neighbours.lacksLeaveMarks && !attendance.areEnoughStaying(map))
+      return 'too few nodes stay, and a cluster with nodes of an earlier release cannot shrink';
+    return map.movesPaused && 'moves are paused';
+  }
+
+  #ownMark({ roster }: ClusterMap): LeaveMark | undefined {
+    return markOf(roster.find(({ id }) => id === this.#ports.id));
+  }
+
+  #withSelfRemoved(map: ClusterMap): MapContent | undefined {
+    if (this.#plan.forgets || !this.#plan.permanent) return undefined;
+    const { id: self } = this.#ports;
+    const removal = withoutDecommissioned(withVacatingDecommissioned(map), (id) => id === self);
+    return removal && { ...removal, roster: map.roster.filter(({ id }) => id !== self) };
+  }
+}

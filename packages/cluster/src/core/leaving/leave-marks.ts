@@ -1,0 +1,64 @@
+/**
+ * How far a node has got with leaving, as the map records it.
+ *
+ * A mark is stored among the addresses of the node's roster entry. Every release carries it along there, and a node of any
+ * release removes it when it returns, because it registers its addresses at each start.
+ */
+import type { NodeId } from '@engram/kernel';
+import { contentOf, replicasOf, type ClusterMap, type MapContent, type RosterNode } from '@engram/placement/core';
+
+/**
+ * | mark | the node counts for majorities | its vote and replicas move |
+ * |---|---|---|
+ * | `waiting` | yes | no |
+ * | `handing-over` | yes | yes |
+ * | `away` | no | no |
+ * | `replaced` | no | yes |
+ */
+export type LeaveMark = 'waiting' | 'handing-over' | 'away' | 'replaced';
+
+export function markOf(node: RosterNode | undefined): LeaveMark | undefined {
+  return node?.addresses['leave'] as LeaveMark | undefined;
+}
+
+/** Whether the vote and the replicas of the node move to others. */
+export function isVacating(node: RosterNode | undefined): boolean {
+  return markOf(node) === 'handing-over' || markOf(node) === 'replaced';
+}
+
+/** Whether the node may stop at any moment, or has stopped. */
+export function hasDeparted(node: RosterNode | undefined): boolean {
+  return markOf(node) === 'away' || markOf(node) === 'replaced';
+}
+
+export function withMark(map: MapContent, nodes: readonly NodeId[], leave: LeaveMark): MapContent {
+  const roster = map.roster.map((node) =>
+    nodes.includes(node.id) ? { ...node, addresses: { ...node.addresses, leave } } : node,
+  );
+  return { ...contentOf(map), roster };
+}
+
+/** The map that voters and moves are planned for. It is never stored, because a decommissioned node could not return. */
+export function withVacatingDecommissioned(map: ClusterMap): ClusterMap {
+  if (!map.roster.some(isVacating)) return map;
+  const roster = map.roster.map((node) => (isVacating(node) ? { ...node, state: 'decommissioning' as const } : node));
+  return { ...map, roster };
+}
+
+/** The nodes that have a vote or a replica, or are receiving one. */
+export function holdersIn({ voters, table }: ClusterMap): ReadonlySet<NodeId> {
+  const holders = new Set(voters.map(({ id }) => id));
+  for (const placement of table) {
+    for (const id of replicasOf(placement)) holders.add(id);
+    if (placement.moving) holders.add(placement.moving.to);
+  }
+  return holders;
+}
+
+/** The vacating nodes that still have a vote or a replica. */
+export function stillVacating(map: ClusterMap): readonly RosterNode[] {
+  const vacating = map.roster.filter(isVacating);
+  if (vacating.length === 0) return vacating;
+  const holders = holdersIn(map);
+  return vacating.filter(({ id }) => holders.has(id));
+}

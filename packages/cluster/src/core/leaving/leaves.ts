@@ -1,0 +1,95 @@
+import type { Instant } from '@engram/kernel';
+import { contentOf, replicasOf, type ClusterMap, type MapContent } from '@engram/placement/core';
+import { Attendance, type AttendancePorts } from './attendance.js';
+import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
+import { holdersIn, isVacating, markOf, stillVacating } from './leave-marks.js';
+import { Turnover } from './turnover.js';
+
+/**
+ * What becomes of an absent node when another one joins. `await`: nothing, until it counts as lost. `replace`: its vote and
+ * replicas move at once. `forget`: it also leaves the roster then, and registers again if it returns.
+ */
+export type AbsentNodes = 'await' | 'replace' | 'forget';
+
+interface LeavesPorts extends AttendancePorts, DeparturePorts {
+  /** Whether this node is the one that moves what vacating nodes have. */
+  isInCharge(map: ClusterMap): boolean;
+}
+
+/** This node's part in the coming and going of nodes: its own leave, and the replacement of absent nodes by newcomers. */
+export class Leaves {
+  readonly #absentNodes: AbsentNodes;
+  readonly #ports: LeavesPorts;
+  readonly #attendance: Attendance;
+  readonly #turnover: Turnover;
+  #departure: Departure | undefined;
+
+  constructor(absentNodes: AbsentNodes, hasNewDisk: boolean, ports: LeavesPorts) {
+    this.#absentNodes = absentNodes;
+    this.#ports = ports;
+    this.#attendance = new Attendance(ports);
+    this.#turnover = new Turnover(ports.id, hasNewDisk, this.#attendance);
+  }
+
+  /** Whether this node wants to leave. It must not register then, which would remove its mark. */
+  get isPlanned(): boolean {
+    return this.#departure !== undefined;
+  }
+
+  /** Undefined until a planned leave is decided. */
+  get outcome(): LeaveOutcome | undefined {
+    return this.#departure?.outcome;
+  }
+
+  plan(plan: LeavePlan, now: Instant): void {
+    this.#departure ??= new Departure(plan, this.#attendance, this.#turnover, this.#ports, now);
+  }
+
+  mapChanged(map: ClusterMap, before: ClusterMap | undefined, now: Instant): void {
+    this.#turnover.mapChanged(map, before, now);
+  }
+
+  /** Must be called with each tick. */
+  watch(map: ClusterMap | undefined, now: Instant): void {
+    this.#departure?.watch(map, now);
+  }
+
+  /** The next change of the map, if one is due. */
+  next(map: ClusterMap, now: Instant): MapContent | undefined {
+    if (this.#departure) return this.#departure.next(map, now);
+    if (!this.#ports.holdsLease(now)) return undefined;
+    return (this.#replaces(map, now) ? this.#turnover.withAbsentReplaced(map, now) : undefined) ?? this.#tidied(map);
+  }
+
+  /** What must happen before the next node may go, as far as waiting helps. Undefined if nothing. */
+  awaited(map: ClusterMap, now: Instant): string | undefined {
+    const { id: self, neighbours } = this.#ports;
+    const lacking = map.table.map(replicasOf).filter((group) => !this.#attendance.hasMajority(group)).length;
+    if (lacking > 0) return `a majority of the replicas of ${lacking} partitions`;
+    if (markOf(map.roster.find(({ id }) => id === self))) return 'the cluster to record its return';
+    const canReplace = this.#attendance.areEnoughStaying(map);
+    const vacating = stillVacating(map).filter(({ id }) => canReplace || neighbours.isCountedOn(id));
+    const holders = this.#replaces(map, now) ? holdersIn(map) : undefined;
+    const going = map.roster.filter((node) => holders?.has(node.id) && !this.#attendance.isPresent(node.id));
+    const names = new Set([...vacating, ...going].map(({ id }) => id));
+    return names.size > 0 ? `the vote and replicas of ${[...names].join(', ')} to move` : undefined;
+  }
+
+  /** A failure alone never shrinks a majority, so there must be a node for each that is replaced. */
+  #replaces(map: ClusterMap, now: Instant): boolean {
+    const isDue = this.#turnover.hasNewcomer(now) || this.#turnover.hasScaledIn(map, now);
+    return this.#absentNodes !== 'await' && isDue && this.#attendance.areEnoughStaying(map);
+  }
+
+  /** The map without the nodes that have handed everything over and stopped. */
+  #tidied(map: ClusterMap): MapContent | undefined {
+    if (this.#absentNodes !== 'forget' || !map.roster.some(isVacating) || !this.#ports.isInCharge(map))
+      return undefined;
+    const holders = holdersIn(map);
+    const roster = map.roster.filter(
+      (node) =>
+        !isVacating(node) || node.state !== 'active' || holders.has(node.id) || this.#ports.neighbours.isAlive(node.id),
+    );
+    return roster.length < map.roster.length ? { ...contentOf(map), roster } : undefined;
+  }
+}
