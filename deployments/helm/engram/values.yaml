@@ -4,12 +4,17 @@ image:
   repository: localhost/engram
   tag: latest
   pullPolicy: IfNotPresent
+imagePullSecrets: []
 
 # How many nodes run. Decommission a node before you remove it: docs/operations/kubernetes.md
 replicas: 3
-# How many nodes form a new cluster: 1, 3 or 5. Leave it when you add nodes.
+# The nodes that you have decommissioned, such as [engram-3, engram-4]. The chart removes no others.
+decommissioned: []
+# How many nodes form a new cluster: 1, 3 or 5. Leave it when you add nodes, unless it is 1.
 foundingNodes: 3
 clusterName: kubernetes
+# IPv4 or IPv6. With both, name the family of a pod's first address.
+ipFamily: IPv4
 
 # Whether clients need keys and HTTPS, and nodes prove who they are. Both secrets have to exist then: docs/operations/kubernetes.md
 protected: false
@@ -25,6 +30,33 @@ zoneAware: false
 
 # Further variables of docs/configuration.md, such as ENGRAM_LOG_LEVEL: debug
 settings: {}
+# Variables from Secrets and ConfigMaps, written as in a container. `settings` and `extraEnv` replace those that the chart sets.
+extraEnv: []
+envFrom: []
+
+backup:
+  # When the first node backs up the cluster, such as "15 2 * * *". Never, if it is empty.
+  schedule: ""
+  timeZone: Etc/UTC
+  # How many backups stay on that node. Copies are not removed.
+  keep: 2
+  # Where each backup is copied: s3://bucket/prefix, or else the volume of a claim.
+  destination: ""
+  existingClaim: ""
+  # Secrets with the entry `key`: a key of the role operator, which `protected` needs, and one that encrypts the copies.
+  apiKeySecret: ""
+  encryptionKeySecret: ""
+  # For the AWS_* variables.
+  envFrom: []
+  podAnnotations: {}
+  # A job that hangs is ended, so that the next one can run.
+  activeDeadlineSeconds: 21600
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 1Gi
 
 storage:
   size: 10Gi
@@ -40,3 +72,35 @@ resources:
 
 nodeSelector: {}
 tolerations: []
+# Pods prefer different machines, unless this has a podAntiAffinity.
+affinity: {}
+topologySpreadConstraints: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+extraVolumes: []
+extraVolumeMounts: []
+# It must cover 5 seconds of preStop, and server.shutdown_timeout_ms.
+terminationGracePeriodSeconds: 30
+
+serviceAccount:
+  create: false
+  # With `create`, the default is the name of the release.
+  name: ""
+  annotations: {}
+  # Only discovery by the API server needs the token.
+  automount: false
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]

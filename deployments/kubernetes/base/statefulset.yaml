@@ -53,7 +53,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
-            # With IPv6 only: "[$(POD_IP)]:7946"
+            # For IPv6, see overlays/ipv6.
             - name: ENGRAM_CLUSTER_SWIM_BIND
               value: $(POD_IP):7946
             # Its own directory, because that of the volume belongs to root.

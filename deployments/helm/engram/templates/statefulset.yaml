@@ -18,20 +18,22 @@ spec:
     metadata:
       labels:
         app: {{ .Release.Name }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .Values.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "engram.pod" . | nindent 6 }}
       # preStop, then server.shutdown_timeout_ms, in which a node hands over what it leads.
-      terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       affinity:
+        {{- with .Values.affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if not (hasKey .Values.affinity "podAntiAffinity") }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -40,83 +42,31 @@ spec:
                 labelSelector:
                   matchLabels:
                     app: {{ .Release.Name }}
-      {{- if .Values.zoneAware }}
+        {{- end }}
+      {{- if or .Values.zoneAware .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
+        {{- with .Values.topologySpreadConstraints }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if .Values.zoneAware }}
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: DoNotSchedule
           labelSelector:
             matchLabels:
               app: {{ .Release.Name }}
+        {{- end }}
       {{- end }}
       containers:
         - name: engram
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           env:
-            - name: ENGRAM_NODE_ID
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            {{- if .Values.protected }}
-            - name: ENGRAM_SERVER_AUTH_MODE
-              value: keys
-            - name: ENGRAM_SERVER_TLS_CERT_FILE
-              value: /etc/engram/certificates/$(ENGRAM_NODE_ID).crt
-            - name: ENGRAM_SERVER_TLS_KEY_FILE
-              value: /etc/engram/certificates/$(ENGRAM_NODE_ID).key
-            - name: ENGRAM_CLUSTER_TLS_CA_FILE
-              value: /etc/engram/certificates/ca.crt
-            - name: ENGRAM_CLUSTER_TLS_CRL_FILE
-              value: /etc/engram/certificates/ca.crl
-            - name: ENGRAM_CLUSTER_SWIM_KEYS_FILE
-              value: /etc/engram/cluster-keys/keys
-            {{- end }}
-            - name: POD_IP
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
-            # With IPv6 only: "[$(POD_IP)]:7946"
-            - name: ENGRAM_CLUSTER_SWIM_BIND
-              value: $(POD_IP):7946
-            # Its own directory, because that of the volume belongs to root.
-            - name: ENGRAM_NODE_DATA_DIR
-              value: /data/engram
-            {{- if not (hasKey .Values.settings "ENGRAM_BACKUP_DIRECTORY") }}
-            # On the same volume, so a backup is safe only once it was copied away.
-            - name: ENGRAM_BACKUP_DIRECTORY
-              value: /data/backups
-            {{- end }}
-            - name: ENGRAM_CLUSTER_ENABLED
-              value: "true"
-            - name: ENGRAM_CLUSTER_NAME
-              value: {{ .Values.clusterName | quote }}
-            # The nodes that form the cluster. It stays 3 when more are added.
-            - name: ENGRAM_CLUSTER_BOOTSTRAP_EXPECT
-              value: {{ .Values.foundingNodes | quote }}
-            - name: ENGRAM_CLUSTER_DISCOVERY_SOURCES
-              value: dns
-            - name: ENGRAM_CLUSTER_DISCOVERY_DNS_NAME
-              value: {{ .Release.Name }}-headless
-            {{- if .Values.zoneAware }}
-            - name: ENGRAM_CLUSTER_PLACEMENT_STRATEGY
-              value: zone_aware
-            - name: ENGRAM_CLUSTER_PLACEMENT_ZONE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
-            {{- end }}
-            {{- if not .Values.protected }}
-            # Without keys and TLS, because the network policy keeps other namespaces out. `protected` adds both.
-            - name: ENGRAM_SERVER_ALLOW_UNAUTHENTICATED
-              value: "true"
-            - name: ENGRAM_CLUSTER_ALLOW_KEYLESS
-              value: "true"
-            {{- end }}
-            {{- range $name, $value := .Values.settings }}
-            - name: {{ $name }}
-              value: {{ $value | quote }}
-            {{- end }}
+            {{- include "engram.env" . | nindent 12 }}
+          {{- with .Values.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: http
               containerPort: 7432
@@ -167,10 +117,7 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+            {{- toYaml .Values.securityContext | nindent 12 }}
           volumeMounts:
             {{- if .Values.protected }}
             - name: certificates
@@ -184,14 +131,9 @@ spec:
               mountPath: /data
             - name: tmp
               mountPath: /tmp
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- if .Values.protected }}
         - name: certificates
@@ -205,6 +147,9 @@ spec:
         {{- end }}
         - name: tmp
           emptyDir: {}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -200,6 +200,74 @@ describe('the chart of Helm', () => {
     expect(refused.stderr).toContain('zoneAware needs Kubernetes 1.35');
   });
 
+  const needsHelm = { meta: { skipReason: 'helm is not installed' } };
+  const nodesWith = (values: string): StatefulSet =>
+    render('--set', values, '--show-only', 'templates/statefulset.yaml')[0] as StatefulSet;
+
+  test.runIf(helm && kustomize)('listens on IPv6, like the overlay', needsHelm, () => {
+    const overlay = sorted(documentsOf(build('ipv6'))).at(-1) as StatefulSet;
+    for (const found of [nodesWith('ipFamily=IPv6'), overlay]) {
+      const env = { ...imageEnvironment(), ...environment(found.spec.template.spec.containers[0].env, 'fd00::7') };
+      const { server, cluster } = resolveConfig({ env, flags: {} }).config;
+      expect([server.http_bind, server.grpc_bind, cluster.swim.bind].map(formatAddress)).toEqual([
+        '[::]:7432',
+        '[::]:50051',
+        '[fd00::7]:7946',
+      ]);
+    }
+  });
+
+  test.runIf(helm)('lets a setting take the place of its own variable', needsHelm, () => {
+    const [{ env }] = nodesWith('settings.ENGRAM_CLUSTER_SWIM_BIND=$(POD_IP):8000').spec.template.spec.containers;
+    expect(env.map(({ name }) => name)).toEqual(container.env.map(({ name }) => name));
+    expect(environment(env)['ENGRAM_CLUSTER_SWIM_BIND']).toBe('10.0.0.7:8000');
+  });
+
+  test.runIf(helm)('passes the usual values to the pods', needsHelm, () => {
+    const { template } = nodesWith(
+      [
+        'imagePullSecrets[0].name=registry,serviceAccount.name=own,podAnnotations.a=b,podLabels.c=d,priorityClassName=high',
+        'extraEnv[0].name=TOKEN,extraEnv[0].valueFrom.secretKeyRef.name=token,envFrom[0].secretRef.name=more',
+        'extraVolumes[0].name=models,extraVolumeMounts[0].name=models,topologySpreadConstraints[0].maxSkew=2',
+        'affinity.nodeAffinity.e=f,nodeSelector.disk=ssd,podSecurityContext.runAsUser=7',
+      ].join(),
+    ).spec;
+    expect(template.metadata).toEqual({ labels: { app: 'engram', c: 'd' }, annotations: { a: 'b' } });
+    expect(template.spec).toMatchObject({
+      imagePullSecrets: [{ name: 'registry' }],
+      serviceAccountName: 'own',
+      priorityClassName: 'high',
+      nodeSelector: { disk: 'ssd' },
+      affinity: { nodeAffinity: { e: 'f' }, podAntiAffinity: {} },
+      topologySpreadConstraints: [{ maxSkew: 2 }],
+      securityContext: { runAsUser: 7, runAsNonRoot: true },
+      volumes: [{ name: 'tmp' }, { name: 'models' }],
+      containers: [
+        {
+          env: [...container.env, { name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'token' } } }],
+          envFrom: [{ secretRef: { name: 'more' } }],
+          volumeMounts: [{ name: 'data' }, { name: 'tmp' }, { name: 'models' }],
+        },
+      ],
+    });
+  });
+
+  test.runIf(helm)('renders a grown cluster without asking Kubernetes', needsHelm, () => {
+    expect(nodesWith('replicas=7').spec.replicas).toBe(7);
+  });
+
+  test.runIf(helm).each([
+    ['foundingNodes=1', 'a cluster of its own'],
+    ['decommissioned={engram-2}', 'take it off the list'],
+    ['podLabels.app=other', 'cannot set `app`'],
+    ['backup.schedule=@daily', 'one place for the copies'],
+    ['backup.schedule=@daily,backup.destination=/tmp', 'destination'],
+    ['backup.schedule=@daily,backup.existingClaim=copies,protected=true', 'backup.apiKeySecret'],
+  ])('refuses %s', needsHelm, (values, message) => {
+    const refused = spawnSync('helm', ['template', 'engram', chart, '--set', values], { encoding: 'utf8' });
+    expect(refused).toMatchObject({ status: 1, stderr: expect.stringContaining(message) });
+  });
+
   test.runIf(helm && kustomize)(
     'is the protected overlay, if `protected` is set',
     { meta: { skipReason: 'it needs helm and kustomize' } },
@@ -231,7 +299,7 @@ function sorted(documents: readonly unknown[]): unknown[] {
 }
 
 /** The environment of a container. Like Kubernetes, it fills in only variables that stand before. */
-function environment(variables: readonly Variable[]): Readonly<Record<string, string>> {
+function environment(variables: readonly Variable[], ip = '10.0.0.7'): Readonly<Record<string, string>> {
   const known: Record<string, string> = {};
   for (const { name, value, valueFrom, $patch } of variables) {
     if ($patch === 'delete') {
@@ -241,7 +309,7 @@ function environment(variables: readonly Variable[]): Readonly<Record<string, st
     const path = valueFrom?.fieldRef.fieldPath;
     known[name] =
       path === 'status.podIP'
-        ? '10.0.0.7'
+        ? ip
         : (path ?? value!.replaceAll(/\$\((\w+)\)/g, (reference, earlier: string) => known[earlier] ?? reference));
   }
   return known;
