@@ -144,9 +144,9 @@ async function useEngram(node, script, options) {
       const page = await (await fetch(address + path, { headers: { accept: 'text/html' } })).text();
       expect(`it serves ${path}`, /<!doctype html/i.test(page), page);
     }
-    const optional = `for (const name of ['@aws-sdk/client-s3', '@engram/embedder', 'onnxruntime-web']) await import(name);`;
+    const optional = `for (const name of ['@aws-sdk/client-ec2', '@aws-sdk/client-s3', '@engram/embedder', 'onnxruntime-web']) await import(name);`;
     const loaded = await run(node, ['--input-type=module', '-e', optional], { ...options, cwd: join(script, '..') });
-    expect(`it has the S3 client and the runtime for models`, loaded.status === 0, loaded);
+    expect(`it has the EC2 and S3 clients and the runtime for models`, loaded.status === 0, loaded);
   } finally {
     await server.kill('SIGTERM');
   }

@@ -1,4 +1,5 @@
 /** Creates the sources of discovery from the configuration. They return the first peers of a node. */
+import { createRequire } from 'node:module';
 import {
   awsSource,
   consulSource,
@@ -19,6 +20,7 @@ export function discoverySources({ name, discovery }: Config['cluster'], clock?:
   else listed.delete('static');
   return [...listed].map((source) => {
     try {
+      if (listed.size === 1) checkPackageOf(source, discovery);
       return makers[source as keyof typeof makers](discovery, name, clock);
     } catch (cause) {
       // Options that depend on this machine, such as the name of an interface, can only be checked here.
@@ -32,6 +34,18 @@ export function discoverySources({ name, discovery }: Config['cluster'], clock?:
 }
 
 type Discoveries = Config['cluster']['discovery'];
+
+/** A node whose only source lacks its client library would wait for peers for ever. */
+function checkPackageOf(source: string, { kubernetes }: Discoveries): void {
+  const name = { aws: '@aws-sdk/client-ec2', kubernetes: kubernetes.kubeconfig && '@kubernetes/client-node' }[source];
+  try {
+    if (name) createRequire(import.meta.url).resolve(name);
+  } catch (cause) {
+    throw new EngramError('invalid_config', `it needs the package ${name}, which is not installed next to engram`, {
+      cause,
+    });
+  }
+}
 
 const makers = {
   static: ({ static: { seeds, refresh_ms } }: Discoveries, _cluster: string, clock: Clock | undefined) =>
