@@ -1,0 +1,27 @@
+# Every night, the recipes of docs/deploy.md and the server's chart, under Kubernetes' controllers and PM2.
+name: Orchestrators
+on:
+  schedule:
+    - cron: '47 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  deploy:
+    strategy:
+      fail-fast: false
+      matrix:
+        case: [defaults, deployment, statefulset, pm2, chart]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
+      - run: sudo env "PATH=$PATH" npm run orchestrators -- ${{ matrix.case }}
+      - run: sudo sh -c 'tail -n 300 /tmp/engram-logs-*/*.log'
+        if: ${{ failure() }}

@@ -1,0 +1,51 @@
+# Each pod returns with its name and its disk, so a rollout moves no data.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: blobs
+spec:
+  # There is no `replicas`, so applying this file again keeps the size that `kubectl scale` has set.
+  serviceName: blobs-peers
+  # No node is ready without a majority, so none can wait for the one before it.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: blobs }
+  template:
+    metadata:
+      labels: { app: blobs }
+    spec:
+      # Longer than the five minutes after which leave() gives up. A pod ends as soon as it has left.
+      terminationGracePeriodSeconds: 330
+      securityContext: { runAsUser: 1000, fsGroup: 1000 }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: blobs }
+      containers:
+        - name: blobs
+          image: localhost/blobs:1
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            - name: CLUSTER_KEY
+              valueFrom: { secretKeyRef: { name: blobs, key: cluster-key } }
+            # This ConfigMap exists only until the cluster has formed.
+            - name: FOUNDING_NODES
+              valueFrom: { configMapKeyRef: { name: blobs-founding, key: nodes, optional: true } }
+            - { name: PEERS, value: blobs-peers }
+            - { name: DATA, value: /data }
+          readinessProbe:
+            httpGet: { path: /ready, port: 8080 }
+            periodSeconds: 2
+            timeoutSeconds: 5
+          volumeMounts: [{ name: data, mountPath: /data }]
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 1Gi }

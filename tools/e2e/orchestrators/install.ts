@@ -1,0 +1,38 @@
+/** Installs the orchestrators into a cache. Each function returns a directory for the PATH. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+
+const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'engram-tests');
+const packageByProgram = {
+  'kube-apiserver': 'kubernetes-server=1.34',
+  kubectl: 'kubernetes-client=1.34',
+  helm: 'kubernetes-helm',
+  etcd: 'etcd',
+  coredns: 'coredns',
+};
+
+export function installKubernetes(): string {
+  const prefix = join(cache, 'kubernetes');
+  if (!Object.keys(packageByProgram).every((program) => existsSync(join(prefix, 'bin', program)))) {
+    const conda = ['micromamba', 'mamba', 'conda'].find((name) => spawnSync(name, ['--version']).status === 0);
+    if (!conda) throw new Error('Kubernetes comes from conda-forge. Install micromamba, mamba or conda.');
+    const flags = ['--yes', '--quiet', '--override-channels', '--channel=conda-forge', `--prefix=${prefix}`];
+    run(conda, 'create', ...flags, ...Object.values(packageByProgram));
+  }
+  return join(prefix, 'bin');
+}
+
+export function installPm2(): string {
+  const version = 'pm2@7.0.4';
+  const bin = join(cache, version, 'node_modules/.bin');
+  if (!existsSync(join(bin, 'pm2')))
+    run('npm', 'install', '--prefix', join(cache, version), '--ignore-scripts', '--no-audit', '--no-fund', version);
+  return bin;
+}
+
+export function run(command: string, ...args: string[]): void {
+  if (spawnSync(command, args, { stdio: 'inherit' }).status !== 0)
+    throw new Error(`${command} ${args.join(' ')} has failed.`);
+}

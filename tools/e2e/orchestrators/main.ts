@@ -1,0 +1,72 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { serviceCases } from './cases.js';
+import { installKubernetes, installPm2, run } from './install.js';
+import { root } from './programs.js';
+
+const usage = `npm run orchestrators -- [CASE…] [--steps 4,rollout,drain,1] [--megabytes N] [--keep-logs]
+
+Runs the recipes of docs/deploy.md under load, and fails if a write is lost or a call fails.
+It needs Linux, root, iproute2, and micromamba or conda. Without a case, it runs all.
+
+  defaults     the Deployment with Kubernetes' default strategy, grace period and probe
+  deployment   the Deployment of the recipe, with 100 MB
+  statefulset  the StatefulSet of the recipe
+  pm2          pm2 reload; its only step is rollout
+  chart        the server's Helm chart on IPv6, with its guards and its backup; its steps are fixed
+
+Each case begins with three nodes, and a number in --steps scales to it.`;
+
+function main(): void {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      steps: { type: 'string', default: '' },
+      megabytes: { type: 'string', default: '' },
+      'keep-logs': { type: 'boolean' },
+      help: { type: 'boolean' },
+    },
+  });
+  if (values.help) return console.log(usage);
+  const { steps, megabytes } = values;
+  const all = [...Object.keys(serviceCases), 'chart'];
+  const names = positionals.length > 0 ? positionals : all;
+  const known = names.includes('pm2') ? /^rollout$/ : /^(?:rollout|drain|[1-9]\d?)$/;
+  for (const name of names) if (!all.includes(name)) throw new Error(`There is no case "${name}".\n\n${usage}`);
+  for (const step of steps ? steps.split(',') : [])
+    if (!known.test(step)) throw new Error(`There is no step "${step}".\n\n${usage}`);
+  if (megabytes && !(Number(megabytes) > 0 && Number(megabytes) <= 500))
+    throw new Error('--megabytes must be above 0, and at most 500.');
+  if (process.platform !== 'linux' || process.getuid!() !== 0)
+    throw new Error('This needs Linux and root, for its namespaces.');
+  if (names.includes('chart')) run('npm', 'run', '--silent', '--prefix', root, 'build');
+
+  for (const name of names) {
+    const programs = name === 'pm2' ? installPm2() : installKubernetes();
+    const PATH = [programs, dirname(process.execPath), '/usr/sbin:/usr/bin:/sbin:/bin'].join(':');
+    const home = mkdtempSync(join(tmpdir(), 'engram-orchestrator-'));
+    const logs = mkdtempSync(join(tmpdir(), `engram-logs-${name}-`));
+    console.log(name);
+    // When the case ends, the kernel ends all that it has started.
+    const namespaces = ['--net', '--pid', '--mount-proc', '--kill-child'];
+    const command = [process.execPath, ...process.execArgv, join(import.meta.dirname, 'run-case.ts')];
+    const { status } = spawnSync('unshare', [...namespaces, ...command, name, home, logs, steps, megabytes], {
+      stdio: 'inherit',
+      env: { PATH },
+    });
+    rmSync(home, { recursive: true });
+    if (status !== 0) process.exitCode = 1;
+    if (status === 0 && !values['keep-logs']) rmSync(logs, { recursive: true });
+    else console.log(`  ${status === 0 ? 'Passed' : 'FAILED'}. The logs are in ${logs}; begin with timeline.log.`);
+  }
+}
+
+try {
+  main();
+} catch (error) {
+  console.error((error as Error).message);
+  process.exitCode = 2;
+}
