@@ -42,7 +42,8 @@ function main(): void {
     throw new Error('--megabytes must be above 0, and at most 500.');
   if (process.platform !== 'linux' || process.getuid!() !== 0)
     throw new Error('This needs Linux and root, for its namespaces.');
-  if (names.includes('chart')) run('npm', 'run', '--silent', '--prefix', root, 'build');
+  if (names.includes('chart'))
+    run('npm', 'run', '--silent', '--prefix', root, 'build', '-w', '@engram/kernel', '-w', '@engram/server');
 
   for (const name of names) {
     const programs = name === 'pm2' ? installPm2() : installKubernetes();
