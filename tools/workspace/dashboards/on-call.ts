@@ -1,24 +1,23 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { parse } from 'yaml';
 import { clusterOverview } from './cluster-overview.js';
 import type { Dashboard, Panel } from './grafana.js';
 
 interface Alert {
   readonly alert: string;
-  readonly labels: { readonly severity: string };
-  readonly annotations: { readonly runbook: string };
+  readonly severity: string;
+  readonly runbook: string;
 }
 
-const { groups } = parse(
-  readFileSync(new URL('../../../deployments/prometheus/engram-alerts.yml', import.meta.url), 'utf8'),
-) as { readonly groups: readonly { readonly rules: readonly (Alert | { readonly record: string })[] }[] };
-const alerts = groups.flatMap(({ rules }) => rules).filter((rule) => 'alert' in rule);
+const rules = readFileSync(new URL('../../../deployments/prometheus/engram-alerts.yml', import.meta.url), 'utf8');
+const alerts: Alert[] = [...rules.matchAll(/- alert: (\w+).*?severity: (\w+).*?runbook: (\S+)/gs)].map(
+  ([, alert, severity, runbook]) => ({ alert: alert!, severity: severity!, runbook: runbook! }),
+);
 
-function tileOf({ alert, annotations }: Alert): Panel {
+function tileOf({ alert, runbook }: Alert): Panel {
   return {
     title: alert.replace(/^Engram/, ''),
-    description: `How many instances of ${alert} are firing. Runbook: ${basename(annotations.runbook)}`,
+    description: `How many instances of ${alert} are firing. Runbook: ${basename(runbook)}`,
     kind: 'value',
     unit: 'none',
     // Without any scraped node, the tile has no data instead of being green.
@@ -41,7 +40,7 @@ export const onCall: Dashboard = {
   description: 'What has fired, do clients notice, and is data at risk? docs/operations/monitoring.md explains it.',
   isOfOneNode: false,
   rows: [
-    { title: 'What is paging?', panels: alerts.filter(({ labels }) => labels.severity === 'page').map(tileOf) },
+    { title: 'What is paging?', panels: alerts.filter(({ severity }) => severity === 'page').map(tileOf) },
     {
       title: 'Where, and since when?',
       panels: [
