@@ -3,15 +3,18 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { startClusterNode } from '@engram/cluster';
+import { ObservedSet } from '@engram/conflict';
 import { openMemoryNode } from '@engram/engine';
 import { openSharedMap } from '@engram/gossip';
 import { openMemories } from '@engram/memory';
-import { openWriteAheadLog } from '@engram/replication';
+import { openLog, openWriteAheadLog } from '@engram/replication';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ClusterProcesses } from '../harness/cluster-processes.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
 import { exceptionsOf, linesOf, recordOf, releases, root } from '../releases/releases.js';
 import { call, contentsOf, engineOptions, startCluster } from '../releases/stored-data.js';
+import { startLibraryNode } from '../releases/stored-library-data.js';
 import { surfaceOf } from '../releases/surface.js';
 import { unpack } from '../releases/unpack.js';
 
@@ -136,6 +139,35 @@ describe.each(releases.filter((release) => existsSync(recordOf(release, 'data.ta
       const texts = [];
       for await (const { entry } of log.read(log.recovery.firstLsn)) texts.push(Buffer.from(entry.payload).toString());
       expect(texts).toEqual(contents.log);
+    });
+
+    // Its record has none of the following.
+    if (release === '915489ee') return;
+
+    test('a log of openLog opens with its cursor and its entries, and takes appends', async () => {
+      const log = await openLog({ directory: join(directory, 'outbox') });
+      onTestFinished(() => log.close());
+      const [cursor, last, entries] = [log.cursor('mailer'), await log.append('new'), []];
+      for await (const { position, bytes } of log.follow(cursor + 1)) {
+        if (position === last) break;
+        entries.push(bytes.toString('hex'));
+      }
+      expect({ cursor, entries }).toEqual(contents.outbox);
+    });
+
+    test('a shared map with deltas, a deleted and an expired key opens whole', async () => {
+      const map = await openSharedMap(ObservedSet, { directory: join(directory, 'sets') });
+      onTestFinished(() => map.close());
+      expect(Object.fromEntries([...map].map(([key, set]) => [key, [...set.value].sort()]))).toEqual(contents.sets);
+    });
+
+    test('a library node opens with its state and its values, and its tokens go on rising', async () => {
+      const { node, payloads } = await startLibraryNode(startClusterNode, join(directory, 'service'));
+      onTestFinished(() => node.close());
+      expect(payloads()).toEqual(contents.service.payloads);
+      expect(await node.value('rate').change((rate) => rate + 1)).toBe(contents.service.rate + 1);
+      expect(await node.lock('job', ({ token }) => token)).toBeGreaterThan(contents.service.token);
+      await node.append('new', Uint8Array.of(1));
     });
   },
 );

@@ -3,9 +3,9 @@
  * the release. A record is written once and never changed.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { declarationsOf } from './declarations.js';
 import { recordExamples } from './examples.js';
@@ -31,6 +31,11 @@ writeFileSync(recordOf(release, 'examples.txt'), await recordExamples(checkout))
 if (values['without-data'] !== true) {
   const directory = mkdtempSync(join(tmpdir(), 'engram-record-'));
   await writeStoredData(checkout, directory);
+  // These files only hold disk space. Their random bytes would not compress.
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    const file = join(directory, name);
+    if (basename(dirname(file)) === 'reserve') writeFileSync(file, Buffer.alloc(statSync(file).size));
+  }
   execFileSync('tar', ['-czf', recordOf(release, 'data.tar.gz'), '.'], { cwd: directory });
   rmSync(directory, { recursive: true });
 }

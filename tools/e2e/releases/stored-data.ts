@@ -3,6 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type * as Cluster from '@engram/cluster';
+import type * as Conflict from '@engram/conflict';
 import type * as Engine from '@engram/engine';
 import type * as Gossip from '@engram/gossip';
 import type * as Memory from '@engram/memory';
@@ -10,11 +12,12 @@ import type * as Replication from '@engram/replication';
 import { ClusterProcesses, whenSettled, type ClusterNodeProcess } from '../harness/cluster-processes.js';
 import { freePorts } from '../harness/free-ports.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
+import { writeDurableLog, writeLibraryNode, writeMapOfSets } from './stored-library-data.js';
 
 const spaces = ['travel', 'code', 'planned', 'dated', 'large', 'reused'];
 const clusterNames = ['one', 'two', 'three'] as const;
 
-/** Writes `single`, `backup`, `export.jsonl`, `cluster`, `memory`, `engine`, `map`, `log` and `contents.json` into a directory. */
+/** Writes each kind of data into a directory, and what the release reads from it into `contents.json`. */
 export async function writeStoredData(checkout: string, directory: string): Promise<void> {
   const contents = {
     ...(await writeSingle(checkout, directory)),
@@ -22,6 +25,16 @@ export async function writeStoredData(checkout: string, directory: string): Prom
     ...(await writeLibraryStores(checkout, directory)),
     map: await writeSharedMap(checkout, join(directory, 'map')),
     log: await writeLog(checkout, join(directory, 'log')),
+    outbox: await writeDurableLog(
+      (await load(checkout, 'replication')) as typeof Replication,
+      join(directory, 'outbox'),
+    ),
+    sets: await writeMapOfSets(
+      (await load(checkout, 'gossip')) as typeof Gossip,
+      (await load(checkout, 'conflict')) as typeof Conflict,
+      join(directory, 'sets'),
+    ),
+    service: await writeLibraryNode((await load(checkout, 'cluster')) as typeof Cluster, join(directory, 'service')),
   };
   writeFileSync(join(directory, 'contents.json'), JSON.stringify(contents));
 }
