@@ -14,6 +14,7 @@ export {
   type SimulatedNode,
   type SimulatedNodeHandle,
 } from './simulate-cluster.js';
+export type { OrchestratorOptions, PodChange } from './orchestrator/plan.js';
 export { checkStateMachine, type CheckStateMachineOptions } from './check-state-machine.js';
 export {
   checkHistory,

@@ -9,6 +9,9 @@ import type { ValueOptions } from '../node/turns/replicated-value.js';
 import { startClusterNodeOn } from '../node/start-cluster-node.js';
 import type { StateMachine } from '../node/state-machine.js';
 import type { LockAttempt, TakesTurns, Turn, TurnOptions } from '../node/turns/turn.js';
+import { checkOrchestratorOptions } from './orchestrator/check-options.js';
+import { Orchestrator } from './orchestrator/orchestrator.js';
+import { planOf, type OrchestratorOptions } from './orchestrator/plan.js';
 import { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
 import { withSignalIn, workIn, type TurnProcess } from './simulated-turns.js';
 import { Simulation } from './simulation.js';
@@ -53,6 +56,16 @@ export interface SimulatedClusterHandle<State extends StateMachine> extends Simu
   readonly nodes: readonly SimulatedNodeHandle<State>[];
   addNode(): SimulatedNodeHandle<State>;
   primaryOf(key: string): SimulatedNodeHandle<State> | undefined;
+  /**
+   * Replaces and scales the running nodes as Kubernetes would, and lets time pass until that is over. `ready()` is the
+   * readiness probe. Resolves to the nodes that run then.
+   *
+   * @param options `onSigterm` calls `node.leave()` by default.
+   * @throws EngramError `deadline_exceeded` if a change is stuck
+   */
+  orchestrate(
+    options?: OrchestratorOptions & { readonly onSigterm?: (node: ClusterNodeHandle) => unknown },
+  ): Promise<readonly SimulatedNodeHandle<State>[]>;
 }
 
 /** A simulated cluster whose nodes have `lead` and `lock` too. */
@@ -209,6 +222,35 @@ export class Cluster<State extends StateMachine> extends Simulation implements S
     );
     this.nodes.push(node.switchOn());
     return node;
+  }
+
+  async orchestrate(
+    options: OrchestratorOptions & { readonly onSigterm?: Program['stop'] } = {},
+  ): Promise<Machine<State>[]> {
+    checkOrchestratorOptions('orchestrate', options, { onSigterm: true });
+    const { stop } = this.program;
+    const { onSigterm = stop } = options;
+    if (typeof onSigterm !== 'function') throw new OptionsError('onSigterm', 'must be a function');
+    const running = this.nodes.filter(({ isAlive }) => isAlive);
+    if (running.length === 0) throw new EngramError('precondition_failed', 'No node runs; restart one first.');
+    const plan = planOf(this.world.random(`changes at ${this.nowMs}`), running.length, options);
+    const orchestrator = new Orchestrator(this, plan, running, {
+      add: () => this.addNode(),
+      probe: ({ isReady }) => isReady,
+    });
+    this.program.optionsOf = (machine) => ({ join: orchestrator.peersOf(machine) });
+    this.program.stop = onSigterm;
+    try {
+      await this.settle(orchestrator.play(), Infinity);
+      return orchestrator.serving;
+    } finally {
+      orchestrator.close();
+      this.program.stop = stop;
+      // The first nodes may be gone when a node starts later.
+      this.program.optionsOf = (self) => ({
+        join: this.nodes.filter((node) => node !== self).map(({ swimAddress }) => swimAddress),
+      });
+    }
   }
 
   primaryOf(key: string): Machine<State> | undefined {

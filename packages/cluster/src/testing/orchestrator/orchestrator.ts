@@ -1,4 +1,4 @@
-import { EngramError, type Random } from '@engram/kernel';
+import { EngramError, OptionsError, type Random } from '@engram/kernel';
 import type { SimulatedMachine } from '../simulated-machine.js';
 import type { Simulation } from '../simulation.js';
 import { decideForDeployment, decideForStatefulSet, type Decision, type Wanted } from './controllers.js';
@@ -16,6 +16,8 @@ export interface Fleet<Machine> {
 }
 
 const tickMs = 50;
+/** Each machine takes an address of one subnet. */
+const machinesMax = 254;
 /** A change is stuck if no pod has become ready for the first time, or has gone, for this long beyond a grace period. */
 const progressMsMax = 60_000;
 
@@ -23,6 +25,8 @@ const progressMsMax = 60_000;
 export class Orchestrator<Machine extends SimulatedMachine> {
   readonly plan: OrchestratorPlan;
   pods: readonly Pod<Machine>[];
+  /** While it is set, no change begins, and the controller creates and deletes no pod. */
+  isPaused = false;
   readonly #simulation: Simulation;
   readonly #fleet: Fleet<Machine>;
   readonly #random: Random;
@@ -78,6 +82,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
   async play(): Promise<void> {
     const crashes: Promise<void>[] = [];
     for (const change of this.plan.changes) {
+      while (this.isPaused) await this.#simulation.sleep(tickMs);
       this.#fleet.onChange?.(change);
       if (change.kind === 'crash' && change.afterMs)
         crashes.push(this.#simulation.sleep(change.afterMs).then(() => this.#begin(change)));
@@ -139,6 +144,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
     this.#progressAtMs = this.#simulation.nowMs;
     this.#wereReady.clear();
     while (!isDone()) {
+      if (this.isPaused) this.#progressAtMs = this.#simulation.nowMs;
       if (this.#simulation.nowMs - this.#progressAtMs > this.plan.graceMs + progressMsMax) {
         const late = this.pods.flatMap(({ isReady, machine }) => (isReady || !machine ? [] : [machine.id]));
         throw new EngramError('deadline_exceeded', `${what} is stuck. These pods are not ready: ${late.join(', ')}.`, {
@@ -161,6 +167,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
   }
 
   #decide(): Decision<Pod<Machine>> {
+    if (this.isPaused) return undefined;
     return this.plan.controller === 'deployment'
       ? decideForDeployment(this.pods, this.#wanted)
       : decideForStatefulSet(this.pods, this.#wanted, this.plan.isOrdered);
@@ -169,6 +176,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
   #launch(ordinal: number): Machine {
     const place = this.plan.controller === 'deployment' ? this.#machines.size : ordinal;
     const known = this.#machines.get(place);
+    if (place >= machinesMax) throw new OptionsError('changes', `must start at most ${machinesMax} pods in all`);
     known?.restart(this.plan.keepsDisks ? 'kept' : 'empty');
     const machine = known ?? this.#fleet.add();
     this.#machines.set(place, machine);

@@ -24,17 +24,24 @@ export interface OrchestratorOptions {
   readonly keepsDisks?: boolean;
   /** Time from SIGTERM to SIGKILL. @default 30_000 */
   readonly graceMs?: number;
-  /** What happens, in order. @default one to three changes that the seed chooses, without a crash */
+  /** What happens, in order. @default one to three changes that the seed chooses */
   readonly changes?: readonly PodChange[];
+  /** The smallest size that a seed scales to. The largest is 12. @default 1 */
+  readonly minPods?: number;
+  /** Whether one process or machine crashes, at a moment that the seed chooses. @default false */
+  readonly crash?: boolean;
 }
 
-export interface OrchestratorPlan extends Required<OrchestratorOptions> {
+export interface OrchestratorPlan extends Required<Omit<OrchestratorOptions, 'minPods' | 'crash'>> {
   /** A StatefulSet's `podManagementPolicy`: `OrderedReady`, or else `Parallel`. */
   readonly isOrdered: boolean;
   readonly probeEveryMs: number;
   /** The longest time from the creation of a pod to the start of its process. */
   readonly startMsMax: number;
 }
+
+/** What decides which changes are possible. */
+type Limits = Required<Pick<OrchestratorOptions, 'controller' | 'keepsDisks' | 'minPods'>>;
 
 export const defaultGraceMs = 30_000;
 /** Small clusters have most of the special cases, and cost least. */
@@ -43,15 +50,17 @@ export const podCounts = [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 6, 
 /** Completes the options for a service that begins with `size` pods. */
 export function planOf(random: Random, size: number, options: OrchestratorOptions): OrchestratorPlan {
   const { controller = 'deployment', keepsDisks = controller === 'stateful-set', graceMs = defaultGraceMs } = options;
-  return {
+  const { minPods = 1, crash = false } = options;
+  const plan = {
     controller,
     keepsDisks,
     graceMs,
     isOrdered: random.chance(0.5),
     probeEveryMs: random.pick([1_000, 1_000, 1_000, 2_000, 2_000, 5_000, 10_000]),
     startMsMax: random.pick([200, 1_000, 2_000, 5_000]),
-    changes: options.changes ?? randomChanges(random, size, controller === 'deployment', keepsDisks),
+    changes: options.changes ?? randomChanges(random, size, { controller, keepsDisks, minPods }),
   };
+  return crash ? { ...plan, changes: withCrash(random, plan.changes) } : plan;
 }
 
 /** Adds one crash, during a change or after it. */
@@ -61,10 +70,10 @@ export function withCrash(random: Random, changes: readonly PodChange[]): PodCha
   return changes.toSpliced(random.below(changes.length + 1), 0, { kind: 'crash', of, afterMs });
 }
 
-function randomChanges(random: Random, size: number, isDeployment: boolean, keepsDisks: boolean): PodChange[] {
+function randomChanges(random: Random, size: number, limits: Limits): PodChange[] {
   const changes: PodChange[] = [];
   for (let left = 1 + random.below(3); left > 0; left--) {
-    const change = randomChange(random, size, isDeployment, keepsDisks);
+    const change = randomChange(random, size, limits);
     if (change.kind === 'scale') size = change.to;
     changes.push(change);
     if (left > 1 && random.chance(0.6)) changes.push({ kind: 'wait', ms: random.pick([0, 0, 1_000, 3_000, 12_000]) });
@@ -72,10 +81,14 @@ function randomChanges(random: Random, size: number, isDeployment: boolean, keep
   return changes;
 }
 
-function randomChange(random: Random, size: number, isDeployment: boolean, keepsDisks: boolean): PodChange {
+function randomChange(random: Random, size: number, { controller, keepsDisks, minPods }: Limits): PodChange {
+  const isDeployment = controller === 'deployment';
   // No service survives the deletion of all its disks before another pod exists.
   const deletable = keepsDisks ? size : size - 1;
-  const scale: PodChange = { kind: 'scale', to: random.pick(podCounts.filter((count) => count !== size)) };
+  const scale: PodChange = {
+    kind: 'scale',
+    to: random.pick(podCounts.filter((count) => count !== size && count >= minPods)),
+  };
   const choices: PodChange[] = [scale, scale, { kind: 'restart', pods: random.pick([1, 1, size]) }];
   if (deletable > 0) choices.push({ kind: 'drain', pods: Math.min(2, deletable) });
   if (deletable > 0 || isDeployment) choices.push({ kind: 'rollout' });

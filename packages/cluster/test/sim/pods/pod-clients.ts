@@ -43,11 +43,18 @@ export class PodClients {
     return machine.lock('job', work, { timeoutMs });
   }
 
+  /** Gives up the entries of a partition that no running replica has. */
+  giveUp(partition: number): void {
+    const { key, acknowledged } = this.partitions[partition]!;
+    const replicas = this.#cluster.nodes.filter(({ node }) => node?.replica(key).isReplica);
+    const kept = acknowledged.filter((name) => replicas.some(({ state }) => state.of(partition).has(name)));
+    acknowledged.splice(0, Infinity, ...kept);
+  }
+
   /** Every acknowledged entry must be on its primary. Without a primary, it must at least be on some node. */
-  checkEntries(mayLose: (partition: number) => boolean): void {
+  checkEntries(): void {
     const running = this.#cluster.nodes.filter(({ node }) => node);
     for (const [partition, { key, acknowledged }] of this.partitions.entries()) {
-      if (mayLose(partition)) continue;
       const primary = this.#cluster.primaryOf(key);
       const nowhere = acknowledged.filter((name) => !running.some(({ state }) => state.of(partition).has(name)));
       const missing = primary ? acknowledged.filter((name) => !primary.state.of(partition).has(name)) : nowhere;

@@ -6,6 +6,7 @@ import { changeInWords, defaultGraceMs, type PodChange } from '../../../src/test
 import type { PodEvent } from '../../../src/testing/orchestrator/pod.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { lostMajorities, type Loss } from './lost-majorities.js';
+import { recoverPods } from './operator.js';
 import { PodClients, type PodMachine } from './pod-clients.js';
 import type { PodSetUp } from './stories.js';
 import { Timeline } from './timeline.js';
@@ -51,10 +52,12 @@ class PodTrial {
   readonly #losses = new Map<string, Loss>();
   /** The partitions, and the voters, that have lost their majority with an excuse. */
   readonly #excused = new Set<number | 'voters'>();
+  readonly #clusterIds = new Set<string>();
   #orchestrator!: Orchestrator<PodMachine>;
   /** The newest map of any node. */
   #map: ClusterMap | undefined;
   #before: Pick<Loss, 'serving' | 'isAfterDeploy'> = { serving: [], isAfterDeploy: false };
+  #excuse: string | undefined;
   #isDeploy = false;
   /** The replicas that must stay where they are, while pods restart alone. */
   #fixedReplicas: string | undefined;
@@ -79,8 +82,9 @@ class PodTrial {
       await this.#checkEnd();
       if (this.#violations.size === 0) await this.#stopAll();
     } catch (error) {
-      this.#violate(`thrown: ${(error as Error).stack}`);
+      this.#violate(`thrown: ${(error as Error).message}`);
     }
+    if (this.#excuse) this.#count(`excused seeds (${this.#excuse})`);
     return {
       hash: cluster.hash(),
       violations: [...this.#violations.values()],
@@ -104,7 +108,10 @@ class PodTrial {
       onChange: (change) => this.#onChange(change),
       onEvent: (machine, event) => this.#onEvent(machine, event),
     });
-    cluster.program.optionsOf = (machine) => ({ join: this.#orchestrator.peersOf(machine) });
+    cluster.program.optionsOf = (machine) => ({
+      join: this.#orchestrator.peersOf(machine),
+      ...(this.#excused.size > 0 && { tokensAbove: this.#clients.highestToken }),
+    });
     cluster.program.stop = (node) =>
       (isPermanent ? node.leave({ permanent: true }) : node.leave()).catch(({ message }: Error) =>
         this.#violateIfCalm(`leave rejected: ${node.id}: ${message}`),
@@ -117,9 +124,26 @@ class PodTrial {
     const played = this.#orchestrator.play().catch(({ message }: Error) => this.#violate(`stuck: ${message}`));
     let isOver = false;
     void played.then(() => (isOver = true));
-    await this.#cluster.run(3_600_000, () => isOver || this.#excused.size > 0);
+    while (!isOver || this.#excused.size > 0) {
+      await this.#cluster.run(3_600_000, () => isOver || this.#excused.size > 0);
+      if (this.#excused.size > 0) await this.#recover();
+    }
     this.#fixedReplicas = undefined;
     this.#isServing = false;
+  }
+
+  /** Entries may be lost only where the recovery says so, or with the whole cluster. */
+  async #recover(): Promise<void> {
+    const { clusterId } = this.#map!;
+    const report = await recoverPods(this.#cluster, this.#orchestrator);
+    this.#readMaps();
+    const isNew = !report || this.#map!.clusterId !== clusterId;
+    this.#timeline.add(isNew ? '== new cluster' : `== recovered ${JSON.stringify(report)}`);
+    this.#count(isNew ? 'new clusters' : report.isNeeded ? 'recoveries' : 'needless recoveries');
+    for (const partition of this.#clients.partitions.keys())
+      if (isNew || !report.partitions.whole.includes(partition)) this.#clients.giveUp(partition);
+    this.#excused.clear();
+    this.#disturbedAtMs = this.#cluster.nowMs;
   }
 
   async #serve(): Promise<void> {
@@ -140,7 +164,6 @@ class PodTrial {
   }
 
   async #checkEnd(): Promise<void> {
-    if (this.#excused.size > 0) return;
     const [cluster, clients] = [this.#cluster, this.#clients];
     const running = cluster.nodes.filter(({ node }) => node);
     if (running.length === 0) return this.#violate('not ready: no pod runs');
@@ -157,11 +180,10 @@ class PodTrial {
     );
     await cluster.settle(Promise.all([...appends, ...locks]));
     await cluster.run(5_000, () => clients.partitions.every(({ key }) => cluster.primaryOf(key)));
-    clients.checkEntries((partition) => this.#excused.has(partition));
+    clients.checkEntries();
   }
 
   async #stopAll(): Promise<void> {
-    if (this.#excused.size > 0) return;
     const { nodes, nowMs } = this.#cluster;
     this.#orchestrator.close();
     this.#timeline.add('== all stop');
@@ -241,7 +263,11 @@ class PodTrial {
     const known = this.#map;
     for (const { node } of this.#processes.values()) {
       const map = node?.driver.map();
-      if (map && map.version > (this.#map?.version ?? -1)) this.#map = map;
+      if (map && !this.#clusterIds.has(map.clusterId)) {
+        if (known && this.#excused.size === 0) this.#violate(`second cluster: ${node!.id} has formed one`);
+        this.#clusterIds.add(map.clusterId);
+        this.#map = map;
+      } else if (map && map.clusterId === this.#map!.clusterId && map.version > this.#map!.version) this.#map = map;
     }
     if (!this.#map || this.#map === known) return;
     this.#timeline.addMap(this.#map);
@@ -261,7 +287,7 @@ class PodTrial {
         if (this.#excused.size === 0) this.#violate(`majority destroyed: of ${name}`);
         continue;
       }
-      if (this.#excused.size === 0) this.#count(`excused (${excuse})`);
+      this.#excuse ??= excuse;
       this.#excused.add(of);
     }
   }
