@@ -19,6 +19,7 @@ const places: Record<Failure['source'], string> = {
   invariant: 'in the invariant',
   process: 'in a process',
   host: 'outside its host',
+  orchestrator: 'under the orchestrator',
 };
 
 /** Writes the page of a failed run. The message has everything, because test runners print little else of an error. */
@@ -26,7 +27,10 @@ export async function failureOf(run: ServiceRun, advice: string, directory: stri
   const { source, error, atMs } = run.failure!;
   const { seed } = run.plan;
   const what = stripVTControlCharacters(isError(error) ? error.message.trim() : inspect(error));
-  const faults = run.nemesis.caused.map((fault) => `${seconds(fault.atMs)}  ${faultInWords(fault)}`);
+  const faults = [
+    ...run.nemesis.caused.map((fault) => `${seconds(fault.atMs)}  ${faultInWords(fault)}`),
+    ...run.changes.map((change) => `${seconds(change.atMs)}  ${change.text}`),
+  ];
   const hash = run.world.hash();
   const page = await save(servicePage(run, what, advice), `seed-${seed}-${hash}.html`, directory).catch(
     (cause: Error) => cause,
@@ -56,13 +60,14 @@ async function save(html: string, name: string, given: string | undefined): Prom
 
 function servicePage(run: ServiceRun, what: string, advice: string): string {
   const { source, error, atMs } = run.failure!;
-  const { seed, names } = run.plan;
+  const { seed } = run.plan;
   const story = [
     ...run.nemesis.caused.map((fault) => ({
       atMs: fault.atMs,
       kind: isRepair(fault) ? 'repair' : 'fault',
       text: faultInWords(fault),
     })),
+    ...run.changes.map((change) => ({ ...change, kind: 'fault' })),
     ...run.notes.map((note) => ({ ...note, kind: 'news' })),
   ].sort((a, b) => a.atMs - b.atMs);
   const checks = [{ checker: source, violations: [`${seconds(atMs)}: ${what}`] }];
@@ -70,7 +75,7 @@ function servicePage(run: ServiceRun, what: string, advice: string): string {
     { plan: { scenario: 'service', seed }, hash: run.world.hash(), verdict: 'failed', voidBecause: [], checks },
     advice,
     {
-      facts: { processes: names.join(', '), requests: String(run.requests.length) },
+      facts: { processes: run.names.join(', '), requests: String(run.requests.length) },
       legend:
         'Each process with <i class="impaired"></i> its faults. Requests: <i class="acknowledged"></i> succeeded <i class="failed"></i> failed <i class="unknown"></i> never ended.',
       timeline: timelineOf(run),
@@ -82,13 +87,12 @@ function servicePage(run: ServiceRun, what: string, advice: string): string {
   );
 }
 
-function timelineOf({ plan, nemesis, requests, nowMs }: ServiceRun): Drawing {
+function timelineOf({ plan, names, nemesis, requests, nowMs }: ServiceRun): Drawing {
   // The wait for the invariant would take up most of the picture.
-  const drawing = new Drawing(
-    Math.min(nowMs, (requests[0]?.atMs ?? nemesis.caused[0]?.atMs ?? 0) + 1.2 * plan.durationMs),
-  );
+  const plannedMs = (requests[0]?.atMs ?? nemesis.caused[0]?.atMs ?? 0) + 1.2 * plan.durationMs;
+  const drawing = new Drawing(Math.min(nowMs, Math.max(plannedMs, requests.at(-1)?.atMs ?? 0)));
   const impaired = impairments(nemesis.caused, nowMs);
-  for (const name of plan.names)
+  for (const name of names)
     drawing.row(name, 42, [
       ...requests
         .filter(({ node }) => node === name)

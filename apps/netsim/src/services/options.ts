@@ -1,4 +1,4 @@
-import { faultKinds } from '@engram/cluster/internal/simulation';
+import { checkOrchestratorOptions, faultKinds } from '@engram/cluster/internal/simulation';
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import type { ServiceTest, SimulateServiceOptions } from './service-test.js';
 
@@ -11,6 +11,7 @@ export function resolveOptions(options: SimulateServiceOptions) {
     seeds: true,
     nodes: true,
     faults: true,
+    orchestrator: true,
     durationMs: true,
     settleMs: true,
     reportDirectory: true,
@@ -18,7 +19,8 @@ export function resolveOptions(options: SimulateServiceOptions) {
   const {
     seeds = 20,
     nodes = 3,
-    faults = faultKinds,
+    orchestrator,
+    faults = orchestrator ? [] : faultKinds,
     durationMs = 30_000,
     settleMs = 60_000,
     reportDirectory,
@@ -31,6 +33,9 @@ export function resolveOptions(options: SimulateServiceOptions) {
   checkRange('settleMs', settleMs, 1_000, hourMs);
   if (!Array.isArray(faults as unknown) || !faults.every((kind) => faultKinds.includes(kind)))
     throw new OptionsError('faults', `must be a list of some of ${faultKinds.join(', ')}`);
+  if (orchestrator !== undefined) checkOrchestratorOptions('orchestrator', orchestrator);
+  if (orchestrator && faults.length > 0)
+    throw new OptionsError('faults', 'cannot be combined with orchestrator; use its option crash, or a second test');
   if (reportDirectory !== undefined && (typeof reportDirectory !== 'string' || reportDirectory === ''))
     throw new OptionsError('reportDirectory', `must be a path, not ${describeValue(reportDirectory)}`);
   return {
@@ -38,6 +43,7 @@ export function resolveOptions(options: SimulateServiceOptions) {
     names: Array.from({ length: nodes }, (_, at) => `n${at + 1}`),
     // One machine cannot be split.
     faults: faults.filter((kind) => nodes > 1 || !['partition', 'one-way', 'ring'].includes(kind)),
+    orchestrator,
     durationMs,
     settleMs,
     reportDirectory,

@@ -10,7 +10,9 @@ export interface Surroundings<Service> {
   readonly world: SimWorld;
   readonly test: ServiceTest<Service>;
   readonly expected: ExpectedErrors;
-  peers(): readonly string[];
+  /** Whether a readiness probe asks the service. */
+  readonly isProbed: boolean;
+  peers(self: SimulatedMachine): readonly string[];
   note(text: string): void;
   fail(source: 'start' | 'workload' | 'close', error: unknown): void;
 }
@@ -18,6 +20,7 @@ export interface Surroundings<Service> {
 interface Process<Service> extends SimProcess {
   readonly env: SimEnv;
   readonly given: ServiceProcess;
+  isReady?: boolean;
   /** Present from the end of the start to the beginning of a stop. */
   running?: { readonly service: Service } | undefined;
 }
@@ -36,6 +39,10 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
 
   get running(): Process<Service>['running'] {
     return this.isAlive ? this.latest?.running : undefined;
+  }
+
+  get isReady(): boolean {
+    return this.running !== undefined && this.latest?.isReady === true;
   }
 
   /** Calls the workload once. `onEnd` is not called if the process dies first. */
@@ -57,7 +64,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
     const host = simulatedHost(this, env, this.#run.world.network, (error) => this.#run.expected.handlerThrew(error));
     const process: Process<Service> = {
       env,
-      given: { host, name: this.id, address: this.swimAddress, peers: this.#run.peers() },
+      given: { host, name: this.id, address: this.swimAddress, peers: this.#run.peers(this) },
       stop: () => env.clock.soon(() => void this.#close(process)),
     };
     env.clock.soon(() => void this.#start(process));
@@ -69,11 +76,25 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
       process.running = { service: await this.#run.test.start(process.given) };
       this.startError = undefined;
       this.#run.note('has started');
+      if (this.#run.isProbed) void this.#awaitReady(process);
+      else process.isReady = true;
     } catch (error) {
       if (!this.#run.expected.has(error)) return this.#run.fail('start', error);
       this.startError = error;
       this.#run.note(`cannot start: ${error.message}`);
       this.giveUp(process.env, error);
+    }
+  }
+
+  async #awaitReady(process: Process<Service>): Promise<void> {
+    const service = process.running?.service as { ready?(): unknown } | undefined;
+    try {
+      while ((await service?.ready?.()) === false && process.running) await process.given.host.sleep(100);
+      process.isReady = true;
+    } catch (error) {
+      if (!process.running) return;
+      if (this.#run.expected.has(error)) this.giveUp(process.env, (this.startError = error));
+      else this.#run.fail('start', error);
     }
   }
 

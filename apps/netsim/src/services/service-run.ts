@@ -1,5 +1,13 @@
 import { format } from 'node:util';
-import { Nemesis, Simulation, type ClusterFault } from '@engram/cluster/internal/simulation';
+import {
+  changeInWords,
+  Nemesis,
+  Orchestrator,
+  Simulation,
+  type ClusterFault,
+  type OrchestratorPlan,
+  type SimulatedMachine,
+} from '@engram/cluster/internal/simulation';
 import { shorten } from '@engram/kernel';
 import { runWorld, type RealTimeGuard } from '@engram/kernel/internal/run-world';
 import { SimFailure } from '@engram/kernel/sim';
@@ -13,11 +21,12 @@ export interface ServicePlan extends Pick<ResolvedOptions, 'names' | 'durationMs
   readonly seed: number;
   /** Its times count from the moment at which all processes have started. */
   readonly schedule: readonly ClusterFault[];
+  readonly pods: OrchestratorPlan | undefined;
 }
 
 export interface Failure {
   /** `process`: an error that nobody handled. `host`: a use of the real machine. */
-  readonly source: 'start' | 'workload' | 'close' | 'invariant' | 'process' | 'host';
+  readonly source: 'start' | 'workload' | 'close' | 'invariant' | 'process' | 'host' | 'orchestrator';
   readonly error: unknown;
   readonly atMs: number;
 }
@@ -45,10 +54,14 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
   readonly requests: Request[] = [];
   /** The last lines of the processes. */
   readonly notes: { readonly atMs: number; readonly text: string }[] = [];
+  /** What the orchestrator has begun. */
+  readonly changes: { readonly atMs: number; readonly text: string }[] = [];
   failure: Failure | undefined;
   /** The error of the latest failed request. */
   refusal: Error | undefined;
-  readonly #machines: readonly ServiceMachine<Service>[];
+  readonly #machines: ServiceMachine<Service>[];
+  #orchestrator: Orchestrator<ServiceMachine<Service>> | undefined;
+  #isChanging = false;
   #hasPassed = false;
 
   constructor(test: ServiceTest<Service>, plan: ServicePlan) {
@@ -58,7 +71,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     this.#machines = plan.names.map((_, at) => new ServiceMachine(this, at + 1).switchOn());
     this.nemesis = new Nemesis(
       this.world,
-      () => this.#machines,
+      () => (this.#orchestrator ? [] : this.#machines),
       () => undefined,
     );
     this.nemesis.supervise();
@@ -83,8 +96,17 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     return this;
   }
 
-  peers(): readonly string[] {
-    return this.#machines.map(({ swimAddress }) => swimAddress);
+  /** The names of all machines so far. */
+  get names(): readonly string[] {
+    return this.#machines.map(({ id }) => id);
+  }
+
+  get isProbed(): boolean {
+    return this.plan.pods !== undefined;
+  }
+
+  peers(self: SimulatedMachine): readonly string[] {
+    return this.#orchestrator?.peersOf(self) ?? this.#machines.map(({ swimAddress }) => swimAddress);
   }
 
   note(text: string): void {
@@ -98,6 +120,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
 
   async #direct(): Promise<void> {
     if (!(await this.#allStarted())) return;
+    if (this.plan.pods) return this.#orchestrate(this.plan.pods);
     this.nemesis.schedule(this.plan.schedule, this.nowMs);
     await this.#serve();
     this.nemesis.repair();
@@ -105,13 +128,41 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     if (await this.#allStarted()) await this.#check();
   }
 
+  async #orchestrate(plan: OrchestratorPlan): Promise<void> {
+    this.#orchestrator = new Orchestrator(this, plan, this.#machines, {
+      add: () => {
+        const machine = new ServiceMachine(this, this.#machines.length + 1);
+        this.#machines.push(machine);
+        return machine.switchOn();
+      },
+      probe: ({ isReady }) => isReady,
+      onChange: (change) => this.changes.push({ atMs: this.nowMs, text: changeInWords(change) }),
+      onEvent: ({ id }, event) => this.note(`pod ${id}: ${event}`),
+    });
+    this.#isChanging = true;
+    const served = this.#serve();
+    await this.sleep(this.plan.durationMs / 10);
+    await this.#orchestrator.play().catch((error: unknown) => this.fail('orchestrator', error));
+    this.#isChanging = false;
+    await served;
+    await this.sleep(checkEveryMs);
+    await this.#check();
+  }
+
+  get #serving(): readonly ServiceMachine<Service>[] {
+    return this.#orchestrator?.serving ?? this.#machines;
+  }
+
   async #allStarted(): Promise<boolean> {
     const { settleMs } = this.plan;
-    const down = () => this.#machines.find(({ running }) => !running);
+    const down = () => this.#machines.find(({ isReady }) => !isReady);
     for (const endMs = this.nowMs + settleMs; down() && this.nowMs < endMs; ) await this.sleep(100);
     const late = down();
     if (!late) return true;
-    const why = late.startError?.message ?? 'start must return once the process runs, so it must not await lead';
+    const guess = late.running
+      ? 'its method ready has not resolved'
+      : 'start must return once the process runs, so it must not await lead';
+    const why = late.startError?.message ?? guess;
     this.fail(
       'start',
       new Error(`${late.id} has not started within ${settleMs} ms: ${why}`, { cause: late.startError }),
@@ -121,10 +172,11 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
 
   async #serve(): Promise<void> {
     const random = this.world.random('workload');
-    for (const endMs = this.nowMs + this.plan.durationMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + this.plan.durationMs; this.nowMs < endMs || this.#isChanging; ) {
       await this.sleep(random.below(2 * requestEveryMs));
+      if (this.#serving.length === 0) continue;
       // The draws do not depend on the faults, so a run with fewer faults has the same requests.
-      const machine = random.pick(this.#machines);
+      const machine = random.pick(this.#serving);
       if (!machine.running || !this.test.workload) continue;
       const request: Request = { node: machine.id, atMs: this.nowMs, outcome: 'unknown' };
       this.requests.push(request);
@@ -143,7 +195,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     this.world.at(this.nowMs + settleMs, () => this.fail('invariant', latest));
     while (!this.#hasPassed) {
       try {
-        const services = this.#machines.map(({ running }) => running!.service);
+        const services = this.#serving.map(({ running }) => running!.service);
         if ((await this.test.invariant(services)) === false) throw new Error('the invariant returned false');
         this.#hasPassed = true;
       } catch (error) {

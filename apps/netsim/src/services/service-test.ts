@@ -1,4 +1,5 @@
 import type { FaultKind } from '@engram/cluster/internal/simulation';
+import type { OrchestratorOptions } from '@engram/cluster/testing';
 import type { ServiceHost } from '@engram/kernel/node';
 
 /** What one process is given, in place of its configuration in production. */
@@ -9,13 +10,16 @@ export interface ServiceProcess {
   readonly name: string;
   /** For `bind` of a swim node, or `listen` of a cluster node: `127.0.0.1:7946`, `127.0.0.2:7946` and so on. */
   readonly address: string;
-  /** The addresses of all processes, this one included, for `seeds` or `join`. */
+  /** The addresses of all processes, this one included, for `seeds` or `join`. One that an orchestrator starts gets only the others. */
   readonly peers: readonly string[];
 }
 
 /** A service, what its clients do, and what must hold. */
 export interface ServiceTest<Service> {
-  /** Starts one process, also after each crash. If the result has a method `close`, an orderly stop calls it. */
+  /**
+   * Starts one process, also after each crash. If the result has a method `close`, an orderly stop calls it. If it has a
+   * method `ready`, an orchestrator takes the process for ready once that has resolved.
+   */
   start(process: ServiceProcess): Service | PromiseLike<Service>;
   /**
    * Makes one request in a running process. It is called about ten times a second, and calls may overlap. An `EngramError`
@@ -34,6 +38,8 @@ export interface SimulateServiceOptions {
   readonly nodes?: number;
   /** The kinds of faults that a seed chooses from. @default all */
   readonly faults?: readonly FaultKind[];
+  /** In place of `faults`, replaces and scales the processes as Kubernetes would. @default none */
+  readonly orchestrator?: OrchestratorOptions;
   /** How long the workload and the faults go on. @default 30_000 */
   readonly durationMs?: number;
   /** How long the processes may take to start, and the invariant to hold after the faults. @default 60_000 */

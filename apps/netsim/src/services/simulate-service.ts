@@ -1,4 +1,4 @@
-import { randomFaults, type ClusterFault } from '@engram/cluster/internal/simulation';
+import { planOf, randomFaults, type ClusterFault } from '@engram/cluster/internal/simulation';
 import { EngramError, Random } from '@engram/kernel';
 import { isRepair } from '../clusters/fault.js';
 import { fewer, onlyFaults } from '../fewer-faults.js';
@@ -50,7 +50,9 @@ export async function simulateService<Service>(
   const passed: PassedRun[] = [];
   let refusal: Error | undefined;
   for (const seed of resolved.seeds) {
-    const run = await play({ ...resolved, seed, schedule: scheduleOf(seed, resolved) });
+    const { orchestrator, names } = resolved;
+    const pods = orchestrator && planOf(Random.fromSeed(seed).fork('pods'), names.length, orchestrator);
+    const run = await play({ ...resolved, seed, pods, schedule: scheduleOf(seed, resolved) });
     if (run.failure) throw await explain(run, play, resolved.reportDirectory);
     if (passed.length === 0 && !isSame(run, await play(run.plan)))
       throw new EngramError('assertion_failed', notRepeated, {
@@ -104,6 +106,7 @@ async function explain(failed: ServiceRun, play: Play, directory: string | undef
 
 /** Removes faults for as long as the run fails in the same place. */
 async function shrink(failed: ServiceRun, play: Play): Promise<ServiceRun> {
+  if (failed.plan.pods) return fewerChanges(failed, play);
   let [smallest, runs] = [failed, 0];
   const tryWith = async (faults: readonly ClusterFault[]): Promise<boolean> => {
     if (runs++ >= shrinkRunsMax) return false;
@@ -117,6 +120,16 @@ async function shrink(failed: ServiceRun, play: Play): Promise<ServiceRun> {
       async (faults) => faults.length > 0 && tryWith(faults),
     );
   return smallest;
+}
+
+/** Keeps the first changes that are enough. Without an earlier one, a later change would meet another number of pods. */
+async function fewerChanges(failed: ServiceRun, play: Play): Promise<ServiceRun> {
+  const pods = failed.plan.pods!;
+  for (let count = 0; count < Math.min(failed.changes.length, shrinkRunsMax); count++) {
+    const run = await play({ ...failed.plan, pods: { ...pods, changes: pods.changes.slice(0, count) } });
+    if (run.failure?.source === failed.failure?.source) return run;
+  }
+  return failed;
 }
 
 function isSame(one: ServiceRun, other: ServiceRun): boolean {
