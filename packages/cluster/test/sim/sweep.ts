@@ -4,6 +4,7 @@
  * call `lead` and `lock` in place of `append`. `--turn-cores`: bare cores take turns, which is faster. `--account`: the nodes
  * withdraw from one account under `lock`. `--pods`: an orchestrator replaces and scales the nodes; `--timeline` prints what
  * happens, `--story NAME` plays one of `pods/stories.ts`, and `--only REGEXP` skips the seeds whose plan does not match.
+ * `--recovery`: majorities are lost, and survivors call `recover`.
  */
 import { parseArgs } from 'node:util';
 import { Sweep } from '../../src/testing/sweep.js';
@@ -11,6 +12,7 @@ import { runAccountTrial } from './account-trial.js';
 import { runTrial } from './cluster-trial.js';
 import { runPodTrial } from './pods/pod-trial.js';
 import { setUpInWords, setUpOf } from './pods/stories.js';
+import { runRecoveryTrial } from './recovery-trial.js';
 import { runTurnCores } from './turn-cores.js';
 import { runTurnTrial } from './turn-trial.js';
 
@@ -22,6 +24,7 @@ const { values } = parseArgs({
     turns: { type: 'boolean', default: false },
     'turn-cores': { type: 'boolean', default: false },
     account: { type: 'boolean', default: false },
+    recovery: { type: 'boolean', default: false },
     pods: { type: 'boolean', default: false },
     story: { type: 'string' },
     only: { type: 'string', default: '' },
@@ -41,8 +44,8 @@ const scenario = values.account
       ? 'turn-trial'
       : values.pods
         ? 'pod-trial'
-        : 'cluster-trial';
-const flags = (['external', 'turns', 'turn-cores', 'account'] as const)
+        : values.recovery ? 'recovery-trial' : 'cluster-trial';
+const flags = (['external', 'turns', 'turn-cores', 'account', 'recovery'] as const)
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');
 const sweep = new Sweep([scenario], console.log, values.verbose);
@@ -51,6 +54,7 @@ for (let seed = from; seed <= to; seed++) {
   const again = `npm run sweep -w @engram/cluster -- --seeds ${seed} --transcript 400${flags}`;
   if (values.account) sweep.add({ ...(await runAccountTrial(options)), scenario, seed, again });
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
+  else if (values.recovery) sweep.add({ ...(await runRecoveryTrial(options)), scenario, seed, again });
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });
   else if (values.pods) await sweepPods(seed);
   else {
