@@ -12,18 +12,9 @@ import {
 import { readableFormats } from '../cluster-formats.js';
 import type { BootstrapPolicies } from '../cluster-messages.js';
 import { firstMap } from '../first-map.js';
-import { leastLoaded, missedEpochsMax, recoveredState, versionAfter, type PartitionOutlook } from '../recovery-plan.js';
+import { leastLoaded, missedEpochsMax, recoveredState, versionAfter } from '../recovery-plan.js';
 import { decodeQueue, queuePrefix, QueueValues } from '../turns/turn-queue.js';
-import { hasDisk, newestStates, type MapState, type Survey } from './survey.js';
-
-type DataState = PartitionOutlook['state'];
-
-export interface Losses {
-  readonly survivors: readonly NodeId[];
-  readonly lostNodes: readonly NodeId[];
-  readonly partitions: readonly DataState[];
-  readonly values: DataState;
-}
+import { hasDisk, newestStates, type Attempt, type DataState, type Losses, type MapState, type Survey } from './survey.js';
 
 export interface PlannedRecovery {
   /** `change-map`: the voters choose the state like any other. `begin-era`: it is the first state of a new register. */
@@ -66,13 +57,12 @@ export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFact
   return newEra(survivors, known, facts);
 }
 
-/** Whether this plan has taken effect, or that of a simultaneous call. Only a recovery raises epochs so far. */
-export function hasTakenEffect({ state }: PlannedRecovery, surveys: readonly Survey[]): boolean {
-  const table = newestChosen(surveys)?.value.table;
-  return state.value.table.every(({ epoch }, at) => (table?.[at]?.epoch ?? 0) > epoch - missedEpochsMax / 2);
+/** Whether a map follows from this attempt, or from a simultaneous one. Only a recovery raises epochs so far. */
+export function hasTakenEffect({ epochs }: Attempt, map: MapContent | undefined): boolean {
+  return epochs.every((epoch, at) => (map?.table[at]?.epoch ?? 0) > epoch - missedEpochsMax / 2);
 }
 
-function newestChosen(surveys: readonly Survey[]): MapState | undefined {
+export function newestChosen(surveys: readonly Survey[]): MapState | undefined {
   return newestStates(surveys.map((survey) => ({ ...survey, vote: undefined })))[0];
 }
 

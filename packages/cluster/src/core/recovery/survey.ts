@@ -2,9 +2,24 @@ import type { NodeId } from '@engram/kernel';
 import type { Accepted, MapContent, RegisterState } from '@engram/placement/core';
 import type { NodeInfo } from '../cluster-messages.js';
 import { saysMore } from '../map-source.js';
-import type { ReplicaEnd } from '../recovery-plan.js';
+import type { PartitionOutlook, ReplicaEnd } from '../recovery-plan.js';
 
 export type MapState = RegisterState<MapContent>;
+
+export type DataState = PartitionOutlook['state'];
+
+export interface Losses {
+  readonly survivors: readonly NodeId[];
+  readonly lostNodes: readonly NodeId[];
+  readonly partitions: readonly DataState[];
+  readonly values: DataState;
+}
+
+/** A plan that a node has begun to carry out. */
+export interface Attempt {
+  readonly losses: Losses;
+  readonly epochs: readonly number[];
+}
 
 /** What a running node tells a recovery about itself. */
 export interface Survey {
@@ -22,6 +37,8 @@ export interface Survey {
   readonly holdsLease: boolean;
   /** The partitions for which it takes writes. */
   readonly leads: readonly number[];
+  /** Its recent attempt, so that simultaneous calls report the same losses. */
+  readonly attempt: Attempt | undefined;
   readonly chosen: MapState | undefined;
   readonly vote: Accepted<MapContent> | undefined;
   readonly replicas: ReadonlyMap<number, ReplicaEnd & { readonly hasEntries: boolean }>;

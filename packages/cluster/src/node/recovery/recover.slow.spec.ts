@@ -39,7 +39,7 @@ test('a survivor and a waiting node go on over real sockets, and a lost node tha
   expect(await d.lock('jobs', ({ token }) => token)).toBeGreaterThan(before);
   const returned = await start('b', seeds);
   await expect(returned.ready()).rejects.toThrow(/recovered without it/);
-  await d.append('/home', pageView('/home', 'late', 1), { ack: 'all' });
+  await d.append('/home', pageView('/home', 'late', 1));
   expect(views.totals('/home')).toEqual({ early: 1, late: 1 });
 }, 120_000);
 

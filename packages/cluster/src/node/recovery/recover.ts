@@ -1,15 +1,15 @@
 /** The call `recover`: surveys the live members and takes the next step, until their cluster takes writes. */
 import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type SpaceId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import { ballotZero, checkMap } from '@engram/placement/core';
+import { ballotZero, checkMap, type MapContent } from '@engram/placement/core';
 import {
   hasTakenEffect,
   nextRecoveryStep,
-  type Losses,
+  newestChosen,
   type PlannedRecovery,
   type RecoveryStep,
 } from '../../core/recovery/next-step.js';
-import type { Survey } from '../../core/recovery/survey.js';
+import type { Attempt, Losses, Survey } from '../../core/recovery/survey.js';
 import { checkTimeout } from '../calls/open-calls.js';
 import type { RecoveryMember } from './recovery-member.js';
 import type { RecoveredState, RecoverOptions, RecoveryReport } from './recovery-report.js';
@@ -30,12 +30,16 @@ class RecoverCall {
   readonly #isDryRun: boolean;
   readonly #timeoutMs: number;
   readonly #writable = new Set<number>();
-  #attempt: PlannedRecovery | undefined;
-  #waitsFor = 'some nodes have yet to answer';
+  readonly #mapBefore: MapContent | undefined;
+  readonly #awaited = new Set<string>();
+  #done: Attempt | undefined;
+  #attempt: Attempt | undefined;
+  #waitsFor: string | undefined;
   #isOver = false;
 
   constructor(member: RecoveryMember, isDryRun: boolean, timeoutMs: number) {
     this.#member = member;
+    this.#mapBefore = member.parts.node.driver.map();
     this.#isDryRun = isDryRun;
     this.#timeoutMs = timeoutMs;
   }
@@ -47,7 +51,8 @@ class RecoverCall {
       return await this.#member.parts.node.calls.settle(this.#repeat(), terms);
     } catch (error) {
       if ((error as Error).message !== late) throw error;
-      throw this.#unfinished('deadline_exceeded', `${late}: ${this.#waitsFor}.`);
+      const [silent = 'a seed'] = this.#awaited;
+      throw this.#unfinished('deadline_exceeded', `${late}: ${this.#waitsFor ?? `${silent} does not answer`}.`);
     } finally {
       this.#isOver = true;
     }
@@ -71,7 +76,10 @@ class RecoverCall {
   async #round(): Promise<RecoveryReport | string> {
     const surveys = await this.#surveyAll();
     const step = this.#nextStep(surveys);
-    const done = this.#attempt && hasTakenEffect(this.#attempt, surveys) ? this.#attempt : undefined;
+    const map = newestChosen(surveys)?.value;
+    const done = (this.#done ??= [this.#attempt, ...surveys.map(({ attempt }) => attempt)].find(
+      (attempt) => attempt && hasTakenEffect(attempt, map) && !hasTakenEffect(attempt, this.#mapBefore),
+    ));
     switch (step.kind) {
       case 'wait':
         return step.reason;
@@ -85,7 +93,7 @@ class RecoverCall {
       default:
         if (this.#isDryRun) return this.#report(step.losses, true);
         // They may only be restarting, so giving them up takes another call.
-        if (done)
+        if (done && done === this.#attempt)
           throw this.#unfinished(
             'precondition_failed',
             `${step.losses.lostNodes.join(', ')} failed during the recovery.`,
@@ -99,9 +107,10 @@ class RecoverCall {
     const member = this.#member;
     const { id } = member.parts.node;
     const { others } = member;
+    for (const { name } of others) this.#awaited.add(name);
     const answers = await Promise.all(
       others.map(({ name, metadata }) =>
-        member.survey(name).catch((error: unknown) => {
+        member.survey(name).finally(() => this.#awaited.delete(name)).catch((error: unknown) => {
           // A node that belongs to no cluster has no data, and joins later.
           if (metadata && metadata.clusterId === undefined) return [];
           throw error;
@@ -141,7 +150,9 @@ class RecoverCall {
       const { stateOf: _, ...details } = this.#report(losses, true);
       log.warn(details, 'recovering the cluster without its lost nodes');
     }
-    this.#attempt = plan;
+    this.#attempt = { losses, epochs: state.value.table.map(({ epoch }) => epoch) };
+    this.#done = undefined;
+    member.show(this.#attempt);
     this.#writable.clear();
     if (plan.kind === 'change-map') {
       node.driver.recovery.dispatch({ kind: 'recovery-planned', state });

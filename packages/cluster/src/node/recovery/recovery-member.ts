@@ -1,9 +1,9 @@
-import { EngramError, growingMax, isNodeId, type Log, type NodeId } from '@engram/kernel';
+import { EngramError, growingMax, isNodeId, nowMs, type Log, type NodeId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import type { Accepted, MapContent } from '@engram/placement/core';
 import type { SwimMember } from '@engram/swim';
 import { EraReservation, meetEra } from '../../core/recovery/eras.js';
-import { hasDisk, type Survey } from '../../core/recovery/survey.js';
+import { hasDisk, type Attempt, type Survey } from '../../core/recovery/survey.js';
 import type { Host } from '../host.js';
 import type { MemberMetadata } from '../membership/member-metadata.js';
 import type { ReplicatingNode } from '../replicating-node.js';
@@ -15,6 +15,7 @@ const surveyMethod = '/engram.cluster.Recovery/Survey';
 const reserveMethod = '/engram.cluster.Recovery/Reserve';
 const callMs = 3_000;
 const meetEveryMs = 500;
+const attemptShownMs = 10_000;
 const pollMs = 10;
 const excludedReason =
   'its cluster was recovered without it; save what you need of its state, then start it with an empty data directory';
@@ -36,6 +37,7 @@ export class RecoveryMember {
   /** The generations of members that have stopped for good, so that they are not asked again. */
   readonly #excluded = new Map<NodeId, number>();
   #era = 0;
+  #latest: { readonly attempt: Attempt; readonly untilMs: number } | undefined;
   #entering: Promise<void> | undefined;
   #isMeeting = false;
   #isExcluded = false;
@@ -73,6 +75,10 @@ export class RecoveryMember {
   async survey(id: NodeId): Promise<Survey> {
     return id === this.parts.node.id ? this.#ownSurvey() : decodeSurvey(await this.#call(id, surveyMethod, []));
   }
+
+  show(attempt: Attempt): void {
+ this.#latest = { attempt, untilMs: nowMs(this.parts.host.clock) + attemptShownMs };
+}
 
   /** Reserves a survivor for the step from one era to the next. */
   async reserve(id: NodeId, from: number, era: number): Promise<boolean> {
@@ -174,6 +180,7 @@ export class RecoveryMember {
       sees: this.others.map(({ name }) => name),
       holdsLease: core?.holdsLease(host.clock.now()) === true,
       leads: partitions.map(({ partition }) => partition).filter((partition) => driver.leads(partition)),
+      attempt: this.#latest && nowMs(host.clock) < this.#latest.untilMs ? this.#latest.attempt : undefined,
       chosen: core?.chosen,
       vote: core?.vote,
       replicas: new Map(
