@@ -28,6 +28,8 @@ jobs:
       - run: npm run netsim -- sweep memories-storm --seeds "$SEEDS"
       - run: npm run sweep -w @engram/cluster -- --seeds "$SEEDS"
         if: ${{ !cancelled() }}
+      - run: npm run sweep -w @engram/cluster -- --recovery --seeds "$SEEDS"
+        if: ${{ !cancelled() }}
 
   oldest-release:
     runs-on: ubuntu-24.04

@@ -320,10 +320,18 @@ export class ReplicatingNode {
     const node = parseNodeId(id);
     checkSignal(signal);
     signal?.throwIfAborted();
+    const diskOf = (): string | undefined => this.driver.map()?.roster.find((each) => each.id === node)?.storageId;
+    const disk = diskOf();
     await this.driver.execute({ kind: 'decommission', node, force: false });
     const isLeaving = (): boolean =>
       this.driver.map()?.roster.some((each) => each.id === node && each.state === 'decommissioning') === true;
     while (isLeaving() && !this.driver.isRemoved) await this.#nextChange(signal);
+    if (disk !== undefined && diskOf() === disk && !this.driver.isRemoved)
+      throw new EngramError(
+        'precondition_failed',
+        `${node} was made active again, as by a recovery, and may have replicas.`,
+        { hint: 'Remove it again before you stop it.' },
+      );
   }
 
   /** Resolves after an event, or a moment later, because followers catch up without one. */

@@ -8,7 +8,13 @@ import { keys, RecoveryWorld, type Node } from './recovery-world.js';
 
 type Outcome = Omit<SweptRun, 'scenario' | 'seed' | 'again'>;
 
-export async function runRecoveryTrial({ seed, transcript = 0 }: { seed: number; transcript?: number }): Promise<Outcome> {
+export async function runRecoveryTrial({
+  seed,
+  transcript = 0,
+}: {
+  seed: number;
+  transcript?: number;
+}): Promise<Outcome> {
   const world = await RecoveryWorld.formed(seed, 2 + (seed % 5));
   const facts: Record<string, number> = {};
   const violations = await play(world, (fact) => (facts[fact] = 1)).then(
@@ -47,7 +53,9 @@ async function play(world: RecoveryWorld, note: (fact: string) => void): Promise
     for (const node of lost) if (random.below(4) === 0) node.restart('empty');
     if (random.below(2) === 0) world.addNode();
     await runUnderLoad(7_000);
-    const copies = new Map([...held].map(([node, state]) => [node, keys.flatMap((key) => Object.keys(state.totals(key)))]));
+    const copies = new Map(
+      [...held].map(([node, state]) => [node, keys.flatMap((key) => Object.keys(state.totals(key)))]),
+    );
 
     const doubtful = new Set<number>();
     let hasBegun = false;

@@ -53,7 +53,12 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
 
   /** Stops expecting the writes that a report gives up, except those in `kept`. */
   excuse(report: Pick<RecoveryReport, 'stateOf'>, kept: ReadonlySet<string> = new Set()): void {
-    for (const [key, names] of this.#acknowledged) if (report.stateOf(key) !== 'whole') this.#acknowledged.set(key, names.filter((name) => kept.has(name)));
+    for (const [key, names] of this.#acknowledged)
+      if (report.stateOf(key) !== 'whole')
+        this.#acknowledged.set(
+          key,
+          names.filter((name) => kept.has(name)),
+        );
   }
 
   /** Every node gets ready and takes a lock, tokens have risen, and every key takes a write and has all earlier ones. */

@@ -44,7 +44,9 @@ const scenario = values.account
       ? 'turn-trial'
       : values.pods
         ? 'pod-trial'
-        : values.recovery ? 'recovery-trial' : 'cluster-trial';
+        : values.recovery
+          ? 'recovery-trial'
+          : 'cluster-trial';
 const flags = (['external', 'turns', 'turn-cores', 'account', 'recovery'] as const)
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');

@@ -14,7 +14,15 @@ import type { BootstrapPolicies } from '../cluster-messages.js';
 import { firstMap } from '../first-map.js';
 import { leastLoaded, missedEpochsMax, recoveredState, versionAfter } from '../recovery-plan.js';
 import { decodeQueue, queuePrefix, QueueValues } from '../turns/turn-queue.js';
-import { hasDisk, newestStates, type Attempt, type DataState, type Losses, type MapState, type Survey } from './survey.js';
+import {
+  hasDisk,
+  newestStates,
+  type Attempt,
+  type DataState,
+  type Losses,
+  type MapState,
+  type Survey,
+} from './survey.js';
 
 export interface PlannedRecovery {
   /** `change-map`: the voters choose the state like any other. `begin-era`: it is the first state of a new register. */

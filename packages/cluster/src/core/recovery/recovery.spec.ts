@@ -20,7 +20,9 @@ function survey(id: string, fields: Partial<Survey> = {}): Survey {
   return { card: card(id), era: 0, highestEra: 0, chosen: state(), replicas: new Map(), ...fields } as Survey;
 }
 
-const upTo = (epoch: number, seq: number) => ({ replicas: new Map([[0, { epoch, seq, promised: epoch, hasEntries: true }]]) });
+const upTo = (epoch: number, seq: number) => ({
+  replicas: new Map([[0, { epoch, seq, promised: epoch, hasEntries: true }]]),
+});
 
 function step(...surveys: Survey[]): PlannedRecovery {
   const facts = { self: surveys[0]!.card.id, founding: {}, wallClockMs: 0, salt: 0 } as RecoveryFacts;
@@ -28,7 +30,9 @@ function step(...surveys: Survey[]): PlannedRecovery {
 }
 
 test('a copy that the map does not count becomes the primary if it has the most', () => {
-  expect(step(survey('c', upTo(5, 7)), survey('d', upTo(5, 9))).state.value.table).toMatchObject([{ primary: 'd', followers: ['c'] }]);
+  expect(step(survey('c', upTo(5, 7)), survey('d', upTo(5, 9))).state.value.table).toMatchObject([
+    { primary: 'd', followers: ['c'] },
+  ]);
   expect(step(survey('d'), survey('e', upTo(2, 3)))).toMatchObject({
     losses: { partitions: ['behind'] },
     state: { value: { table: [{ primary: 'e' }] } },
@@ -41,7 +45,10 @@ test('a surviving primary makes a partition whole, unless its entries show that 
 });
 
 test('a change of voters that is half done needs both majorities', () => {
-  const vote = { ballot: ballotZero, state: state({}, { version: 11, voters: cards('abcd'), previousVoters: cards('abc') }) };
+  const vote = {
+    ballot: ballotZero,
+    state: state({}, { version: 11, voters: cards('abcd'), previousVoters: cards('abc') }),
+  };
   expect(step(survey('a', { vote }), survey('b')).kind).toBe('begin-era');
   expect(step(survey('a', { vote }), survey('b'), survey('d')).kind).toBe('none');
 });

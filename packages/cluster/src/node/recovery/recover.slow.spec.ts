@@ -18,7 +18,10 @@ afterEach(async () => {
 });
 
 async function start(id: string, options: Partial<ClusterNodeOptions> = {}, views = new PageViews()) {
-  const node = await startClusterNode({ id, dataDirectory: join(root, id), policies: { partitions: 4 }, log, ...options }, views);
+  const node = await startClusterNode(
+    { id, dataDirectory: join(root, id), policies: { partitions: 4 }, log, ...options },
+    views,
+  );
   running.push(node);
   return node;
 }
@@ -44,7 +47,8 @@ test('a survivor and a waiting node go on over real sockets, and a lost node tha
 }, 120_000);
 
 test('bad options, a closed node and a damaged file get clear errors', async () => {
-  for (const tokensAbove of [-1, 0.5, 2 ** 52, '7' as never]) await expect(start('a', { tokensAbove })).rejects.toThrow(/tokensAbove/);
+  for (const tokensAbove of [-1, 0.5, 2 ** 52, '7' as never])
+    await expect(start('a', { tokensAbove })).rejects.toThrow(/tokensAbove/);
   const node = await start('a');
   for (const options of [{ dryRun: 'yes' }, { dryrun: true }, { timeoutMs: 0 }])
     await expect(node.recover(options as never)).rejects.toMatchObject({ code: 'invalid_options' });

@@ -110,11 +110,14 @@ class RecoverCall {
     for (const { name } of others) this.#awaited.add(name);
     const answers = await Promise.all(
       others.map(({ name, metadata }) =>
-        member.survey(name).finally(() => this.#awaited.delete(name)).catch((error: unknown) => {
-          // A node that belongs to no cluster has no data, and joins later.
-          if (metadata && metadata.clusterId === undefined) return [];
-          throw error;
-        }),
+        member
+          .survey(name)
+          .finally(() => this.#awaited.delete(name))
+          .catch((error: unknown) => {
+            // A node that belongs to no cluster has no data, and joins later.
+            if (metadata && metadata.clusterId === undefined) return [];
+            throw error;
+          }),
       ),
     );
     const surveys = [...answers.flat(), await member.survey(id)];

@@ -77,8 +77,8 @@ export class RecoveryMember {
   }
 
   show(attempt: Attempt): void {
- this.#latest = { attempt, untilMs: nowMs(this.parts.host.clock) + attemptShownMs };
-}
+    this.#latest = { attempt, untilMs: nowMs(this.parts.host.clock) + attemptShownMs };
+  }
 
   /** Reserves a survivor for the step from one era to the next. */
   async reserve(id: NodeId, from: number, era: number): Promise<boolean> {
@@ -169,6 +169,7 @@ export class RecoveryMember {
     const { core } = driver;
     const isStarting = !core && node.membership.formation().state === 'joined' && this.#failure === undefined;
     if (this.#entering || isStarting) throw new EngramError('unavailable', `${node.id} is joining the cluster`);
+    if (core?.leaves.outcome) throw new EngramError('unavailable', `${node.id} is about to stop`);
     const partitions = driver.replication()?.partitions ?? [];
     return {
       card: driver.card,
