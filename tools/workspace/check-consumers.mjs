@@ -1,6 +1,6 @@
 /**
  * Uses the installed libraries as other projects do, with the default settings of their tools: TypeScript for CommonJS, three test
- * runners and two bundlers. Each program must also end by itself. Needs the tarballs.
+ * runners, two bundlers, Yarn's default linker and Deno. Each program must also end by itself. Needs the tarballs.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,6 +17,8 @@ const tools = [
   'typescript@5.9.3',
   '@types/node@20',
   'fast-check@4',
+  '@yarnpkg/cli-dist@4.19.0',
+  'deno@2.9.6',
 ];
 const libraries = readTarballs()
   .map(({ manifest }) => manifest)
@@ -55,6 +57,16 @@ const files = {
     assert.ok(other('conflict').Counter.empty() instanceof conflict.Counter);
     assert.equal(conflict.Counter.empty().merge(other('conflict').Counter.empty().increment('one')).value, 1);
     ${program("kernel: other('kernel'), gossip: other('gossip'), swim: { ...swim, Keyring: other('swim').Keyring }")}`,
+  'held.mjs': `import assert from 'node:assert';
+    import { execFileSync } from 'node:child_process';
+    import { startClusterNode } from '@engram/cluster';
+    const starting = startClusterNode({ id: 'one', dataDirectory: process.env.DATA }, { apply() {}, snapshot: () => [], merge() {} });
+    if (process.versions.deno) await assert.rejects(starting, /The data directory .* is in use/);
+    else {
+      const node = await starting;
+      execFileSync(process.execPath, [...process.argv.slice(2), 'held.mjs']);
+      await node.close();
+    }`,
   // The declarations of fast-check do not resolve with these settings.
   'typed.ts': entries
     .filter((name) => name !== '@engram/conflict/testing')
@@ -82,7 +94,7 @@ try {
     shell: process.platform === 'win32',
   });
   expect(`npm installs the libraries and ${tools.join(' ')}`, installed.status === 0, installed);
-  await Promise.all([checkRunners(), checkBundlers()]);
+  await Promise.all([checkRunners(), checkBundlers(), checkYarn().then(checkDeno)]);
 } finally {
   registry.close();
   rmSync(scratch, { recursive: true, force: true });
@@ -114,9 +126,46 @@ async function checkBundlers() {
     await check(`${file} without node_modules`, [`../alone/${file}`], { env: { WITHOUT_NODE_MODULES: '1' } });
 }
 
-async function check(what, args, { prints = 'used', env = {} } = {}) {
+/** Plug'n'Play keeps packages in ZIP files, replaces much of `node:fs`, and refuses an import that no manifest declares. */
+async function checkYarn() {
+  const cwd = join(scratch, 'yarn');
+  for (const file of ['program.mjs', 'use.cjs']) cpSync(join(project, file), join(cwd, file));
+  writeFileSync(join(cwd, 'package.json'), files['package.json']);
+  const { stdout } = await run('npm', ['config', 'get', 'registry'], { cwd, shell: process.platform === 'win32' });
+  const settings = {
+    npmRegistryServer: stdout.trim(),
+    npmScopes: { engram: { npmRegistryServer: registry.url } },
+    unsafeHttpWhitelist: ['127.0.0.1', new URL(stdout).hostname],
+    globalFolder: join(scratch, 'yarn-cache'),
+    enableTelemetry: false,
+  };
+  writeFileSync(join(cwd, '.yarnrc.yml'), JSON.stringify(settings));
+  const yarn = join(project, 'node_modules/@yarnpkg/cli-dist/bin/yarn.js');
+  await check(
+    'Yarn installs the libraries',
+    [
+      yarn,
+      ...installArguments(
+        'yarn',
+        libraries.map(({ name }) => name),
+      ),
+    ],
+    { cwd, prints: '' },
+  );
+  await check("Yarn's default linker", [yarn, 'node', 'program.mjs'], { cwd });
+}
+
+async function checkDeno() {
+  if (process.platform !== 'linux') return console.log('skipped: Deno is supported on Linux');
+  const deno = ['node_modules/deno/bin.cjs', 'run', '--allow-all'];
+  const env = { DENO_DIR: join(scratch, 'deno'), DENO_NO_UPDATE_CHECK: '1' };
+  await check('Deno', [...deno, 'program.mjs'], { env });
+  await check('Deno respects the lock that Node.js holds', ['held.mjs', ...deno], { env, prints: '' });
+}
+
+async function check(what, args, { prints = 'used', env = {}, cwd = project } = {}) {
   const DATA = mkdtempSync(join(scratch, 'data-'));
-  const options = { cwd: project, timeout: 120_000, env: { ...process.env, NODE_PATH: '', DATA, ...env } };
+  const options = { cwd, timeout: 120_000, env: { ...process.env, NODE_PATH: '', DATA, ...env } };
   const { status, stdout, stderr } = await run(process.execPath, args, options);
   const output = stdout + stderr;
   expect(what, status === 0 && output.includes(prints), `It ended with ${status}.\n${output.slice(-3_000)}`);

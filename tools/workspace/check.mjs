@@ -23,7 +23,7 @@ export function run(command, args, options = {}) {
 /**
  * A registry for the scope `@engram` that has nothing. `close()` fails the check if it was asked.
  *
- * @returns {Promise<{ npmrc: string, asked: string[], close(): void }>}
+ * @returns {Promise<{ url: string, npmrc: string, asked: string[], close(): void }>}
  */
 export async function forbidRegistry() {
   const asked = [];
@@ -32,8 +32,10 @@ export async function forbidRegistry() {
     response.writeHead(404).end('{"error":"not found"}');
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
+  const url = `http://127.0.0.1:${server.address().port}/`;
   return {
-    npmrc: `@engram:registry=http://127.0.0.1:${server.address().port}/\n`,
+    url,
+    npmrc: `@engram:registry=${url}\n`,
     asked,
     close() {
       server.close();

@@ -1,6 +1,6 @@
 /**
  * `npm run tarballs -- swim gossip` packs every package into `tarballs/`, and prints the line that installs the named ones with
- * npm, and the same for pnpm. Without names it prints the lines of each package, with `--quiet` none. Needs the build.
+ * npm, and the same for pnpm and Yarn. Without names it prints the lines of each package, with `--quiet` none. Needs the build.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -34,7 +34,7 @@ function withoutRegistry(manifest) {
 }
 
 /**
- * @param {'npm' | 'pnpm'} manager
+ * @param {'npm' | 'pnpm' | 'yarn'} manager
  * @param {readonly string[]} names `swim` or `@engram/swim`
  * @returns {string[]} the arguments with which it installs these packages, and those of ours that they need
  */
@@ -46,6 +46,7 @@ export function installArguments(manager, names) {
     join(directory, `${name.slice(1).replace('/', '-')}-${version}.tgz`),
   );
   if (manager === 'npm') return ['install', ...files];
+  if (manager === 'yarn') return ['add', ...files];
   // pnpm fails on an install script that it was not told about.
   const scripted = new Set(needed.filter(({ hasInstallScript }) => hasInstallScript).map(({ name }) => name));
   return ['add', ...[...scripted].map((name) => `--allow-build=${name}`), ...files];
@@ -73,8 +74,8 @@ function packageNamed(name) {
 
 function installLines(names) {
   const lineOf = (words) => quoteCommand(words, process.platform === 'win32' ? 'cmd' : 'sh');
-  const [npm, pnpm] = ['npm', 'pnpm'].map((manager) => lineOf([manager, ...installArguments(manager, names)]));
-  return `# ${names.join(', ')}: in your project, run one of these lines\n${npm}\n${pnpm}\n`;
+  const lines = ['npm', 'pnpm', 'yarn'].map((manager) => lineOf([manager, ...installArguments(manager, names)]));
+  return `# ${names.join(', ')}: in your project, run one of these lines\n${lines.join('\n')}\n`;
 }
 
 function main() {

@@ -2,6 +2,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { open, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatOfChunk } from '@engram/engine/internal/node';
+import { syncFile } from '@engram/kernel/internal/node';
 import { frameOf } from './frames.js';
 import type { BackupPart } from './manifest.js';
 
@@ -68,7 +69,7 @@ export class PartWriter {
   async #closePart(): Promise<void> {
     if (this.#open === undefined) return;
     const { name, file, hash, bytes } = this.#open;
-    await file.sync();
+    await syncFile(file);
     await file.close();
     this.#open = undefined;
     this.#parts.push({ name, bytes, sha256: hash.digest('hex') });

@@ -1,6 +1,6 @@
 /** What every consumer does with the packages, in whichever way it has loaded them. */
 module.exports = async function use(
-  { assert, hooks, kernel, swim, gossip, conflict, query, cluster, engine },
+  { assert, hooks, kernel, swim, gossip, conflict, query, replication, cluster, engine },
   directory,
 ) {
   const tenant = new hooks.AsyncLocalStorage();
@@ -9,7 +9,7 @@ module.exports = async function use(
 
   const keyring = new swim.Keyring(swim.generateKey());
   const common = { cluster: 'consumers', bind: '127.0.0.1:0', keyring };
-  const one = await swim.createSwim({ ...common, name: 'one' });
+  const one = await swim.createSwim({ ...common, name: 'one', dataDirectory: `${directory}/swim` });
   const two = await swim.createSwim({ ...common, name: 'two', seeds: [one.address] });
   await one.join();
   await two.join();
@@ -17,7 +17,11 @@ module.exports = async function use(
   assert.equal(Buffer.from(await tenant.run('caller', () => two.request('one', ''))).toString(), 'handler');
   await assert.rejects(swim.createSwim({ ...common, nmae: 'three' }), isOurs);
 
-  const maps = await Promise.all([one, two].map((node) => gossip.openSharedMap(conflict.Counter, { swim: node })));
+  const maps = await Promise.all(
+    [one, two].map((node, at) =>
+      gossip.openSharedMap(conflict.Counter, { swim: node, directory: `${directory}/map-${at}` }),
+    ),
+  );
   const changed = tenant.run('listener', () => new Promise((resolve) => maps[1].on('received', () => resolve(seen()))));
   tenant.run('writer', () => maps[0].update('visits', (visits) => visits.increment('one')));
   assert.equal(await changed, 'listener');
@@ -25,6 +29,11 @@ module.exports = async function use(
   await Promise.all(maps.map((map) => map.close()));
   await two.leave();
   await Promise.all([one.close(), two.close()]);
+
+  const outbox = await replication.openLog({ directory: `${directory}/log` });
+  await outbox.saveCursor('mailer', await outbox.append('order 7 is paid'));
+  await assert.rejects(replication.openLog({ directory: `${directory}/log` }), { code: 'data_directory_locked' });
+  await outbox.close();
 
   const replicas = [() => Promise.reject(new Error('down')), async () => [seen()]];
   const search = query.createSearch({ shards: { all: { replicas } }, order: () => 0, key: String });

@@ -5,6 +5,7 @@
  */
 import { constants, open, type FileHandle } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
+import { syncFile } from '@engram/kernel/internal/node';
 
 export const keyBytes = 16;
 const checksumBytes = 4;
@@ -92,7 +93,7 @@ export class VectorFile {
   }
 
   sync(): Promise<void> {
-    return this.#handle.datasync();
+    return syncFile(this.#handle, 'data');
   }
 
   /** Overwrites the released slots with zeros, and cuts off those at the end of the file. */

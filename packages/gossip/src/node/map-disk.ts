@@ -1,6 +1,13 @@
 import { mkdir, open, readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { lockForWriting, removePath, replaceFile, syncDirectory, type MapDisk } from '@engram/kernel/internal/node';
+import {
+  lockForWriting,
+  removePath,
+  replaceFile,
+  syncDirectory,
+  syncFile,
+  type MapDisk,
+} from '@engram/kernel/internal/node';
 import { excludeEarlierRelease } from './earlier-release.js';
 
 /** The disk of this machine. */
@@ -9,7 +16,14 @@ export const systemDisk: MapDisk = {
   createDirectory,
   lock: lockMap,
   read: (path) => readFile(path),
-  open: (path, flags) => open(path, flags, 0o600),
+  async open(path, flags) {
+    const file = await open(path, flags, 0o600);
+    return {
+      appendFile: (data) => file.appendFile(data),
+      datasync: () => syncFile(file, 'data'),
+      close: () => file.close(),
+    };
+  },
   remove: (path) => removePath(path, { force: true }),
   replace: replaceFile,
   syncDirectory,

@@ -19,6 +19,7 @@ export {
   replaceFileSync,
   retryWhileBusy,
   syncDirectory,
+  syncFile,
 } from './system/files.js';
 export { openLocked } from './system/lock.js';
 export { lockFileName, lockForWriting, type Unlock } from './system/writer-lock.js';

@@ -9,6 +9,7 @@ import {
   replaceFile,
   retryWhileBusy,
   syncDirectory,
+  syncFile,
 } from '@engram/kernel/internal/node';
 
 /** An open file. Offsets and lengths are in bytes. */
@@ -83,7 +84,7 @@ async function openFile(path: string, flags: string): Promise<LogFile> {
   return {
     write: async (bytes, offset) => (await handle.write(bytes, 0, bytes.length, offset)).bytesWritten,
     read: async (bytes, offset) => (await handle.read(bytes, 0, bytes.length, offset)).bytesRead,
-    dataSync: () => handle.datasync(),
+    dataSync: () => syncFile(handle, 'data'),
     truncate: (bytes) => handle.truncate(bytes),
     close: () => handle.close(),
   };

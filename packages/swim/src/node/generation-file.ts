@@ -1,7 +1,7 @@
 import { mkdir, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { replaceFile, syncDirectory } from '@engram/kernel/internal/node';
+import { replaceFile, syncDirectory, syncFile } from '@engram/kernel/internal/node';
 import { generationMax, generationStepMax } from '../core/index.js';
 import { codeOf } from './udp-transport.js';
 
@@ -68,7 +68,7 @@ export class GenerationFile {
     const file = await open(beside, 'w', 0o600);
     try {
       await file.writeFile(`${generation}\n`);
-      await file.sync();
+      await syncFile(file);
     } finally {
       await file.close();
     }

@@ -1,10 +1,12 @@
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { lockFileName, lockForWriting, type Unlock } from '@engram/kernel/internal/node';
+import { lockByteOnDeno } from './deno-lock.js';
 import { loadAddOn } from './lock-add-on.js';
 
 /** The byte of the lock file that every release locks on Linux. */
 const lockedByte = 4_096;
+const isDeno = process.versions['deno'] !== undefined;
 
 /**
  * Takes the lock of a data directory, with the call that earlier releases use.
@@ -21,6 +23,7 @@ export function lockDirectory(root: string): Promise<Unlock> {
 
 /** Takes an open file description lock (`F_OFD_SETLK`), which also holds between containers and, on NFS 4, between machines. */
 function lockByte(root: string, fd: number): boolean {
+  if (isDeno) return lockByteOnDeno(fd, lockedByte);
   try {
     addOnFor(root).tryLock(fd, lockedByte, 1, true);
     return true;
@@ -55,7 +58,9 @@ function cannotLock(root: string, cause: NodeJS.ErrnoException): EngramError {
     {
       hint: isAboutAccess
         ? 'Choose another data directory, or give this user write permission.'
-        : 'The file system does not support locks, or its lock service does not respond. Choose a directory on a disk of this machine with --data-dir.',
+        : isDeno
+          ? 'Run Deno 2.9 or newer with --allow-all, and choose a directory on a disk of this machine.'
+          : 'The file system does not support locks, or its lock service does not respond. Choose a directory on a disk of this machine with --data-dir.',
       cause,
     },
   );

@@ -1,6 +1,7 @@
-import { renameSync, type BigIntStats, type RmOptions, type Stats } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { fdatasync, fsync, renameSync, type BigIntStats, type RmOptions, type Stats } from 'node:fs';
+import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 /** The pauses between attempts, about five seconds in all. They differ, so that they cannot keep step with a poller. */
 const retryPausesMs = Array.from({ length: 60 }, (_, attempt) => 1 + 3 * attempt);
@@ -51,6 +52,21 @@ function isOpenElsewhere(error: unknown): boolean {
 }
 
 /**
+ * Makes an open file durable: all of it, or its data and length. Yarn's Plug'n'Play replaces `FileHandle` with a class that
+ * cannot sync, so there the descriptor is used. The handle is tried first, because its `close` waits for its own calls.
+ */
+export async function syncFile(file: FileHandle, what: 'all' | 'data' = 'all'): Promise<void> {
+  try {
+    await (what === 'all' ? file.sync() : file.datasync());
+  } catch (error) {
+    // A sync that has failed must not be repeated: the second one may succeed although the data is lost.
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== undefined || !/not implemented/i.test(message)) throw error;
+    await promisify(what === 'all' ? fsync : fdatasync)(file.fd);
+  }
+}
+
+/**
  * Makes the creations, renames and removals in a directory durable. Windows flushes only a handle that may write, so
  * there the directory is opened for writing; a file system that refuses this has no other way, and is left to its journal.
  */
@@ -59,7 +75,7 @@ export async function syncDirectory(path: string): Promise<void> {
   try {
     const directory = await open(path, windows ? 'r+' : 'r');
     try {
-      await directory.sync();
+      await syncFile(directory);
     } finally {
       await directory.close();
     }

@@ -4,6 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
+import { syncFile } from '@engram/kernel/internal/node';
 import { ownTurn } from './database-copy.js';
 import { headerBytes, latestMeta, nodeFlags, pageKinds, Pages, type Meta } from './lmdb-pages.js';
 import { damaged } from '../records/memory-fields.js';
@@ -30,13 +31,13 @@ export async function overwriteRemains(path: string, between: BetweenCommits, si
     await overwrite.visit(meta);
     // The second walk leaves little for the third, during which commits wait.
     await overwrite.visit(await between(async () => latestMeta(file.fd)));
-    await file.datasync();
+    await syncFile(file, 'data');
     for (let from = metaPages * meta.pageBytes; from < size; from += stepBytes)
       await between(async () => {
         signal.throwIfAborted();
         await overwrite.visit(latestMeta(file.fd));
         await overwrite.clearUnvisited(from, Math.min(size, from + stepBytes));
-        await file.datasync();
+        await syncFile(file, 'data');
       });
   } finally {
     await file.close();
