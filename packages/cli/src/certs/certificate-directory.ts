@@ -168,7 +168,7 @@ function issue(
 /** The nodes that have a certificate in the directory. */
 function certifiedIn(directory: string): readonly CertifiedNames[] {
   return readdirSync(directory).flatMap((name) => {
-    if (!name.endsWith('.crt') || name === 'ca.crt') return [];
+    if (!name.endsWith('.crt') || name.startsWith('._') || name === 'ca.crt') return [];
     const file = join(directory, name);
     const { subjectAltName } = certificatesIn(readFileSync(file, 'utf8'), file)[0]!;
     const certified = certifiedNode(subjectAltName);

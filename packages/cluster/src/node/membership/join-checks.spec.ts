@@ -18,7 +18,9 @@ test('a node of a cluster does not start without its votes, or with one that it 
   await checkPromises('/data', files);
   await new FormationFile('/data', parseClusterId('name'), 'a-disk', files).write({ clusterId: map.clusterId });
   await expect(checkPromises('/data', files)).rejects.toMatchObject({ code: 'store_damaged' });
-  await writeDurably('/data/cluster/segment', 'votes', files);
+  await writeDurably('/data/cluster/.DS_Store', 'litter', files);
+  await expect(checkPromises('/data', files)).rejects.toMatchObject({ code: 'store_damaged' });
+  await writeDurably('/data/cluster/00000000000000000001.wal', 'votes', files);
   await checkPromises('/data', files);
   expect(() => readAcceptor({ acceptor: () => Uint8Array.of(9, 9) } as never, '/data')).toThrow('cannot be read');
 });

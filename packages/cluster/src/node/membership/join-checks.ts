@@ -8,7 +8,6 @@ import {
   type ClusterMap,
   type MapContent,
 } from '@engram/placement';
-import { lockFileName } from '@engram/kernel/internal/node';
 import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
 import {
   formatProblem,
@@ -36,7 +35,8 @@ export async function checkPromises(dataDirectory: string, fileSystem: LogFileSy
     if (error.code === 'ENOENT') return [];
     throw error;
   });
-  if (cluster === undefined || files.some((name) => !name.startsWith(lockFileName))) return;
+  // Only segments count, whose names are numbers. The lock is there too, and perhaps what a file manager has left.
+  if (cluster === undefined || files.some((name) => /^\d/.test(name))) return;
   throw new EngramError(
     'store_damaged',
     `This node belongs to cluster ${cluster} and its log has entries, but its replication state is missing: there is nothing in ${directory}.`,
