@@ -13,6 +13,6 @@ options 'scenario seed' "$@"
 cd "$here/../.."
 
 case $scenario in
-  real) npm run --silent durability:splits -- --seed "$seed" ;;
+  real) npm run --silent durability:model -- --nodes 5 --faults network --seed "$seed" ;;
   *) npm run --silent netsim -- run "$scenario" --seed "$seed" ;;
 esac || case $? in 64) exit 2 ;; *) exit 1 ;; esac

@@ -1,5 +1,5 @@
 /**
- * The nodes of a drill: started, killed, paused and continued by their own process ids, and queried for their state.
+ * The nodes of a drill: started, killed and paused by their own process ids, and queried for their state.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,23 +13,6 @@ export interface DrillNode {
   readonly swimPort: number;
   process: ClusterNodeProcess;
   state: 'up' | 'down' | 'stopped';
-  /** The node is joining or leaving, so no faults are applied to it. */
-  isProtected: boolean;
-}
-
-/** An entry of `/api/v1/cluster/partitions`. */
-export interface PlacedPartition {
-  readonly id: number;
-  readonly epoch: number;
-  readonly primary: string;
-  readonly replicas: readonly string[];
-}
-
-/** An entry of `/api/v1/cluster/spaces`. */
-export interface PlacedSpace {
-  readonly space_id: string;
-  readonly partition: number;
-  readonly memories: number;
 }
 
 export interface DrillClusterOptions {
@@ -40,8 +23,6 @@ export interface DrillClusterOptions {
 
 export class DrillCluster {
   readonly directory: string;
-  /** The ack level of every store. */
-  readonly ack: string;
   /** Reuses connections, and stops waiting for paused nodes. */
   readonly agent = new Agent({ connections: 64, connectTimeout: 2_000, headersTimeout: 30_000, bodyTimeout: 30_000 });
   readonly #nodes: DrillNode[];
@@ -67,7 +48,6 @@ export class DrillCluster {
         swimPort,
         process: await processes.start({ name, swimPort, environment, logFile: logOf(directory, name) }),
         state: 'up',
-        isProtected: false,
       };
     });
     let cluster: DrillCluster | undefined;
@@ -82,13 +62,12 @@ export class DrillCluster {
   }
 
   private constructor(
-    { directory, ack }: DrillClusterOptions,
+    { directory }: DrillClusterOptions,
     processes: ClusterProcesses,
     environment: Readonly<Record<string, string>>,
     nodes: DrillNode[],
   ) {
     this.directory = directory;
-    this.ack = ack;
     this.#processes = processes;
     this.#environment = environment;
     this.#nodes = nodes;
@@ -100,34 +79,6 @@ export class DrillCluster {
 
   get up(): readonly DrillNode[] {
     return this.nodes.filter(({ state }) => state === 'up');
-  }
-
-  named(name: string | undefined): DrillNode | undefined {
-    return this.nodes.find((node) => node.name === name);
-  }
-
-  /**
-   * Adds a node with an empty disk, which finds the others through its seeds. Resolves when it reports that it is
-   * ready.
-   */
-  async join(name: string): Promise<DrillNode> {
-    const [swimPort] = (await freePorts(1)) as [number];
-    const node: DrillNode = {
-      name,
-      swimPort,
-      process: await this.#start(name, swimPort),
-      state: 'up',
-      isProtected: true,
-    };
-    await this.ready(node, 60_000);
-    this.#nodes.push(node);
-    return node;
-  }
-
-  /** The node receives no further requests, and stops as under a supervisor. */
-  async stopPermanently(node: DrillNode): Promise<void> {
-    this.#nodes.splice(this.#nodes.indexOf(node), 1);
-    await this.kill(node, 'SIGTERM');
   }
 
   async kill(node: DrillNode, signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
@@ -157,12 +108,6 @@ export class DrillCluster {
     process.kill(node.process.pid, 'SIGSTOP');
   }
 
-  async resume(node: DrillNode): Promise<void> {
-    process.kill(node.process.pid, 'SIGCONT');
-    await this.ready(node, 60_000);
-    node.state = 'up';
-  }
-
   async ready(node: DrillNode, limitMs: number): Promise<void> {
     await within(limitMs, `${node.name} is not ready`, async () => (await this.ask(node, '/readyz')) !== undefined);
   }
@@ -173,20 +118,6 @@ export class DrillCluster {
       this.nodes.map(({ process }) => process),
       limitMs,
     );
-  }
-
-  /** The assignment of all partitions, according to any node that answers. */
-  async partitions(): Promise<readonly PlacedPartition[]> {
-    for (const node of this.up) {
-      const table = await this.ask<PlacedPartition[]>(node, '/api/v1/cluster/partitions');
-      if (table !== undefined && table.length > 0) return table;
-    }
-    return [];
-  }
-
-  /** The spaces in the replicas of one node. */
-  async spacesOn(node: DrillNode): Promise<readonly PlacedSpace[]> {
-    return (await this.ask<{ spaces: PlacedSpace[] }>(node, '/api/v1/cluster/spaces'))?.spaces ?? [];
   }
 
   /** Undefined for any status except 200 and 202. */

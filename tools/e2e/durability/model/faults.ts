@@ -1,12 +1,17 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Random } from '@engram/kernel';
-import type { Servers } from './servers.js';
+import { nameOf, type Servers } from './servers.js';
+
+export const faultKinds = ['all', 'processes', 'network'] as const;
+export type FaultKind = (typeof faultKinds)[number];
+type Faults = Readonly<Record<string, (server: number) => Promise<void>>>;
+
+const failoverMsMax = 60_000;
+/** Long enough for each side to fail over, or to take provisional writes. */
+const splitMs = 15_000;
 
 /** Each fault is over when it resolves, but for the cuts. */
-export function faultsOf(
-  servers: Servers,
-  random: Random,
-): Readonly<Record<string, (server: number) => Promise<void>>> {
+export function faultsOf(servers: Servers, random: Random, kind: FaultKind): Faults {
   const { hosts } = servers;
   const othersOf = (server: number): number[] => [...servers.members].filter((each) => each !== server);
   /** Most faults outlast a failover. */
@@ -21,11 +26,34 @@ export function faultsOf(
     await aWhile();
     servers.signal(server, 'SIGCONT');
   };
-  return {
+  const isReplaced = async (server: number): Promise<boolean> => {
+    const replicas = await servers.replicas(othersOf(server)[0]);
+    return replicas !== undefined && [...replicas.values()].every(([primary]) => primary !== nameOf(server));
+  };
+  const processes: Faults = {
     kill: (server) => restart(server),
     stop: (server) => restart(server, 'SIGTERM'),
     'kill all': async () => void (await Promise.all([...servers.members].map((server) => restart(server)))),
     pause: freeze,
+    // Some spaces have one replica of three left.
+    async 'two away'(server) {
+      await Promise.all([restart(server), random.pick([restart, freeze])(random.pick(othersOf(server)))]);
+    },
+    async 'kill until replaced'(server) {
+      // Only a cluster that has all its replicas is sure to fail over.
+      if (!(await servers.areSettled())) return restart(server);
+      await servers.end(server);
+      try {
+        for (const untilMs = servers.nowMs() + failoverMsMax; !(await isReplaced(server)); await pause(500))
+          if (servers.nowMs() > untilMs)
+            throw new Error(`server ${server} is still a primary after ${failoverMsMax / 1_000} s`);
+        await aWhile();
+      } finally {
+        servers.start(server);
+      }
+    },
+  };
+  const network: Faults = {
     async cut(server) {
       hosts.partition([server], othersOf(server));
       await aWhile();
@@ -33,6 +61,29 @@ export function faultsOf(
     async 'one-way cut'(server) {
       hosts.cut(othersOf(server), [server]);
       await aWhile();
+    },
+    async 'one-way cut outwards'(server) {
+      hosts.cut([server], othersOf(server));
+      await pause(splitMs);
+    },
+    async split(server) {
+      const pair = [server, random.pick(othersOf(server))];
+      hosts.partition(
+        pair,
+        othersOf(server).filter((each) => !pair.includes(each)),
+      );
+      await pause(splitMs);
+    },
+    // Each reaches only its two neighbours. Among three that would be everybody, so there the ring is open.
+    async ring(server) {
+      const ring = [server, ...othersOf(server)];
+      const near = ring.length > 3 ? [1, ring.length - 1] : [1];
+      for (const [at, sender] of ring.entries())
+        hosts.cut(
+          [sender],
+          ring.filter((_, other) => !near.includes(Math.abs(other - at))),
+        );
+      await pause(splitMs);
     },
     // It wakes up among clients, and no other node can tell it that it was replaced.
     async 'pause behind a cut'(server) {
@@ -49,4 +100,5 @@ export function faultsOf(
       await pause(6_000);
     },
   };
+  return { all: { ...processes, ...network }, processes, network }[kind];
 }

@@ -17,13 +17,16 @@ import {
 } from '../../../../apps/netsim/src/model/index.js';
 import type { SeparateHosts } from '../../harness/separate-hosts.js';
 import { engram } from '../../harness/servers-on-hosts.js';
-import { faultsOf } from './faults.js';
+import { faultsOf, type FaultKind } from './faults.js';
 import { Servers } from './servers.js';
 
 export interface RoundOptions {
   readonly seed: string;
   readonly hosts: SeparateHosts;
   readonly directory: string;
+  /** How many servers form the cluster. One more may join. */
+  readonly nodes: number;
+  readonly faults: FaultKind;
   /** How long the clients work. */
   readonly forMs: number;
   readonly count: (what: string, times?: number) => void;
@@ -38,12 +41,14 @@ const simulatedOnly: readonly Habit[] = ['early', 'full-disks', 'liar', 'clocks'
 const cutMs = 1_500;
 
 /** Resolves to the differences from the model. The directory gets the output of the servers, and the journal. */
-export async function playRound({ seed, hosts, directory, forMs, count }: RoundOptions): Promise<readonly string[]> {
+export async function playRound(options: RoundOptions): Promise<readonly string[]> {
+  const { seed, hosts, directory, nodes, forMs, count } = options;
+  const founders = Array.from({ length: nodes }, (_, at) => at + 1);
   const random = Random.fromSeed(seed);
   const habits = allHabits.filter((habit) => random.chance(0.65) && !simulatedOnly.includes(habit));
   const backups = habits.includes('backups') ? join(directory, 'backups') : undefined;
   const epochMs = Date.now();
-  const servers = new Servers({ hosts, directory, epochMs, backups });
+  const servers = new Servers({ hosts, directory, founders, epochMs, backups });
   const clusters = [servers];
   const journal = new Journal(spaces, () => servers.nowMs());
   const clients = new Clients({ target: servers, journal, habits, random: random.fork('clients') });
@@ -59,11 +64,11 @@ export async function playRound({ seed, hosts, directory, forMs, count }: RoundO
   };
 
   async function breakThings(target: Servers, isOver: () => boolean): Promise<void> {
-    const faults = faultsOf(target, random);
+    const faults = faultsOf(target, random, options.faults);
     while (!isOver()) {
       const [name, server] = [random.pick(Object.keys(faults)), random.pick([...target.members])];
       notes.push(`${(target.nowMs() / 1_000).toFixed(3)} s: ${name}, server ${server}`);
-      await faults[name]!(server);
+      await faults[name]!(server).catch((error: Error) => problems.push(`${name}: ${error.message}`));
       hosts.connect();
       count(name);
       // Requests that succeed are what the model judges, so the cluster is whole for most of the time.
@@ -86,7 +91,7 @@ export async function playRound({ seed, hosts, directory, forMs, count }: RoundO
         servers.start(3);
         count('lost disk');
       }
-      if (habits.includes('joiner')) servers.join(4);
+      if (habits.includes('joiner')) servers.join(nodes + 1);
       await breakThings(servers, isOver);
     };
     await Promise.all([clients.work(16, 800, isOver), operator.work(forMs, isOver), changeMachines()]);
@@ -102,7 +107,7 @@ export async function playRound({ seed, hosts, directory, forMs, count }: RoundO
       const settled = await readReplicas(
         servers,
         journal,
-        (space) => replicas.get(space) ?? servers.nodes().slice(0, 1),
+        (space) => replicas?.get(space) ?? servers.nodes().slice(0, 1),
       );
       found = violationsOf(judge(journal, circumstances(), settled)).filter((text) => !told.has(text));
       return settled !== undefined && found.length === 0;
@@ -111,7 +116,7 @@ export async function playRound({ seed, hosts, directory, forMs, count }: RoundO
   }
 
   async function restore(from: string): Promise<void> {
-    const fresh = new Servers({ hosts, directory: join(directory, 'restored'), epochMs });
+    const fresh = new Servers({ hosts, directory: join(directory, 'restored'), founders, epochMs });
     clusters.push(fresh);
     await eventually('a new cluster forms', () => fresh.areSettled());
     let to = random.chance(0.5) ? 'latest' : new Date(epochMs + 10_000 + random.below(forMs)).toISOString();
@@ -146,7 +151,7 @@ export async function playRound({ seed, hosts, directory, forMs, count }: RoundO
     count('restore');
   }
 
-  const endAll = (): Promise<unknown> => Promise.all([1, 2, 3, 4].map((server) => servers.end(server)));
+  const endAll = (): Promise<unknown> => Promise.all([...founders, nodes + 1].map((server) => servers.end(server)));
   try {
     await eventually('the cluster forms', () => servers.areSettled());
     await work();

@@ -10,14 +10,15 @@ import { ask, httpApi } from './http-api.js';
 export interface ServersOptions {
   readonly hosts: SeparateHosts;
   readonly directory: string;
+  /** The numbers of the servers that form the cluster. */
+  readonly founders: readonly number[];
   /** The time of day at which the clock of the clients was 0. */
   readonly epochMs: number;
   /** Where all servers keep their backups. The first one archives the log there. */
   readonly backups?: string | undefined;
 }
 
-const founders = [1, 2, 3];
-const nameOf = (server: number): string => `engram-${server}`;
+export const nameOf = (server: number): string => `engram-${server}`;
 const numberOf = (node: string): number => Number(node.slice('engram-'.length));
 
 export class Servers implements Target {
@@ -29,12 +30,12 @@ export class Servers implements Target {
   readonly #options: ServersOptions;
   readonly #outputs: (() => string)[] = [];
 
-  /** Starts three servers. */
+  /** Starts the founders. */
   constructor(options: ServersOptions) {
     this.#options = options;
     this.epochMs = options.epochMs;
     this.hosts = options.hosts;
-    for (const server of founders) this.join(server);
+    for (const server of options.founders) this.join(server);
   }
 
   get output(): string {
@@ -83,7 +84,7 @@ export class Servers implements Target {
 
   start(server: number): void {
     if (!this.members.has(server)) return;
-    const { hosts, directory, backups } = this.#options;
+    const { hosts, directory, founders, backups } = this.#options;
     const environment = {
       ENGRAM_SERVER_HTTP_BIND: `${hosts.address(server)}:7432`,
       // Enough for each server to lead some, and few enough for a failover to cost little CPU.
@@ -132,11 +133,11 @@ export class Servers implements Target {
     return (await Promise.all(this.nodes().map(isSettled))).every(Boolean);
   }
 
-  /** The nodes that have a replica, by space. */
-  async replicas(): Promise<ReadonlyMap<string, readonly string[]>> {
+  /** The nodes that have a replica, by space, the primary first. Undefined if the server does not answer. */
+  async replicas(asked = [...this.members][0]!): Promise<ReadonlyMap<string, readonly string[]> | undefined> {
     type Placed = { readonly space_id: string; readonly primary_node: string; readonly replica_nodes: string[] };
-    const placed = await this.#get<{ spaces: readonly Placed[] }>(this.nodes()[0]!, '/cluster/spaces');
-    return new Map(placed?.spaces.map((each) => [each.space_id, [each.primary_node, ...each.replica_nodes]]));
+    const placed = await this.#get<{ spaces: readonly Placed[] }>(nameOf(asked), '/cluster/spaces');
+    return placed && new Map(placed.spaces.map((each) => [each.space_id, [each.primary_node, ...each.replica_nodes]]));
   }
 
   async #get<Body>(node: string, path: string): Promise<Body | undefined> {
