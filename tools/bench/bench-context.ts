@@ -16,8 +16,6 @@ export interface Sizes {
   readonly warmUpMs: number;
   readonly cues: number;
   readonly starts: number;
-  /** Number of primaries that are killed. */
-  readonly kills: number;
 }
 
 export const fullSizes: Sizes = {
@@ -27,10 +25,9 @@ export const fullSizes: Sizes = {
   warmUpMs: 4_000,
   cues: 3_000,
   starts: 5,
-  kills: 50,
 };
 /** All memories, but few and short rounds: for comparing a change while working on it. */
-export const shortSizes: Sizes = { ...fullSizes, rounds: 3, roundMs: 2_000, warmUpMs: 1_500, starts: 2, kills: 6 };
+export const shortSizes: Sizes = { ...fullSizes, rounds: 3, roundMs: 2_000, warmUpMs: 1_500, starts: 2 };
 export const quickSizes: Sizes = {
   memories: 10_000,
   rounds: 2,
@@ -38,7 +35,6 @@ export const quickSizes: Sizes = {
   warmUpMs: 1_500,
   cues: 500,
   starts: 2,
-  kills: 6,
 };
 
 /** Other sizes for a space of `memories`. A large one is started fewer times. */

@@ -11,6 +11,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     membership: { file: 'membership/main.ts', measures: 'failure detection, beside Serf' },
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
     retrieval: { file: 'retrieval/main.ts', measures: 'the quality of recall, beside SQLite FTS5 and MiniSearch' },
+    scaling: { file: 'scaling.ts', measures: 'the rate of stores in clusters of growing size' },
     takeover: { file: 'takeover/main.ts', measures: 'the time until a killed leader is replaced, beside etcd' },
   }),
 );

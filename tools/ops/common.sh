@@ -23,17 +23,23 @@ failed() {
 }
 
 # options NAMES ARGUMENT...: reads `--some-name VALUE` into the variable some_name, for the names that the script has.
+# A name that ends with ! takes no value, and sets its variable to 1.
 options() {
   local names=" $1 url "
   shift
   while [ $# -gt 0 ]; do
+    local name=${1#--}
+    if [[ $1 == --?* && $names == *" $name! "* ]]; then
+      printf -v "${name//-/_}" 1
+      shift
+      continue
+    fi
     case $1 in
       -h | --help) help && exit 0 ;;
       --?*) [[ $names == *" ${1#--} "* ]] || wrong "there is no option $1" ;;
       *) wrong "'$1' is not an option" ;;
     esac
     [ $# -ge 2 ] || wrong "$1 needs a value"
-    local name=${1#--}
     printf -v "${name//-/_}" %s "$2"
     shift 2
   done

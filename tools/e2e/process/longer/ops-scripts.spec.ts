@@ -144,7 +144,7 @@ const cases: readonly Case[] = [
   },
   {
     script: 'benchmark.sh',
-    args: ['--target-ops', '20', '--duration', '2'],
+    args: ['--mode', 'mixed', '--read-pct', '70', '--write-pct', '30', '--target-ops', '20', '--duration', '2'],
     healthy: [0, /p99/],
     broken: [1, /FAILED/],
   },
@@ -166,6 +166,21 @@ const titled = cases.map((each) => [[each.script, ...(each.args ?? [])].join(' '
 
 test.each(titled)('in a healthy cluster: %s', async (_title, { script, args = [], healthy: [code, output] }) => {
   await expectToEnd([script, ...args], code, output);
+});
+
+test('the checks around a change count the memories, and compare the load with a number of nodes', async () => {
+  await expectToEnd(['../../apps/server/bin/engram.js', 'store', 'The cat is called Ash', '--id', 'cat'], 0, /cat/);
+  await Promise.all([
+    expectToEnd(['engram_diagnostics.sh', '--validate-baseline'], 0, /default[^]*PASS: the baseline/),
+    expectToEnd(['capacity_planner.sh', '--current-load', '--target-nodes', '4'], 0, /needs 3 of 4 nodes/),
+    expectToEnd(['capacity_planner.sh', '--current-load', '--target-nodes', '2'], 1, /needs 3 nodes, more than 2/),
+    expectToEnd(
+      ['validate_partition_recovery.sh', '--before', '1'],
+      0,
+      / 0 dated before the split, [1-9]\d* during it, 0 after/,
+    ),
+    expectToEnd(['benchmark.sh', '--nodes', '5'], 1, /3 nodes are alive, not 5/),
+  ]);
 });
 
 describe('when two of three nodes were killed', () => {
