@@ -1,12 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { SkippedReporter } from './tools/workspace/skipped-reporter.js';
+import { packageFolders } from './tools/workspace/checkout.mjs';
 
-const folders = ['packages', 'apps']
-  .flatMap((parent) => readdirSync(join(import.meta.dirname, parent)).map((name) => `${parent}/${name}`))
-  .concat('tools');
+const allFolders = [...packageFolders(import.meta.dirname), 'tools'];
+/** Vitest that is started in a package runs the tests of that package. */
+const current = allFolders.find((folder) => (process.cwd() + sep).startsWith(join(import.meta.dirname, folder, sep)));
+const folders = current === undefined ? allFolders : [current];
 
 const tier = process.env['TEST_TIER'];
 const generated = ['node_modules', 'dist', 'out-tsc'];
@@ -62,6 +64,7 @@ const projects =
       ];
 
 export default defineConfig({
+  root: import.meta.dirname,
   test: {
     reporters: ['default', new SkippedReporter()],
     // A package may have no test in one of the tiers.
@@ -73,6 +76,7 @@ export default defineConfig({
     projects: projects.map(({ name, include }) => ({
       test: {
         name,
+        root: import.meta.dirname,
         // No module here keeps state, so test files share a process. To start one for each would cost as much as the
         // tests.
         isolate: false,
@@ -103,6 +107,8 @@ export default defineConfig({
         // Process tests and examples need the build, so they have configurations and targets of their own.
         exclude: [
           ...generated.map((name) => `**/${name}/**`),
+          // The metadata that macOS keeps beside a file on other file systems and in archives.
+          '**/._*',
           'tools/e2e/{process,examples}/**',
           ...(tier === 'quick' ? ['**/*.slow.spec.ts'] : []),
         ],

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isLitter } from '../workspace/checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../..');
 
@@ -46,7 +47,7 @@ function manifestOf(project: string): { private?: boolean; dependencies?: object
 
 function newestChangeMs(directory: string): number {
   const times = readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !/\.(spec|laws)\.ts$/.test(entry.name))
+    .filter((entry) => entry.isFile() && !isLitter(entry.name) && !/\.(spec|laws)\.ts$/.test(entry.name))
     .map((entry) => statSync(join(entry.parentPath, entry.name)).mtimeMs);
   return Math.max(0, ...times);
 }

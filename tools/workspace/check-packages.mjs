@@ -3,6 +3,7 @@
  * `check-installed.mjs` checks how the installed packages work.
  */
 import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
@@ -26,6 +27,14 @@ for (const { manifest, file, contents } of readTarballs()) {
   expect(`${name}: publint`, messages.length === 0, messages.map((one) => formatMessage(one, manifest)).join('\n'));
 
   if (!exports) continue;
+  const withoutSource = contents
+    .filter((path) => path.endsWith('.d.ts'))
+    .filter((path) => {
+      const { sources } = JSON.parse(unpacked.tryReadFile(`/node_modules/${name}/${path}.map`) ?? '{}');
+      return !sources?.every((source) => contents.includes(posix.join(path, '..', source)));
+    });
+  expect(`${name}: its declarations lead to its sources`, withoutSource.length === 0, withoutSource);
+
   const { types, problems = [] } = await checkPackage(unpacked);
   expect(`${name}: are the types wrong?`, types !== false && problems.length === 0, { types, problems });
 }

@@ -2,7 +2,7 @@
  * Writes the CommonJS build of a library to `dist/cjs`, by converting its ES modules file by file. The entry points then share
  * their chunks, so each class exists once. tsup's own splitting of CommonJS would turn the code into older, slower JavaScript.
  */
-import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { build } from 'tsup';
 
@@ -35,6 +35,10 @@ export async function emitCommonJs(inlined, programs = []) {
     },
   });
   for (const file of files.filter((each) => each.endsWith('.d.ts'))) cpSync(join('dist', file), join('dist/cjs', file));
+  for (const file of files.filter((each) => each.endsWith('.d.ts.map'))) {
+    const map = JSON.parse(readFileSync(join('dist', file), 'utf8'));
+    writeFileSync(join('dist/cjs', file), JSON.stringify({ ...map, sources: map.sources.map((path) => `../${path}`) }));
+  }
   writeFileSync('dist/cjs/package.json', '{ "type": "commonjs", "sideEffects": false }\n');
 }
 

@@ -23,6 +23,8 @@ export function emitDeclarations(directory, entry) {
       extends: '../tsconfig.lib.json',
       compilerOptions: {
         outDir: '../dist',
+        // With these, an editor goes to the sources that the package ships.
+        declarationMap: true,
         noCheck: true,
         composite: false,
         tsBuildInfoFile: null,

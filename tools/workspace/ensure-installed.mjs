@@ -19,7 +19,9 @@ export function ensureInstalled() {
   }
   // npm records what it has installed. A record older than the lock file is out of date.
   const installed = modifiedAt(join(root, 'node_modules', '.package-lock.json'));
-  if (installed !== undefined && installed >= (modifiedAt(join(root, 'package-lock.json')) ?? 0)) return;
+  const locked = modifiedAt(join(root, 'package-lock.json')) ?? 0;
+  // The files of a ZIP from another time zone can be dated in the future.
+  if (installed !== undefined && (installed >= locked || locked > Date.now())) return;
   console.log('Installing dependencies (npm ci) …');
   // The add-ons come prebuilt, so no package needs its install script.
   const { status } = spawnSync('npm ci --ignore-scripts --no-audit --no-fund --loglevel=error', {

@@ -1,10 +1,11 @@
 /**
- * Runs the command of an Nx target: `node tools/workspace/measure.mjs COMMAND…`. Under `npm test` it also records the
- * time, the CPU time and the last output of the command, which Nx does not report.
+ * Runs the command of an Nx target: `node tools/workspace/measure.mjs COMMAND…`. It ends the output with the number of tests.
+ * Under `npm test` it also records the time, the CPU time and the output of the command.
  */
 import { spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { countTests, totalsLine } from './totals.mjs';
 import { LastLines, whatFailed } from './what-failed.mjs';
 
 const words = process.argv.slice(2);
@@ -14,6 +15,9 @@ delete process.env.GATE_RECORDS;
 // Nx sets it for every task. Tests compare what programs print into a pipe.
 delete process.env.FORCE_COLOR;
 
+const task = `${project}:${target}`;
+const file = records && join(records, encodeURIComponent(task));
+const output = file && openSync(`${file}.out`, 'w');
 const began = performance.now();
 // Node.js cannot read the CPU time of child processes. A POSIX shell can, with `times`.
 const child =
@@ -25,22 +29,26 @@ const child =
 let times = '';
 child.stdio[3]?.on('data', (text) => (times += text));
 const lines = new LastLines();
+// Apart, because a long report of failures on stderr can arrive after the summary, or in the middle of it.
+const results = new LastLines();
 for (const name of ['stdout', 'stderr']) {
-  child[name].setEncoding('utf8').on('data', (text) => lines.add(text));
+  child[name].setEncoding('utf8').on('data', (text) => {
+    lines.add(text);
+    if (name === 'stdout') results.add(text);
+    if (file) writeFileSync(output, text);
+  });
   child[name].pipe(process[name]);
 }
 
 child.once('close', (status) => {
   process.exitCode = status ?? 1;
-  if (records === undefined) return;
   const record = {
-    task: `${project}:${target}`,
     seconds: (performance.now() - began) / 1_000,
     cpuSeconds: times === '' ? undefined : sumOf(times),
     failure: status === 0 ? undefined : whatFailed(lines.lines()),
-    skipped: lines.lines().filter((line) => line.startsWith('skipped: ')),
   };
-  writeFileSync(join(records, `${project}-${target}.json`), JSON.stringify(record));
+  if (file) writeFileSync(`${file}.json`, JSON.stringify(record));
+  console.log(`\n${totalsLine(task, countTests(results.lines(), status !== 0))}`);
 });
 
 /** `times` prints user and system time of the shell and of its children, each as `1m2.5s`. */

@@ -12,24 +12,20 @@ import { basename, join, relative, resolve, toNamespacedPath } from 'node:path';
 import { packedPage } from './packed-pages.mjs';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
+import { isLitter, packageFolders } from './checkout.mjs';
 
 const readJson = (file) => JSON.parse(readFileSync(file, 'utf8'));
 
 export const lock = readJson(join(root, 'package-lock.json'));
 
 /** All published packages, libraries first. `application`: it is installed to be run, not to be imported. */
-export const published = ['packages', 'apps']
-  .flatMap((folder) =>
-    readdirSync(join(root, folder)).map((name) => {
-      const directory = join(root, folder, name);
-      return {
-        directory,
-        folder: `${folder}/${name}`,
-        application: folder === 'apps',
-        manifest: readJson(join(directory, 'package.json')),
-      };
-    }),
-  )
+export const published = packageFolders()
+  .map((folder) => ({
+    directory: join(root, folder),
+    folder,
+    application: folder.startsWith('apps/'),
+    manifest: readJson(join(root, folder, 'package.json')),
+  }))
   .filter(({ manifest }) => !manifest.private);
 
 /**
@@ -48,6 +44,7 @@ export function pack(destination, adapt = (manifest) => manifest) {
       const copy = join(scratch, basename(directory));
       // On Windows some versions of Node.js pass the path with the prefix `\\?\`.
       const filter = (path) =>
+        !isLitter(basename(path)) &&
         !/^(node_modules|out-tsc|test)$/.test(relative(toNamespacedPath(directory), toNamespacedPath(path)));
       cpSync(directory, copy, { recursive: true, filter });
       manifests[index] = packPages(copy, folder, manifests[index]);

@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { releaseChanges } from './release.mjs';
+import { packageFolders } from './checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../..');
 
@@ -21,9 +22,7 @@ test('a version without changes for users is not released', () => {
 });
 
 test('a dry run prints the next version of every package and application, and changes nothing', () => {
-  const manifests = ['packages', 'apps'].flatMap((folder) =>
-    readdirSync(join(root, folder)).map((name) => join(folder, name, 'package.json')),
-  );
+  const manifests = packageFolders().map((folder) => join(folder, 'package.json'));
   const before = manifests.map((file) => readFileSync(join(root, file), 'utf8'));
   const env = { ...process.env, NX_DAEMON: 'false', NO_COLOR: '1', FORCE_COLOR: '0' };
   const said = execFileSync(process.execPath, ['tools/workspace/release.mjs', '77.0.0', '--dry-run'], {

@@ -7,6 +7,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { isLitter } from './checkout.mjs';
 
 /** @param {string} directory of the package */
 export function recordBuild(directory) {
@@ -35,7 +36,7 @@ function digestOfSources(directory) {
     .flatMap((each) => [join(each, 'src'), join(each, 'page')])
     .filter((folder) => existsSync(folder))
     .flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isFile() && !/\.(spec|laws)\.ts$/.test(entry.name))
+    .filter((entry) => entry.isFile() && !isLitter(entry.name) && !/\.(spec|laws)\.ts$/.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name));
   for (const file of sources.sort())
     digest

@@ -1,17 +1,18 @@
 /**
- * `npm test`: installs what is missing, then runs the targets of the quick tier in one `nx run-many`. The summary and the
- * reasons of failures come last, because some tools only show the end of a long output.
+ * `npm test`: installs what is missing, then runs the targets of the quick tier in one `nx run-many`. The reasons of
+ * failures and the totals come last, because some tools only show the end of a long output.
  *
  * `npm test -- lint unit` runs only these steps, and `npm test -- slow` what `npm run test:full` adds.
  * Further options go to Nx: `npm test -- --skip-nx-cache`.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, cpSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism, homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { ensureInstalled, root } from './ensure-installed.mjs';
+import { TestReport } from './test-report.mjs';
 
 /** The steps of each tier, and their Nx targets. tools/project.json and nx.json say what a target checks. */
 const tiers = {
@@ -38,6 +39,7 @@ const tiers = {
     'released-examples': 'released-examples',
     cookbook: 'cookbook',
     start: 'start',
+    checkout: 'checkout',
     fuzz: 'fuzz',
     'kill-slow': 'kill-slow',
     upgrade: 'upgrade',
@@ -48,7 +50,7 @@ const tiers = {
 };
 const steps = {
   quick: Object.values(tiers.quick).flat(),
-  slow: Object.values(tiers.slow),
+  slow: Object.values(tiers.slow).flat(),
   ...tiers.quick,
   ...tiers.slow,
 };
@@ -72,7 +74,13 @@ if (process.platform !== 'win32') process.env.PATH = [process.env.PATH, '/usr/sb
 if ([...targets].every((name) => steps.quick.includes(name))) delete process.env.NODE_EXTRA_CA_CERTS;
 const cores = availableParallelism();
 const records = mkdtempSync(join(tmpdir(), 'engram-gate-'));
-const began = performance.now();
+const report = new TestReport(records);
+const log = openSync(report.log, 'a');
+const keptLog = '.cache/test.log';
+// An option of Nx may leave targets out.
+const expected = options.length === 0 ? [...targets] : [];
+console.log(`Running ${named.join(', ') || 'the quick tier'}. The whole output will be in ${keptLog}.`);
+const progress = setInterval(() => report.showProgress(), 1_000);
 // Tests with real timeouts must not compete for the CPU, but leave much of it idle. Simulations use that (lowest-priority.ts).
 // They need an Nx of their own, because one starts nothing beside such a target.
 const hasSimulations = targets.delete('simulations');
@@ -84,10 +92,11 @@ const passed = await Promise.all([
       ...(targets.size > 0 && { GATE_PID: `${process.pid}` }),
     }),
 ]);
-const status = passed.includes(false) ? 1 : 0;
-printSummary(readdirSync(records).map((file) => JSON.parse(readFileSync(join(records, file), 'utf8'))));
+clearInterval(progress);
+closeSync(log);
+process.exitCode = report.finish(!passed.includes(false), expected) ? 0 : 1;
+cpSync(report.log, join(root, keptLog));
 rmSync(records, { recursive: true });
-process.exitCode = status;
 
 /** @returns {Promise<boolean>} whether all have passed */
 async function runTargets(names, env) {
@@ -104,31 +113,10 @@ async function runTargets(names, env) {
     ],
     {
       cwd: root,
-      stdio: 'inherit',
+      stdio: ['ignore', log, log],
       env: { ...process.env, CI: '1', NX_DAEMON: 'false', NX_TUI: 'false', GATE_RECORDS: records, ...env },
     },
   );
   const [code] = await once(nx, 'exit');
   return code === 0;
-}
-
-function printSummary(tasks) {
-  const row = (result, name, seconds, cpuSeconds) =>
-    `${result.padEnd(5)} ${name.padEnd(24)} ${seconds.toFixed(1).padStart(6)} s ${cpuSeconds ? `${cpuSeconds.toFixed(1).padStart(7)} s CPU` : ''}`;
-  tasks.sort((one, other) => one.task.localeCompare(other.task));
-  for (const line of tasks.flatMap(({ skipped }) => skipped)) console.log(line);
-  console.log('\n── summary of the targets that were not cached');
-  for (const { task, seconds, cpuSeconds, failure } of tasks)
-    console.log(row(failure ? 'FAIL' : 'ok', task, seconds, cpuSeconds));
-  const cpuSeconds = tasks.reduce((sum, each) => sum + (each.cpuSeconds ?? 0), 0);
-  console.log(row('', 'all', (performance.now() - began) / 1_000, cpuSeconds));
-
-  const failed = tasks.filter(({ failure }) => failure);
-  for (const { task, failure } of failed)
-    console.log([`\n── what failed in ${task}`, ...failure, `Run it alone with: npx nx run ${task}`].join('\n'));
-  console.log(
-    status === 0
-      ? 'All targets passed.'
-      : `The gate failed: ${failed.map(({ task }) => task).join(', ') || 'see the output of Nx above'}`,
-  );
 }

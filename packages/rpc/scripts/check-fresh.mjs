@@ -21,7 +21,7 @@ try {
 function filesIn(directory) {
   return new Map(
     readdirSync(directory, { recursive: true })
-      .filter((name) => statSync(join(directory, name)).isFile())
+      .filter((name) => /(^|[\\/])\w[\w.-]*\.(ts|binpb)$/.test(name) && statSync(join(directory, name)).isFile())
       .map((name) => [name.split(sep).join('/'), readFileSync(join(directory, name))]),
   );
 }

@@ -1,5 +1,6 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { namesIn } from '../../workspace/checkout.mjs';
 
 /** One turn of a conversation, in the form in which it is stored. */
 export interface Turn {
@@ -49,7 +50,7 @@ export interface RawConversation {
 /** All conversations in a folder, by name. Undefined if the folder does not exist or has none. */
 export function readConversations(directory: string): Conversation[] | undefined {
   if (!existsSync(directory)) return undefined;
-  const files = readdirSync(directory)
+  const files = namesIn(directory)
     .filter((file) => file.endsWith('.json'))
     .sort();
   if (files.length === 0) return undefined;

@@ -1,8 +1,9 @@
 /** Reads retrieval sets: memories, and questions with the ids of the memories that answer them. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Random } from '@engram/kernel';
 import { z } from 'zod';
+import { namesIn } from '../../workspace/checkout.mjs';
 
 export interface SetMemory {
   readonly id: string;
@@ -49,7 +50,7 @@ export function readSets(
   directory: string,
   { names, shuffle = false }: { readonly names?: readonly string[] | undefined; readonly shuffle?: boolean } = {},
 ): RetrievalSet[] {
-  const present = namingPath(directory, () => readdirSync(directory))
+  const present = namingPath(directory, () => namesIn(directory))
     .filter((file) => file.endsWith('.json'))
     .map((file) => basename(file, '.json'))
     .sort();

@@ -12,10 +12,11 @@ import { Terminal } from '../harness/terminal.js';
 import { root } from '../releases/releases.js';
 import { blocksOf } from '../runbooks/page.js';
 import { examplesIn, readmeOf } from './readme.js';
+import { packagesIn } from '../../workspace/checkout.mjs';
 
 const heading = 'Between machines';
 const shownPorts = ['7946', '7947', '7950', '8080'];
-const libraries = readdirSync(join(root, 'packages')).filter(
+const libraries = packagesIn(join(root, 'packages')).filter(
   (name) =>
     readdirSync(join(root, 'packages', name)).includes('README.md') &&
     readmeOf(`packages/${name}`, heading) !== undefined,

@@ -10,6 +10,7 @@ export default defineConfig({
     name: 'process',
     reporters: ['default', new SkippedReporter()],
     include: ['*.spec.ts'],
+    exclude: ['._*'],
     maxWorkers: 4,
     // Each file has three nodes, and a starting node uses a processor for some seconds.
     maxConcurrency: 2,

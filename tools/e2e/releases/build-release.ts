@@ -1,10 +1,11 @@
 /** Builds a release from the history of this repository, once. */
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { installDependencies } from './release-dependencies.js';
 import { root } from './releases.js';
+import { packagesIn } from '../../workspace/checkout.mjs';
 
 /** @returns the root of the built checkout */
 export function buildRelease(commit: string): string {
@@ -44,7 +45,7 @@ export function buildRelease(commit: string): string {
 
 /** Nothing reads the declarations, which would take most of the time. The libraries of later releases write them in `onSuccess`. */
 function buildPackages(checkout: string): void {
-  const libraries = readdirSync(join(checkout, 'packages'))
+  const libraries = packagesIn(join(checkout, 'packages'))
     .map((name) => join(checkout, 'packages', name))
     .filter((folder) => existsSync(join(folder, 'tsup.config.ts')));
   // One process builds all, because tsup takes longer to load than to build. esbuild keeps the directory in which it was loaded.

@@ -1,8 +1,9 @@
 /** The examples in the READMEs and in `docs/examples` of a release, and the text in which they are recorded. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { examplesIn, type Example } from '../examples/readme.js';
 import { asksOtherServices, runExample } from '../examples/run-example.js';
+import { namesIn, packageFolders } from '../../workspace/checkout.mjs';
 
 interface Recorded extends Example {
   /** `packages/swim/README.md 2` for the second block of JavaScript or TypeScript in that file. */
@@ -43,9 +44,7 @@ export function readExamples(file: string): Recorded[] {
 }
 
 function readmeExamplesIn(checkout: string): Recorded[] {
-  const readmes = ['packages', 'apps'].flatMap((folder) =>
-    readdirSync(join(checkout, folder)).map((name) => `${folder}/${name}/README.md`),
-  );
+  const readmes = packageFolders(checkout).map((folder) => `${folder}/README.md`);
   return ['README.md', ...readmes]
     .filter((file) => existsSync(join(checkout, file)))
     .flatMap((file) =>
@@ -58,7 +57,7 @@ function readmeExamplesIn(checkout: string): Recorded[] {
 
 function exampleFilesIn(checkout: string): Recorded[] {
   const directory = join(checkout, 'docs/examples');
-  return (existsSync(directory) ? readdirSync(directory) : [])
+  return (existsSync(directory) ? namesIn(directory) : [])
     .filter((file) => file.endsWith('.ts'))
     .map((file) => ({ name: `docs/examples/${file}`, code: readFileSync(join(directory, file), 'utf8') }));
 }

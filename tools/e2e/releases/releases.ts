@@ -1,6 +1,7 @@
 /** The releases whose programs and data must keep working, and where their records are. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { namesIn, packagesIn } from '../../workspace/checkout.mjs';
 
 export const root: string = resolve(import.meta.dirname, '../../..');
 
@@ -23,7 +24,7 @@ export function linesOf(file: string): string[] {
 export function exceptionsOf(release: string, kind: 'declarations' | 'surface'): string[] {
   const directory = recordOf(release, `gone-${kind}`);
   if (!existsSync(directory)) return [];
-  return readdirSync(directory)
+  return namesIn(directory)
     .flatMap((file) => linesOf(join(directory, file)))
     .sort();
 }
@@ -45,7 +46,7 @@ interface Manifest {
 }
 
 export function entryPointsOf(checkout: string): EntryPoint[] {
-  return readdirSync(join(checkout, 'packages')).flatMap((folder) => {
+  return packagesIn(join(checkout, 'packages')).flatMap((folder) => {
     const directory = join(checkout, 'packages', folder);
     const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
     if (manifest.private === true) return [];

@@ -3,7 +3,7 @@
  * `-- disk-full keys` runs only these pages, and `--update` writes what the commands say into them. How a page says
  * what is run is in page.ts, and what may differ in compare.ts.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -13,6 +13,7 @@ import { idsInstead, isAsPrinted } from './compare.js';
 import { prepare, whyNot } from './machines.js';
 import { stepsOf, withOutput, type Command, type Output, type Step } from './page.js';
 import { missingWorld, World, type Outcome } from './world.js';
+import { namesIn } from '../../workspace/checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../../..');
 /** The longest that one block may take. */
@@ -36,7 +37,7 @@ const pages = [
   join(root, 'docs/memories.md'),
   join(root, 'docs/notes.md'),
   join(root, 'docs/clustered-service.md'),
-  ...readdirSync(runbooks)
+  ...namesIn(runbooks)
     .filter((name) => name.endsWith('.md'))
     .map((name) => join(runbooks, name)),
 ];

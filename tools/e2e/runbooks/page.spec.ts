@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { stepsOf, withOutput, type Command } from './page.js';
+import { namesIn } from '../../workspace/checkout.mjs';
 
 const page = `# A page
 <!-- run: nodes one -->
@@ -84,6 +85,6 @@ test('new output takes the place of the old one, with its indent', () => {
 
 const runbooks = resolve(import.meta.dirname, '../../../docs/operations');
 
-test.each(readdirSync(runbooks))('the commands of %s can be read', (name) => {
+test.each(namesIn(runbooks))('the commands of %s can be read', (name) => {
   expect(() => stepsOf(readFileSync(join(runbooks, name), 'utf8'))).not.toThrow();
 });

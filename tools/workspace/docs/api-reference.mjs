@@ -6,10 +6,11 @@
  * `--check` writes nothing and is part of `npm test`. `--package swim` (repeatable) limits the run to these
  * packages.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Application, Comment, Converter, LogLevel, ReflectionKind } from 'typedoc';
+import { packagesIn } from '../checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../../..');
 const source = '@engram/source';
@@ -58,10 +59,9 @@ const unnamed = {
   ],
 };
 
-const directories = readdirSync(join(root, 'packages'))
+const directories = packagesIn(join(root, 'packages'))
   .filter((name) => values.package === undefined || values.package.includes(name))
-  .map((name) => join(root, 'packages', name))
-  .filter((directory) => existsSync(join(directory, 'package.json')));
+  .map((name) => join(root, 'packages', name));
 const modules = new Map(directories.flatMap(entriesOf));
 const packages = new Set([...modules.values()].map((name) => name.split('/').slice(0, 2).join('/')));
 if (modules.size === 0) {

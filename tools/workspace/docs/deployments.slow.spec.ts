@@ -1,13 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { namesIn } from '../checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../../..');
 const prometheus = join(root, 'deployments/prometheus');
 
 describe('the alerts', () => {
-  const tests = readdirSync(join(prometheus, 'tests')).map((name) => join(prometheus, 'tests', name));
+  const tests = namesIn(join(prometheus, 'tests')).map((name) => join(prometheus, 'tests', name));
 
   const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
   test.runIf(hasPromtool).each([

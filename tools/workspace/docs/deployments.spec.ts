@@ -1,7 +1,8 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { dashboards, fileOf } from '../dashboards/index.js';
+import { namesIn } from '../checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../../..');
 const prometheus = join(root, 'deployments/prometheus');
@@ -47,7 +48,7 @@ describe('the alerts', () => {
     expect(runbooks.filter((path) => !existsSync(join(root, path)))).toEqual([]);
   });
 
-  const tests = readdirSync(join(prometheus, 'tests')).map((name) => join(prometheus, 'tests', name));
+  const tests = namesIn(join(prometheus, 'tests')).map((name) => join(prometheus, 'tests', name));
 
   test('each have a test in which they fire', () => {
     const tested = new Set(tests.flatMap((path) => readFileSync(path, 'utf8').match(/(?<=alertname=")\w+/g)));

@@ -1,19 +1,12 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { namesIn, projectFiles } from '../checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../../..');
-const skipped = new Set(['node_modules', '.git', '.cache', '.nx', 'dist', 'out-tsc', 'data', 'coverage']);
+const pages = projectFiles().filter((file) => file.endsWith('.md'));
 
-function pages(directory: string): string[] {
-  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
-    const path = join(directory, entry.name);
-    if (entry.isDirectory()) return skipped.has(entry.name) ? [] : pages(path);
-    return entry.name.endsWith('.md') ? [path] : [];
-  });
-}
-
-test.each(pages(root).map((page) => [relative(root, page)]))('every link of %s has a target', (page) => {
+test.each(pages)('every link of %s has a target', (page) => {
   const text = readFileSync(join(root, page), 'utf8').replace(/```[\s\S]*?```/g, '');
   const broken = [...text.matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, link]) => link!)
@@ -24,7 +17,7 @@ test.each(pages(root).map((page) => [relative(root, page)]))('every link of %s h
 test('every runbook can be found from the first page of them', () => {
   const directory = join(root, 'docs/operations');
   const first = readFileSync(join(directory, 'README.md'), 'utf8');
-  const others = readdirSync(directory).filter((name) => name !== 'README.md');
+  const others = namesIn(directory).filter((name) => name !== 'README.md');
   expect(others.filter((name) => !first.includes(`](${name}`))).toEqual([]);
 });
 

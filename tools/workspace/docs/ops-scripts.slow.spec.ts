@@ -1,13 +1,14 @@
 /** The scripts for operators. How they end in a healthy and in a broken cluster is tested by `npm run process:longer`. */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { namesIn } from '../checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../../..');
 const directory = join(root, 'tools/ops');
-const scripts = readdirSync(directory).filter((name) => name.endsWith('.sh'));
+const scripts = namesIn(directory).filter((name) => name.endsWith('.sh'));
 const called = scripts.filter((name) => name !== 'common.sh');
 
 beforeEach(({ skip }) =>
@@ -39,6 +40,12 @@ test.each([
   ['latency_test.sh --duration 10m', 'without a unit'],
   ['latency_test.sh --duration 1 --target-ops 2', 'fewer than 100 requests'],
   ['benchmark.sh --read-pct 70%', 'without a unit'],
+  ['benchmark.sh --mode mixed --read-pct 70 --write-pct 40', 'add up to 100'],
+  ['benchmark.sh --mode scaling --min-nodes 5 --max-nodes 4', 'the smaller first'],
+  ['capacity_planner.sh --current-load --writes 5', 'cannot be combined'],
+  ['capacity_planner.sh --current-load --target-nodes 0', 'from 1'],
+  ['validate_partition_recovery.sh --before yesterday', 'neither a time'],
+  ['validate_partition_recovery.sh --before 20 --after 10', 'cannot be later'],
   ['validate_cluster_balance.sh --threshold 20%', 'without a unit'],
   ['engram_diagnostics.sh --output .', 'exists already'],
 ])('%s is refused before a node is asked', (line, words) => {
@@ -60,7 +67,7 @@ test.runIf(hasShellcheck)(
     const machines = join(root, 'tools/e2e/runbooks/machines');
     const files = [
       ...scripts.map((name) => join(directory, name)),
-      ...readdirSync(machines).map((name) => join(machines, name)),
+      ...namesIn(machines).map((name) => join(machines, name)),
       join(root, 'tools/e2e/runbooks/world.sh'),
     ];
     const { stdout } = spawnSync('shellcheck', ['-x', ...files], { encoding: 'utf8' });

@@ -2,11 +2,12 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { withCurrentTables } from './option-tables.js';
+import { packagesIn } from '../checkout.mjs';
 
 const packages = resolve(import.meta.dirname, '../../../packages');
 const readmeOf = (name: string): string => join(packages, name, 'README.md');
 const textOf = (name: string): string => readFileSync(readmeOf(name), 'utf8').replaceAll('\r\n', '\n');
-const withTables = readdirSync(packages).filter(
+const withTables = packagesIn(packages).filter(
   (name) => readdirSync(join(packages, name)).includes('README.md') && textOf(name).includes('<!-- options:'),
 );
 

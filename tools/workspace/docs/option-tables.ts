@@ -5,13 +5,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import ts from 'typescript';
+import { packagesIn } from '../checkout.mjs';
 
 const packages = resolve(import.meta.dirname, '../../../packages');
 const header = '| option | type | default | meaning |\n|---|---|---|---|\n';
 
 /** The sources of each package, by its folder. */
 const sources = new Map(
-  readdirSync(packages).map((name) => [
+  packagesIn(packages).map((name) => [
     name,
     readdirSync(join(packages, name, 'src'), { recursive: true, encoding: 'utf8' })
       .filter((file) => /(?<!\.spec|\.laws)\.ts$/.test(file))

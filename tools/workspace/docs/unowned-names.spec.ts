@@ -2,10 +2,10 @@
  * The project owns no name on npm, in a container registry or on a code host. Whoever takes such a name first would run code on
  * the machine of every reader who fetches it. Drop a rule here once its name is ours.
  */
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { projectFiles } from '../checkout.mjs';
 
 const root = resolve(import.meta.dirname, '../../..');
 
@@ -37,9 +37,8 @@ const rules: [what: string, pattern: RegExp, example: string][] = [
 /** Tests and the record of a release quote what earlier versions wrote. `npm run registry` serves the names on loopback. */
 const quoting =
   /\.spec\.ts$|(?:^|\/)test\/|^tools\/releases?\/|^tools\/workspace\/registry\.mjs$|^CHANGELOG\.md$|\.(?:png|gz|tgz|binpb)$/;
-const lines = execFileSync('git', ['ls-files', '-z'], { cwd: root, encoding: 'utf8' })
-  .split('\0')
-  .filter((file) => file !== '' && !quoting.test(file) && existsSync(join(root, file)))
+const lines = projectFiles()
+  .filter((file) => !quoting.test(file))
   .flatMap((file) =>
     readFileSync(join(root, file), 'utf8')
       .split('\n')

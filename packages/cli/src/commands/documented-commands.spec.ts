@@ -9,7 +9,9 @@ const root = resolve(import.meta.dirname, '../../../..');
 const pages = [
   'README.md',
   'apps/server/README.md',
-  ...readdirSync(join(root, 'docs/operations')).map((name) => `docs/operations/${name}`),
+  ...readdirSync(join(root, 'docs/operations'))
+    .filter((name) => /^\w.*\.md$/.test(name))
+    .map((name) => `docs/operations/${name}`),
 ];
 const program = buildProgram(fakeCli(), new FakeHost(), () => undefined);
 
