@@ -19,8 +19,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        runner: [ubuntu-24.04]
         node: [20, 22, 24, 26]
-    runs-on: ubuntu-24.04
+        include:
+          - { runner: macos-15, node: 24 }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v7

@@ -36,7 +36,8 @@ test.each([0, 5, 40])('an entry that was cut to %i bytes is replaced', (length) 
   expect([run(), run()]).toEqual([false, true].map((isCached) => ({ result: 2, isCached })));
 });
 
-test.skipIf(process.platform === 'win32')('code that others can write is not used', () => {
+test('code that others can write is not used', ({ skip }) => {
+  skip(process.platform === 'win32', 'Windows has no file modes');
   run();
   for (const entry of entries()) chmodSync(entry, 0o666);
   expect([run().isCached, run().isCached]).toEqual([false, true]);
