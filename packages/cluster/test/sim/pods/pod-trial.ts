@@ -22,6 +22,8 @@ export interface PodReport {
   readonly hash: string;
   /** The first violation of each kind. */
   readonly violations: readonly string[];
+  /** Why a majority was lost, if the cluster needed a recovery. */
+  readonly excuse: string | undefined;
   readonly voidBecause: readonly string[];
   readonly facts: Readonly<Record<string, number>>;
   readonly timeline: readonly string[];
@@ -58,6 +60,7 @@ class PodTrial {
   #map: ClusterMap | undefined;
   #before: Pick<Loss, 'serving' | 'isAfterDeploy'> = { serving: [], isAfterDeploy: false };
   #excuse: string | undefined;
+  #neededRecovery = false;
   #isDeploy = false;
   /** The replicas that must stay where they are, while pods restart alone. */
   #fixedReplicas: string | undefined;
@@ -84,10 +87,12 @@ class PodTrial {
     } catch (error) {
       this.#violate(`thrown: ${(error as Error).message}`);
     }
-    if (this.#excuse) this.#count(`excused seeds (${this.#excuse})`);
+    const excuse = this.#neededRecovery ? this.#excuse : undefined;
+    if (excuse) this.#count(`excused seeds (${excuse})`);
     return {
       hash: cluster.hash(),
       violations: [...this.#violations.values()],
+      excuse,
       voidBecause: [],
       facts: { ...this.#facts, ...this.#clients.counts, 'simulated seconds': Math.round(cluster.nowMs / 1_000) },
       timeline: this.#timeline.lines,
@@ -139,6 +144,7 @@ class PodTrial {
     this.#readMaps();
     const isNew = !report || this.#map!.clusterId !== clusterId;
     this.#timeline.add(isNew ? '== new cluster' : `== recovered ${JSON.stringify(report)}`);
+    this.#neededRecovery ||= isNew || report.isNeeded;
     this.#count(isNew ? 'new clusters' : report.isNeeded ? 'recoveries' : 'needless recoveries');
     for (const partition of this.#clients.partitions.keys())
       if (isNew || !report.partitions.whole.includes(partition)) this.#clients.giveUp(partition);
@@ -149,8 +155,10 @@ class PodTrial {
   async #serve(): Promise<void> {
     const random = this.#cluster.world.random('clients');
     for (; this.#isServing; await this.#cluster.sleep(random.below(2 * callEveryMs))) {
-      const { serving } = this.#orchestrator;
-      if (serving.length === 0) continue;
+      const { serving, pods } = this.#orchestrator;
+      // Calls take much of the CPU, and find least while nothing changes hands.
+      const isBusy = pods.some(({ phase }) => phase === 'stopping') || this.#cluster.nowMs - this.#movedAtMs < 1_000;
+      if (serving.length === 0 || (!isBusy && random.chance(0.75))) continue;
       const machine = random.pick(serving);
       const process = this.#processes.get(machine)!;
       const call = random.chance(0.2) ? 'lock' : 'append';

@@ -1,0 +1,25 @@
+import { describe, expect, test } from 'vitest';
+import { runPodTrial } from './pod-trial.js';
+import { setUpOf } from './stories.js';
+
+describe.each([
+  ['a plain leave', 1],
+  ['a permanent leave', 2],
+])('with new names, no lasting disks and %s', (_leave, seed) => {
+  test.each([
+    ['a default rollout of eight pods loses no write', 'rollout-of-8'],
+    ['ten pods scale to three and lose no write', '10-to-3'],
+    ['a cluster survives a crash after a deploy', 'deploy-then-crash'],
+    ['three pods scale to one and grow again', '3-to-1'],
+  ])('%s', async (_title, story) => {
+    const { violations, excuse } = await runPodTrial(setUpOf(seed, story));
+    expect({ violations, excuse }).toEqual({ violations: [], excuse: undefined });
+  });
+});
+
+test.each([1, 2])('a cluster of %i comes back from the loss of a machine, and its tokens rise', async (size) => {
+  const setUp = setUpOf(1, 'deploy-then-crash');
+  const changes = [{ kind: 'crash', of: 'machine', afterMs: 5_000 }] as const;
+  const { violations, excuse } = await runPodTrial({ ...setUp, size, plan: { ...setUp.plan, changes } });
+  expect({ violations, excuse }).toEqual({ violations: [], excuse: 'crash among fewer than three' });
+});
