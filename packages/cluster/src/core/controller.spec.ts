@@ -220,3 +220,29 @@ describe('moves', () => {
     expect(handOvers.every(({ from, to }) => from === 'a' && to !== 'a')).toBe(true);
   });
 });
+
+describe('several decommissioned nodes', () => {
+  const leaving = (map: ClusterMap, names: string): ClusterMap => ({
+    ...map,
+    roster: map.roster.map((each) => (names.includes(each.id) ? { ...each, state: 'decommissioning' } : each)),
+  });
+
+  test.each([
+    ['abcde', 'fghij'],
+    ['abcde', 'f'],
+    ['a', 'b'],
+  ])('pass their votes from %s to %s, with at most one voter too many', (from, to) => {
+    let map = leaving(mapOf([...from, ...to], [], { voters: [...from].map((name) => voter(name)) }), from);
+    for (let step = 0; step < 20; step++) {
+      map = { ...map, voters: nextVoters(map, everybody) ?? map.voters };
+      expect(map.voters.length).toBeLessThanOrEqual(from.length + 1);
+    }
+    expect(map.voters.map(({ id }) => id).join('')).toBe(to);
+  });
+
+  test('pass a partition to the one node that stays, and an absent replica first', () => {
+    const map = leaving(mapOf(['a', 'b', 'c', 'd'], [abc]), 'abc');
+    expect(nextMoves(map, everybody, 'random').content?.table[0]?.moving).toEqual({ from: 'b', to: 'd' });
+    expect(nextMoves(map, without('c'), 'random').content?.table[0]?.moving).toEqual({ from: 'c', to: 'd' });
+  });
+});

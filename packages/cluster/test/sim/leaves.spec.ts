@@ -1,0 +1,111 @@
+import { replicasOf } from '@engram/placement/core';
+import { expect, test } from 'vitest';
+import type { LeaveOptions } from '../../src/index.js';
+import { TestCluster, type Node } from './test-cluster.js';
+
+async function formed(nodes: number, replicas = 3) {
+  const cluster = await TestCluster.formed({ seed: 1, nodes, replicas, partitions: 2 });
+  await write(cluster, 'early');
+  return cluster;
+}
+
+async function write(cluster: TestCluster, name: string) {
+  expect(await cluster.until(() => cluster.everyPartitionLeads, 10_000)).toBe(true);
+  for (const partition of [0, 1]) expect((await cluster.write(partition, name))?.kind).toBe('acknowledged');
+}
+
+/** Returns the messages of the leaves that rejected. */
+async function leave(cluster: TestCluster, nodes: readonly Node[], withinMs: number, options?: LeaveOptions) {
+  const errors: string[] = [];
+  cluster.sim.program.stop = (node) => node.leave(options).catch(({ message }) => void errors.push(message));
+  for (const node of nodes) node.stop();
+  expect(await cluster.until(() => nodes.every(({ isAlive }) => !isAlive), withinMs)).toBe(true);
+  return errors;
+}
+
+const groupsOf = ({ agreed }: TestCluster) =>
+  [agreed.voters.map(({ id }) => id), ...agreed.table.map(replicasOf)].map((group) => group.toSorted().join());
+const hasEarly = (cluster: TestCluster) => [0, 1].every((partition) => cluster.isOnEveryReplica(partition, 'early'));
+
+test.each([false, true])('four of five leave at once, and two return (permanent: %s)', async (permanent) => {
+  const cluster = await formed(5);
+  expect(await leave(cluster, cluster.nodes.slice(0, 4), 12_000, { permanent })).toEqual([]);
+  await write(cluster, 'alone');
+  expect(groupsOf(cluster)).toEqual(['n5', 'n5', 'n5']);
+
+  for (const node of cluster.nodes.slice(0, 2)) node.restart();
+  expect(await cluster.until(() => groupsOf(cluster).every((group) => group === 'n1,n2,n5'), 10_000)).toBe(true);
+  expect(hasEarly(cluster)).toBe(true);
+});
+
+test.each([false, true])('all nodes stop at once without a wait (permanent: %s)', async (permanent) => {
+  const cluster = await formed(3);
+  expect(await leave(cluster, cluster.nodes, 2_500, { permanent })).toEqual([]);
+  for (const node of cluster.nodes.slice(1)) node.restart();
+  await write(cluster, 'late');
+  expect(groupsOf(cluster)).toEqual(['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3']);
+});
+
+test('of two nodes that restart together, one waits until the other is back', async () => {
+  const cluster = await formed(3);
+  const both = cluster.nodes.slice(0, 2);
+  for (const node of both) node.stop();
+  await cluster.run(2_500);
+  const [[gone], [waiting]] = [both.filter(({ isAlive }) => !isAlive), both.filter(({ isAlive }) => isAlive)];
+  gone.restart();
+  expect(await cluster.until(() => !waiting.isAlive, 2_000)).toBe(true);
+  expect(groupsOf(cluster)).toEqual(['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3']);
+});
+
+test.each(['left', 'crashed'])('a newcomer is ready once it has replaced a node that has %s', async (how) => {
+  const cluster = await formed(3);
+  if (how === 'left') await leave(cluster, [cluster.node('n1')], 1_000);
+  else cluster.node('n1').kill();
+  await cluster.run(1_000);
+  const newcomer = cluster.join();
+  expect(await cluster.until(() => newcomer.isReady, 8_000)).toBe(true);
+  expect(groupsOf(cluster)).toEqual(['n2,n3,n4', 'n2,n3,n4', 'n2,n3,n4']);
+  cluster.node('n2').kill();
+  await write(cluster, 'late');
+  expect(hasEarly(cluster)).toBe(true);
+  expect(groupsOf(cluster)).toEqual(['n2,n3,n4', 'n2,n3,n4', 'n2,n3,n4']);
+});
+
+test('the only replica of a partition moves before its node leaves', async () => {
+  const cluster = await formed(2, 1);
+  expect(await leave(cluster, [cluster.node('n1')], 5_000)).toEqual([]);
+  expect(groupsOf(cluster)).toEqual(['n2', 'n2', 'n2']);
+  expect(hasEarly(cluster)).toBe(true);
+});
+
+test('a node without a majority stays ready, and its permanent leave rejects', async () => {
+  const cluster = await formed(3);
+  const [first, ...others] = cluster.nodes;
+  await cluster.until(() => first.isReady, 5_000);
+  cluster.sim.partition([first], others);
+  await cluster.run(5_000);
+  expect(first.node.waitsFor).toBeUndefined();
+  expect(await leave(cluster, [first], 10_000, { permanent: true, timeoutMs: 500 })).toEqual([
+    'This node has stopped before others took its place: most voters are unreachable.',
+  ]);
+});
+
+test('a node that was cut off while all voters were replaced finds the new ones', async () => {
+  const cluster = await formed(4);
+  const voters = cluster.agreed.voters.map(({ id }) => cluster.node(id));
+  const absent = cluster.nodes.find((node) => !voters.includes(node));
+  const newcomer = cluster.join();
+  await cluster.until(() => newcomer.isReady, 8_000);
+  cluster.sim.partition([absent], [...voters, newcomer]);
+  expect(await leave(cluster, voters, 15_000, { permanent: true })).toEqual([]);
+  cluster.sim.heal();
+  expect(await cluster.until(() => groupsOf(cluster)[1].includes(absent.id), 40_000)).toBe(true);
+});
+
+test('wrong options of a leave are refused before it begins', async () => {
+  const cluster = await formed(1);
+  for (const options of [{ permanant: true }, { permanent: 'yes' }, { timeoutMs: -1 }])
+    await expect(cluster.nodes[0].node.leave(options)).rejects.toMatchObject({ code: 'invalid_options' });
+  await write(cluster, 'late');
+  expect(await leave(cluster, cluster.nodes, 500, 'SIGTERM')).toEqual([]);
+});
