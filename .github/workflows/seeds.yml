@@ -31,6 +31,21 @@ jobs:
       - run: npm run sweep -w @engram/cluster -- --recovery --seeds "$SEEDS"
         if: ${{ !cancelled() }}
 
+  pods:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    env:
+      SEEDS: ${{ github.run_number }}000..${{ github.run_number }}999
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run sweep -w @engram/cluster -- --pods --seeds "$SEEDS"
+
   oldest-release:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
