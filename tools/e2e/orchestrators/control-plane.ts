@@ -41,7 +41,19 @@ export async function startControlPlane(programs: Programs, nameserver: string):
     'accounts.key',
     generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'sec1', format: 'pem' }),
   );
-  write('Corefile', '. {\n kubernetes cluster.local {\n  kubeconfig .kube/config test\n }\n}\n');
+  write(
+    'Corefile',
+    `cluster.local {
+      kubernetes {
+        kubeconfig .kube/config test
+      }
+    }
+    . {
+      template ANY ANY {
+        rcode NXDOMAIN
+      }
+    }`,
+  );
   write(
     'resolv.conf',
     `nameserver ${nameserver}\nsearch default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n`,

@@ -1,5 +1,7 @@
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -20,7 +22,7 @@ It needs Linux, root, iproute2, and micromamba or conda. Without a case, it runs
 
 Each case begins with three nodes, and a number in --steps scales to it.`;
 
-function main(): void {
+async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
@@ -54,19 +56,24 @@ function main(): void {
     // When the case ends, the kernel ends all that it has started.
     const namespaces = ['--net', '--pid', '--mount-proc', '--kill-child'];
     const command = [process.execPath, ...process.execArgv, join(import.meta.dirname, 'run-case.ts')];
-    const { status } = spawnSync('unshare', [...namespaces, ...command, name, home, logs, steps, megabytes], {
+    const child = spawn('unshare', [...namespaces, ...command, name, home, logs, steps, megabytes], {
       stdio: 'inherit',
       env: { PATH },
     });
-    rmSync(home, { recursive: true });
+    const interrupt = (): boolean => child.kill('SIGKILL');
+    process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
+    const [status] = await once(child, 'exit');
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+    await rm(home, { recursive: true, maxRetries: 5 });
     if (status !== 0) process.exitCode = 1;
-    if (status === 0 && !values['keep-logs']) rmSync(logs, { recursive: true });
+    if (status === 0 && !values['keep-logs']) await rm(logs, { recursive: true });
     else console.log(`  ${status === 0 ? 'Passed' : 'FAILED'}. The logs are in ${logs}; begin with timeline.log.`);
+    if (child.killed) return;
   }
 }
 
 try {
-  main();
+  await main();
 } catch (error) {
   console.error((error as Error).message);
   process.exitCode = 2;

@@ -5,8 +5,6 @@ import { checkChart } from './chart.js';
 import { Programs } from './programs.js';
 
 if (process.pid !== 1) throw new Error('This changes mounts and networks. Start it with `npm run orchestrators`.');
-// The first process of a namespace ignores the signals that it does not handle.
-process.on('SIGINT', () => process.exit(130));
 
 const [name = '', home = '', logs = '', steps, megabytes] = process.argv.slice(2);
 const programs = new Programs(home, logs);
