@@ -29,7 +29,13 @@ export class Programs {
   /** Starts a program in the background. It ends with the namespace at the latest. */
   start(name: string, [command, ...args]: readonly string[], env: Environment = {}): ChildProcess {
     const log = openSync(this.logOf(name), 'a');
-    const child = spawn(command!, args, { cwd: this.home, env: { ...this.#env, ...env }, stdio: ['ignore', log, log] });
+    // In a session of its own, it gets its own share of the CPU, as a container does.
+    const child = spawn(command!, args, {
+      detached: true,
+      cwd: this.home,
+      env: { ...this.#env, ...env },
+      stdio: ['ignore', log, log],
+    });
     closeSync(log);
     return child;
   }
