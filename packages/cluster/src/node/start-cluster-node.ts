@@ -14,7 +14,7 @@ import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replica
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/rpc/internal/node';
 import type { SwimHandle } from '@engram/swim';
-import { appendMethod, decodeAppend, encodeAppend } from './calls/append-request.js';
+import { appendMethod, decodeAppend, encodeAppend, escapedAppendMethod } from './calls/append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
 import type { AppendOptions, ClusterNodeHandle, ReplicaView } from './cluster-node.js';
 import {
@@ -30,6 +30,7 @@ import type { Durability } from './replicas/replicated-log.js';
 import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './calls/open-calls.js';
+import { checkAllTakeEscaped, isEscaped, payloadOf } from './calls/payloads.js';
 import type { ValueOptions } from './turns/replicated-value.js';
 import { recover } from './recovery/recover.js';
 import { RecoveryMember } from './recovery/recovery-member.js';
@@ -85,8 +86,6 @@ export async function startClusterNodeOn(
   });
 }
 
-/** The largest entry that fits into a message between nodes. */
-const payloadBytesMax = 4 * 1024 * 1024 - 1024;
 const checkpointEveryMs = 5_000;
 
 type Options = ResolvedClusterNodeOptions & { readonly host: ServiceHost };
@@ -184,19 +183,11 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     return this.node.driver;
   }
 
-  async append(key: string, payload: Uint8Array, options: AppendOptions = {}): Promise<Durability> {
+  async append(key: string, given: Uint8Array, options: AppendOptions = {}): Promise<Durability> {
     checkOptions('append', options, { ack: true, timeoutMs: true });
     const { ack, timeoutMs = 10_000 } = options;
     if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);
-    if (!ArrayBuffer.isView(payload)) throw new OptionsError('payload', `must be bytes, not ${describeValue(payload)}`);
-    if (payload.byteLength > payloadBytesMax)
-      throw new EngramError(
-        'payload_too_large',
-        `A payload has at most ${payloadBytesMax} bytes, not ${payload.byteLength}.`,
-        {
-          hint: 'Split it into several entries.',
-        },
-      );
+    const payload = payloadOf(given);
     if (ack !== undefined && !ackLevels.includes(ack))
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}`);
     checkTimeout(timeoutMs);
@@ -277,8 +268,14 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   ): Promise<Durability> {
     const primary = this.node.driver.map()?.table[partition]?.primary;
     if (primary === undefined || primary === this.id) return this.#write(partition, payload, ack);
-    const response = await this.#forward(primary, appendMethod, encodeAppend(partition, ack, payload), timeoutMs);
+    this.#checkReleases(payload);
+    const method = isEscaped(payload) ? escapedAppendMethod : appendMethod;
+    const response = await this.#forward(primary, method, encodeAppend(partition, ack, payload), timeoutMs);
     return JSON.parse(response.toString()) as Durability;
+  }
+
+  #checkReleases(payload: Uint8Array): void {
+    if (isEscaped(payload)) checkAllTakeEscaped(this.node.peers.swim.members.reachable);
   }
 
   async #forward(primary: NodeId, method: string, request: Buffer, timeoutMs: number): Promise<Buffer> {
@@ -292,13 +289,14 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
         throw outcome.error;
       default:
         throw new EngramError('unavailable', `Node ${primary}, the primary, did not respond: ${outcome.kind}.`, {
-          details: { node: primary, ...(method === appendMethod && { indeterminate: outcome.written }) },
+          details: { node: primary, ...(method !== readMethod && { indeterminate: outcome.written }) },
         });
     }
   }
 
   async #write(partition: number, payload: Uint8Array, ack: AckLevel | undefined): Promise<Durability> {
     this.node.driver.checkWritable(partition);
+    this.#checkReleases(payload);
     if (ack !== undefined) this.node.driver.checkLevel(ack, partition);
     try {
       // The log checks it too, but then fails every write of that sync, which followers may have by then.
@@ -329,7 +327,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
         const response = await readAsPrimary(this.driver, this.#machine, key, this.#options.partitionOf(key));
         return { outcome: 'answered', response, metadata: undefined };
       }
-      if (method !== appendMethod)
+      if (method !== appendMethod && method !== escapedAppendMethod)
         throw new EngramError(
           'invalid_argument',
           `This node has no method ${method}; other nodes may run another version.`,

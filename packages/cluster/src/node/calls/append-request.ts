@@ -3,6 +3,8 @@ import { EngramError } from '@engram/kernel';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 
 export const appendMethod = 'Append';
+/** The same for a payload that the log escapes. A primary of 0.3.0 or earlier would stop at it, but refuses this method. */
+export const escapedAppendMethod = 'AppendEscaped';
 const appendHeaderBytes = 5;
 
 /** Format: `partition (u32) | ack level + 1, or 0 for the default (u8) | payload`, little-endian. */

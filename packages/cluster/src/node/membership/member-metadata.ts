@@ -19,6 +19,11 @@ export function lacksLeaveMarks(version: string): boolean {
   return /^([12]$|0\.[0-3]\.)/.test(version);
 }
 
+/** Whether a library node with this `version` can be the primary for a payload that begins with 0xc1. */
+export function takesAnyPayload(version: string): boolean {
+  return version !== '1' && version !== '2';
+}
+
 /** Whether a node with this `version` relays connections, as libraries and servers do from 0.3 on. */
 export function canRelay(version: string): boolean {
   return !/^(1$|0\.[0-2]\.)/.test(version);

@@ -5,8 +5,10 @@ import { crc32 } from 'node:zlib';
 import { EngramError, type Hlc, type NodeId } from '@engram/kernel';
 import { createWhole, nodeFileSystem, type LogFileSystem, type WriteAheadLog } from '@engram/replication';
 import { readPayload, type AppliedEntry } from '@engram/replication/core';
+import { copyOf } from '../calls/payloads.js';
 import type { ReplicatedState, StateSnapshot, StateStorage } from '../replicas/replicated-state.js';
 import type { Entry, KeyRange, StateMachine } from '../state-machine.js';
+import { join32, partOf, ReceivedChunks, snapshotOf, split32 } from './snapshot-parts.js';
 
 /**
  * Keeps a state machine that lives in memory on disk: one checkpoint per partition, and the log for everything after.
@@ -38,6 +40,7 @@ export class CheckpointedState implements ReplicatedState {
   readonly #checkpoints = new Map<number, number>();
   /** The state machine serves many calls at once, so it runs in the context of the start, and in that of no caller. */
   readonly #scope = new AsyncResource('EngramStateMachine');
+  readonly #received = new ReceivedChunks();
   #applied = 0;
   #durable = 0;
   #last: Promise<unknown> = Promise.resolve();
@@ -77,49 +80,28 @@ export class CheckpointedState implements ReplicatedState {
       if (origin !== nodeId) observe(hlc);
       if (operation === undefined) continue;
       this.#changed.add(partition);
-      given.push({ partition, payload: operation });
+      given.push({ partition, payload: copyOf(operation) });
     }
     if (given.length > 0) this.#applyNow(given);
     this.#applied = entries.at(-1)?.lsn ?? this.#applied;
   }
 
   check(operation: Uint8Array): void {
-    this.#scope.runInAsyncScope(() => this.#state.check?.(operation));
+    this.#scope.runInAsyncScope(() => this.#state.check?.(copyOf(operation)));
   }
 
   openSnapshot(partition: number): StateSnapshot {
-    const parts = this.#partsOf(partition);
-    const cursors = [''];
-    /** Names the parts before `to`, which are read in order. */
-    const cursorAt = (to: number): string => {
-      for (let at = cursors.length; at <= to; at++) {
-        const before = Number(cursors[at - 1]!.split(' ')[1] ?? 0);
-        const part = parts[at - 1]!;
-        cursors.push(`${at} ${crc32(part, (before + part.length) >>> 0)}`);
-      }
-      return cursors[to]!;
-    };
-    return {
-      read: (cursor, bytesMax) => {
-        // A snapshot that was interrupted may be continued with this one, even on another node, where the parts can have
-        // another order. Unless those before the cursor are the same, all are read again: merging them twice is harmless.
-        const index = Number(cursor.split(' ')[0]);
-        const from = index > 0 && index < parts.length && cursorAt(index) === cursor ? index : 0;
-        let to = from;
-        for (let bytes = 0; to < parts.length && (to === from || bytes + parts[to]!.length <= bytesMax); to++)
-          bytes += parts[to]!.length;
-        return { bytes: join32(parts.slice(from, to)), next: to < parts.length ? cursorAt(to) : '' };
-      },
-    };
+    return snapshotOf(this.#partsOf(partition));
   }
 
   merge(partition: number, bytes: Uint8Array): void {
-    for (const part of split32(bytes, 'a part of a snapshot'))
+    for (const part of this.#received.partsIn(partition, bytes))
       this.#scope.runInAsyncScope(() => this.#state.merge(part, this.#rangeOf(partition)));
     this.#changed.add(partition);
   }
 
   remove(partition: number): Promise<boolean> {
+    this.#received.drop(partition);
     return this.#afterOthers(async () => {
       if (!this.#changed.has(partition) && !this.#checkpoints.has(partition)) return false;
       this.#changed.delete(partition);
@@ -192,7 +174,7 @@ export class CheckpointedState implements ReplicatedState {
       if (read.kind === 'epoch-open' || lsn <= (this.#checkpoints.get(partition) ?? 0)) continue;
       this.#changed.add(partition);
       try {
-        this.#applyNow([{ partition, payload: read.operation }]);
+        this.#applyNow([{ partition, payload: copyOf(read.operation) }]);
       } catch (cause) {
         throw new EngramError(
           'store_damaged',
@@ -221,7 +203,7 @@ export class CheckpointedState implements ReplicatedState {
     const parts: unknown = this.#scope.runInAsyncScope(() => this.#state.snapshot(this.#rangeOf(partition)));
     if (typeof (parts as Iterable<Uint8Array> | undefined)?.[Symbol.iterator] !== 'function')
       throw new TypeError('snapshot must return an iterable of byte arrays');
-    return this.#scope.runInAsyncScope(() => [...(parts as Iterable<Uint8Array>)]);
+    return this.#scope.runInAsyncScope(() => Array.from(parts as Iterable<unknown>, partOf));
   }
 
   #rangeOf(partition: number): KeyRange {
@@ -241,26 +223,3 @@ export interface CheckpointedStateOptions {
 
 const version = 1;
 const headerBytes = 13;
-
-/** Concatenates parts, each after its length. */
-function join32(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + 4 + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    at = bytes.writeUInt32LE(part.length, at);
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
-}
-
-/** The reverse of `join32`. */
-function* split32(given: Uint8Array, what: string): Iterable<Uint8Array> {
-  const bytes = Buffer.from(given.buffer, given.byteOffset, given.byteLength);
-  for (let at = 0; at < bytes.length; ) {
-    const length = at + 4 <= bytes.length ? bytes.readUInt32LE(at) : Infinity;
-    if (at + 4 + length > bytes.length) throw new EngramError('invalid_argument', `${what} is cut short`);
-    yield bytes.subarray(at + 4, at + 4 + length);
-    at += 4 + length;
-  }
-}

@@ -6,7 +6,6 @@ import type { LogWriter } from './log-writer.js';
 import type { ReplicationEffect } from './messages.js';
 import type { ResolvedReplicationOptions } from './options.js';
 import { PartitionReplica } from './partition-replica.js';
-import { isReadable } from './payload.js';
 import type { RecentEntries } from './recent-entries.js';
 import type { WireEntry } from './wire.js';
 
@@ -64,10 +63,7 @@ export function toWire(shared: ReplicationContext, entry: LogEntry): WireEntry {
   };
 }
 
-/**
- * Returns the received entry at its position. Returns undefined if its checksum does not match or if the log could
- * not read it back.
- */
+/** Returns the received entry at its position, or undefined if its checksum does not match. */
 export function fromWire(
   shared: ReplicationContext,
   partition: number,
@@ -82,5 +78,5 @@ export function fromWire(
     origin: wire.origin,
     payload: wire.payload,
   };
-  return shared.checksum.of(entry) === wire.checksum && isReadable(entry.payload) ? entry : undefined;
+  return shared.checksum.of(entry) === wire.checksum ? entry : undefined;
 }

@@ -2,6 +2,7 @@ import { assert, isPlausibleNext, plusMs, sometimes, type Instant, type NodeId }
 import { EpochHistory } from './epoch-history.js';
 import type { PrimaryRole } from './primary-role.js';
 import type { Continuation, Following, PartitionReplica } from './partition-replica.js';
+import { isReadable } from './payload.js';
 import type { Peer, Peers } from './peers.js';
 import { confirmAsFollower } from './replica-progress.js';
 import { replicaOf, fromWire, persist, type ReplicationContext } from './context.js';
@@ -304,7 +305,7 @@ export class Follower {
         continue;
       }
       const entry = fromWire(this.#shared, copy.partition, seq, wire);
-      if (entry === undefined) {
+      if (entry === undefined || !isReadable(entry.payload)) {
         this.#shared.effects.push({
           kind: 'corrupt-entry',
           peer: peer.node,

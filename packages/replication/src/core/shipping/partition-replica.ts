@@ -163,7 +163,10 @@ export class PartitionReplica {
     });
     this.lineage.extend(entry.epoch);
     const payload = readPayload(entry.payload);
-    if (payload.kind === 'reappended') this.reappended.add(payload.original, entry.seq);
+    if (payload.kind !== 'reappended') return;
+    // An escaped operation is at its own position. Its range would push out those of entries that have moved.
+    const { original } = payload;
+    if (original.epoch !== entry.epoch || original.seq !== entry.seq) this.reappended.add(original, entry.seq);
   }
 
   /** Removes the entries in flight, because the log refused them. */

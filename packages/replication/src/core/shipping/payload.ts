@@ -2,13 +2,14 @@ import { EngramError } from '@engram/kernel';
 import type { Position } from './epoch-history.js';
 
 /**
- * The decoded payload of a log entry. Entries of the protocol begin with 0xc1, the only byte that msgpack never uses.
- * Therefore no operation of a user can look like one:
+ * The decoded payload of a log entry. Entries of the protocol begin with 0xc1, the only byte that msgpack never uses:
  *
  * ```text
  * epoch-open   c1 01 00
  * reappended   c1 01 01  u64 epoch  u64 seq  operation         (little-endian; the original position of the entry)
  * ```
+ *
+ * An operation that begins with 0xc1 is written as reappended at its own position, which every release reads.
  */
 export type EntryPayload =
   /** The first entry of an epoch. There is nothing to apply. */
@@ -34,6 +35,11 @@ export function reappendedPayload(original: Position, operation: Uint8Array): Ui
   view.setBigUint64(11, BigInt(original.seq), true);
   bytes.set(operation, takenUpHeaderBytes);
   return bytes;
+}
+
+/** Returns the payload of a new entry at `position`. */
+export function operationPayload(position: Position, operation: Uint8Array): Uint8Array {
+  return isControl(operation) ? reappendedPayload(position, operation) : operation;
 }
 
 export function isControl(payload: Uint8Array): boolean {

@@ -4,6 +4,9 @@ import type { ReplicationEvent } from './messages.js';
 import type { PartitionReplica } from './partition-replica.js';
 import type { ReplicationContext } from './context.js';
 
+/** About 30 years. An instant cannot hold `Infinity`. */
+const waitMsMax = 1e12;
+
 interface Waiter {
   readonly request: number;
   readonly epoch: number;
@@ -33,9 +36,9 @@ export class PositionWaiters {
     if (copy === undefined)
       return void this.#shared.effects.push({ kind: 'position-timeout', request, position: startPosition });
     if (copy.hasApplied(token)) return void this.#shared.effects.push({ kind: 'position-reached', request });
-    if (waitMs <= 0 || this.#size >= this.#shared.options.waitersMax)
+    if (!(waitMs > 0) || this.#size >= this.#shared.options.waitersMax)
       return void this.#shared.effects.push({ kind: 'position-timeout', request, position: copy.position });
-    const waiter = { request, epoch: token.epoch, seq: token.seq, deadline: plusMs(now, waitMs) };
+    const waiter = { request, epoch: token.epoch, seq: token.seq, deadline: plusMs(now, Math.min(waitMs, waitMsMax)) };
     this.#byPartition.set(token.partition, [...(this.#byPartition.get(token.partition) ?? []), waiter]);
     this.#size++;
     if (this.#next === undefined || waiter.deadline < this.#next) this.#next = waiter.deadline;

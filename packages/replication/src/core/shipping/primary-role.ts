@@ -4,7 +4,7 @@ import { AckTracker, type PendingAck } from './ack-tracker.js';
 import { EpochHistory } from './epoch-history.js';
 import type { ReachedDurability, ReplicationEvent, ReviewedEntry, WriteRefusal } from './messages.js';
 import type { PartitionReplica } from './partition-replica.js';
-import { epochOpenPayload, isControl, reappendedPayload } from './payload.js';
+import { epochOpenPayload, operationPayload, reappendedPayload } from './payload.js';
 import { firstEpochInDoubt, trimmedOfferId } from './provisional-primary.js';
 import type { Peer, Peers } from './peers.js';
 import { heartbeatItem, newReplicaCursor, type PrimaryState, type ReplicaCursor } from './primary-state.js';
@@ -91,16 +91,12 @@ export class PrimaryRole {
   }
 
   append({ request, partition, entries, level }: EventOf<'append'>, now: Instant): void {
-    if (entries.length === 0 || entries.some(({ payload }) => isControl(payload))) {
-      throw new EngramError(
-        'invalid_argument',
-        'an append needs at least one entry, and no payload may begin with the byte 0xc1, which marks entries of the protocol',
-      );
-    }
+    if (entries.length === 0) throw new EngramError('invalid_argument', 'an append needs at least one entry');
     const copy = this.#shared.replicas.get(partition);
     const refusal = this.#refusal(copy, now);
     if (refusal !== undefined) return void this.#shared.effects.push({ kind: 'refused', request, refusal });
-    for (const { hlc, payload } of entries) this.#enqueue(copy!, { hlc, origin: this.#shared.self.nodeId, payload });
+    for (const { hlc, payload } of entries)
+      this.#enqueueOperation(copy!, { hlc, origin: this.#shared.self.nodeId, payload });
     this.#await(copy!, request, level, now);
   }
 
@@ -291,8 +287,8 @@ export class PrimaryRole {
       const original = { epoch: wrote, seq };
       if (copy.hasEntry(original)) continue;
       const { operation, also } = answers[index]!;
-      this.#enqueue(copy, { hlc, origin, payload: reappendedPayload(original, operation) });
-      if (also !== undefined) this.#enqueue(copy, { hlc, origin, payload: also });
+      this.#enqueueIn(copy, epoch, { hlc, origin, payload: reappendedPayload(original, operation) });
+      if (also !== undefined) this.#enqueueOperation(copy, { hlc, origin, payload: also });
       taken++;
     }
     if (taken > 0) {
@@ -491,8 +487,16 @@ export class PrimaryRole {
     });
   }
 
-  #enqueue(copy: PartitionReplica, entry: Pick<LogEntry, 'hlc' | 'origin' | 'payload'>): void {
-    this.#enqueueIn(copy, copy.reign!.epoch, entry);
+  #enqueueOperation(
+    copy: PartitionReplica,
+    { hlc, origin, payload }: Pick<LogEntry, 'hlc' | 'origin' | 'payload'>,
+  ): void {
+    const { epoch } = copy.reign!;
+    this.#enqueueIn(copy, epoch, {
+      hlc,
+      origin,
+      payload: operationPayload({ epoch, seq: copy.lineage.seq + 1 }, payload),
+    });
   }
 
   #enqueueIn(
