@@ -5,6 +5,7 @@ export default library([
   'src/node/index.ts',
   'src/sim/index.ts',
   'src/realms.ts',
+  'src/msgpack-texts.ts',
   'src/node/internal.ts',
   'src/node/run-world.ts',
 ]);

@@ -6,6 +6,16 @@
  * deeper than `depthMax`, or an extension that would make it build another type.
  */
 export function isPlainArray(bytes: Uint8Array, start: number, depthMax: number): boolean {
+  return scanPlainArray(bytes, start, depthMax);
+}
+
+/** The same check, which also reports where each text is. */
+export function scanPlainArray(
+  bytes: Uint8Array,
+  start: number,
+  depthMax: number,
+  onText?: (at: number, length: number) => void,
+): boolean {
   // The number of items that are still expected at each open level.
   const remaining: number[] = [];
   let at = start;
@@ -18,11 +28,14 @@ export function isPlainArray(bytes: Uint8Array, start: number, depthMax: number)
       /* a small number */
     } else if (marker <= 0x8f) return false;
     else if (marker <= 0x9f) items = marker & 0x0f;
-    else if (marker <= 0xbf) at += marker & 0x1f;
-    else {
+    else if (marker <= 0xbf) {
+      onText?.(at, marker & 0x1f);
+      at += marker & 0x1f;
+    } else {
       const width = lengthWidth(marker);
       if (width < 0 || at + width > bytes.length) return false;
       const length = bigEndian(bytes, at, width);
+      if (marker >= 0xd9 && marker <= 0xdb) onText?.(at + width, length);
       if (marker === 0xdc || marker === 0xdd) {
         at += width;
         items = length;

@@ -1,4 +1,4 @@
-import type { Clock } from './driver.js';
+import type { Clock, TimerClock } from './driver.js';
 import { nextStep, plusMs } from './time.js';
 
 /** The time of this clock in milliseconds, for arithmetic with durations. */
@@ -7,8 +7,8 @@ export function nowMs(clock: Clock): number {
 }
 
 /** Calls `run` once, `ms` milliseconds from now. Returns a function that cancels the call. */
-export function after(clock: Clock, ms: number, run: () => void): () => void {
-  return clock.schedule(plusMs(clock.now(), Math.max(0, ms)), run);
+export function after(clock: TimerClock, ms: number, run: () => void): () => void {
+  return clock.schedule(plusMs(clock.now(), Math.min(Math.max(0, ms), longestMs)), run);
 }
 
 /** Calls `run` every `ms` milliseconds, the first time after `ms`. Returns a function that stops the calls. */
@@ -40,3 +40,6 @@ export function inStep(clock: Clock, ms: number, run: () => void): () => void {
   next();
   return () => cancel();
 }
+
+/** About 30 years. It stands for any longer wait, such as `Infinity`, which an instant cannot hold. */
+const longestMs = 1e12;

@@ -84,6 +84,7 @@ function mutate(name) {
       '/*',
       '!/package.json',
       '!/test-tier.ts',
+      '!/test-inputs.ts',
       '!/docs',
       '!/packages',
       '/packages/*',

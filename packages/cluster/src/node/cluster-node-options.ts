@@ -2,6 +2,7 @@ import type { DiscoverySource } from '@engram/discovery';
 import {
   checkOptions,
   describeValue,
+  isWellFormed,
   OptionsError,
   parseClusterId,
   parseNodeId,
@@ -9,7 +10,7 @@ import {
   type SpaceId,
 } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
-import { followersMax, partitionOf } from '@engram/placement';
+import { followersMax, labelLengthMax, partitionOf } from '@engram/placement';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
 import { checkKeys, ClusterKeyring } from './membership/cluster-keyring.js';
@@ -146,6 +147,11 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
   const { dataDirectory, listenPeers, preset = 'lan', cluster = 'engram' } = options;
   checkText('id', options.id);
   checkText('dataDirectory', dataDirectory);
+  if (typeof zone !== 'string' || zone.length > labelLengthMax || !isWellFormed(zone))
+    throw new OptionsError(
+      'zone',
+      `must be a text of at most ${labelLengthMax} characters, not ${describeValue(zone)}`,
+    );
   checkAddress('listen', listen);
   if (listenPeers !== undefined) checkAddress('listenPeers', listenPeers);
   if (!Array.isArray(join)) throw new OptionsError('join', `must be an array of addresses, not ${describeValue(join)}`);

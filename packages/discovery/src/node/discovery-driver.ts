@@ -1,13 +1,15 @@
 import {
+  after,
   assert,
   Driver,
   EngramError,
   msBetween,
+  OptionsError,
   plusMs,
   unreachable,
-  type TimerClock,
   type Instant,
   type Random,
+  type TimerClock,
 } from '@engram/kernel';
 import { checkSignal, checkSpelling, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
 import { wallClockMs } from '@engram/kernel/node';
@@ -108,6 +110,7 @@ export class DiscoveryDriver implements Discovery {
   async discover(options: DiscoverOptions = {}): Promise<EndpointSet> {
     checkSpelling('discover', options, ['signal', 'timeoutMs']);
     const { signal, timeoutMs = this.#longestLimitMs() } = options;
+    if (Number.isNaN(Number(timeoutMs))) throw new OptionsError('timeoutMs', 'must be a number of milliseconds');
     signal?.throwIfAborted();
     this.#checkRunning();
     this.#driver.dispatch({ kind: 'refresh' });
@@ -440,7 +443,7 @@ export class DiscoveryDriver implements Discovery {
       checkSignal(signal);
       const stopping = this.#stopping.signal;
       const aborted = (): void => settle(() => reject((signal?.aborted ? signal : stopping).reason as Error));
-      const cancel = this.#clock.schedule(plusMs(this.#clock.now(), ms), () => settle(() => resolve(timedOut)));
+      const cancel = after(this.#clock, ms, () => settle(() => resolve(timedOut)));
       const settle = (how: () => void): void => {
         cancel();
         for (const stopListening of listening) stopListening();

@@ -1,4 +1,5 @@
 import { isPlainArray } from '@engram/kernel';
+import { withByteOrderMarks } from '@engram/kernel/internal/msgpack-texts';
 import { isBytes } from '@engram/kernel/internal/realms';
 import type { Packr as TypedPackr } from 'msgpackr';
 // The entry point without the native addon. Its types come from the main entry point.
@@ -91,7 +92,7 @@ export function decodeMessage(bytes: Uint8Array): Decoded {
 
 /** Undefined unless the bytes are one array of plain values. */
 function unpacked(bytes: Uint8Array): readonly unknown[] | undefined {
-  return isPlainArray(bytes, 0, depthMax) ? (packr.unpack(bytes) as readonly unknown[]) : undefined;
+  return isPlainArray(bytes, 0, depthMax) ? withByteOrderMarks(packr.unpack(bytes) as unknown[], bytes) : undefined;
 }
 
 function partOf(items: readonly unknown[] | undefined): Part | undefined {

@@ -3,6 +3,7 @@ import {
   describeValue,
   Driver,
   EngramError,
+  isWellFormed,
   msBetween,
   OptionsError,
   plusMs,
@@ -140,6 +141,8 @@ export class GossipMap<Value> implements LiveMap<Value> {
     if (typeof change !== 'function')
       throw new OptionsError('change', `must be a function, not ${describeValue(change)}`);
     this.#checkWritable(key);
+    if (!isWellFormed(key))
+      throw new OptionsError('key', 'contains half of a surrogate pair, which no peer can receive');
     const ttlMs = options === undefined ? undefined : ttlOf(options);
     return this.#operate({ ttlMs }, () => {
       this.#records.set(key, change(this.#records.value(key) ?? this.#empty), ttlMs);
@@ -150,6 +153,8 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   delete(key: string): void {
     this.#checkWritable(key);
+    // Only a file of an earlier release can have such a key. At peers, the marker would delete another one.
+    if (!isWellFormed(key) && !this.has(key)) return;
     this.#operate({}, () => {
       this.#records.delete(key);
       this.#written();

@@ -1,4 +1,4 @@
-import { isClusterId, isNodeId, type NodeId } from '@engram/kernel';
+import { describeValue, isClusterId, isNodeId, isWellFormed, wrongArgument, type NodeId } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
 import {
   addressesMax,
@@ -53,6 +53,15 @@ function encodeMap({
   format,
   table,
 }: MapContent): Uint8Array {
+  const labels = roster.flatMap(({ storageId, zone, rack, addresses }) => [
+    storageId,
+    zone,
+    rack,
+    ...Object.entries(addresses).flat(),
+  ]);
+  const broken = [...labels, ...Object.entries(values ?? {}).flat()].find((text) => !isWellFormed(String(text)));
+  if (broken !== undefined)
+    throw wrongArgument(`a text of the map contains half of a surrogate pair: ${describeValue(broken)}`);
   const nodes = [...roster];
   const index = new Map(nodes.map(({ id }, at) => [id, at]));
   // A previous primary may have been removed from the roster. Its id is stored after those of the roster.

@@ -1,4 +1,5 @@
 import { isPlainArray } from '@engram/kernel';
+import { withByteOrderMarks } from '@engram/kernel/internal/msgpack-texts';
 import type { Packr as TypedPackr } from 'msgpackr';
 // This entry point loads no native addon, which would gain almost nothing for messages this short. The type
 // declarations of the entry point cannot be resolved, so the types come from the main one.
@@ -26,7 +27,7 @@ export function unpackPlain(bytes: Uint8Array, depthMax: number): readonly unkno
   try {
     if (!isPlainArray(bytes, 0, depthMax)) return undefined;
     const item: unknown = packr.unpack(bytes.slice());
-    return Array.isArray(item) ? (item as unknown[]) : undefined;
+    return Array.isArray(item) ? withByteOrderMarks(item, bytes) : undefined;
   } catch {
     return undefined;
   }

@@ -1,4 +1,4 @@
-/** Checks what applications pass to `send`, `broadcast`, `request`, `handle` and `query`. */
+/** Checks what applications pass to `send`, `broadcast`, `setMetadata`, `request`, `handle` and `query`. */
 import {
   checkOptions,
   describeValue,
@@ -27,13 +27,24 @@ const encoder = new TextEncoder();
 
 /** A copy, because the payload may wait while the application reuses its buffer. */
 export function bytesOf(payload: Payload): Uint8Array {
-  if (typeof payload === 'string') return encoder.encode(payload);
+  if (typeof payload === 'string') return encoder.encode(wellFormed('text', payload));
   if (isBytes(payload)) return new Uint8Array(payload);
   const view: unknown = payload;
   if (ArrayBuffer.isView(view)) return new Uint8Array(view.buffer, view.byteOffset, view.byteLength).slice();
   throw new EngramError('invalid_argument', `only bytes and text can be sent, not ${describeValue(payload)}`, {
     hint: 'Write an object as text with JSON.stringify.',
   });
+}
+
+export function wellFormed(what: string, text: string): string {
+  if (typeof text !== 'string' || isWellFormed(text)) return text;
+  throw new EngramError(
+    'invalid_argument',
+    `the ${what} contains half of a surrogate pair, which UTF-8 cannot express`,
+    {
+      hint: 'Replace it with toWellFormed().',
+    },
+  );
 }
 
 export function nameOf(member: string | { readonly name: string }): NodeId {

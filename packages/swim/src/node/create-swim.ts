@@ -22,6 +22,7 @@ import {
   type SwimOptions,
   type SwimPreset,
 } from '../core/index.js';
+import { bytesOf } from './call-arguments.js';
 import { bindTransports, type TransportOptions, type Transports } from './bind-transports.js';
 import { plainFrames, sealedFrames, type FrameGuards } from './frame-guard.js';
 import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './datagram-guard.js';
@@ -194,7 +195,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
       'metadataCodec',
       'must have encode and decode; write jsonMetadata() for any value that JSON holds',
     );
-  const metadata = options.metadata === undefined ? new Uint8Array(0) : codec.encode(options.metadata);
+  const metadata = options.metadata === undefined ? new Uint8Array(0) : bytesOf(codec.encode(options.metadata));
   checkMetadata(metadata, resolved);
   checkSeeds(options.seeds ?? []);
   if (options.advertise !== undefined) parseEndpoint(options.advertise, 'advertise', 0);

@@ -29,7 +29,7 @@ import {
   type SwimEvent,
   type SwimOptions,
 } from '../core/index.js';
-import { bytesOf, callOptionsOf, nameOf } from './call-arguments.js';
+import { bytesOf, callOptionsOf, nameOf, wellFormed } from './call-arguments.js';
 import { CallDriver } from './call-driver.js';
 import { ChangeFeed } from './change-feed.js';
 import type { DatagramGuard } from './datagram-guard.js';
@@ -323,7 +323,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   async setMetadata(metadata: M, { signal }: Waiting = {}): Promise<void> {
     this.#checkOpen(signal);
-    const bytes = this.#parts.codec.encode(metadata);
+    const bytes = bytesOf(this.#parts.codec.encode(metadata));
     return this.#request((request) => ({ kind: 'set-metadata', request, bytes }), signal);
   }
 
@@ -334,7 +334,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   async broadcast(topic: string, payload: Payload, { signal }: Waiting = {}): Promise<void> {
     this.#checkOpen(signal);
-    return this.#outgoing.broadcast(topic, bytesOf(payload), signal);
+    return this.#outgoing.broadcast(wellFormed('topic', topic), bytesOf(payload), signal);
   }
 
   async send(

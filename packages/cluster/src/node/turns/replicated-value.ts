@@ -9,6 +9,7 @@ import {
   type Random,
 } from '@engram/kernel';
 import { checkSpelling, inContextOfCaller } from '@engram/kernel/internal/node';
+import { isMap, isSet } from '@engram/kernel/internal/realms';
 import { sleep } from '@engram/kernel/node';
 import { labelLengthMax } from '@engram/placement';
 import { queuePrefix } from '../../core/turns/turn-queue.js';
@@ -251,7 +252,20 @@ function checkValue(name: string, value: unknown): void {
       'next',
       'must return the new value, not a promise: finish what takes time before the change',
     );
-  const length = (JSON.stringify(value) as string | undefined)?.length ?? 0;
+  const text: string | undefined = JSON.stringify(value, (_key, inner: unknown) => {
+    if (
+      (typeof inner === 'number' && !Number.isFinite(inner)) ||
+      typeof inner === 'bigint' ||
+      isMap(inner) ||
+      isSet(inner)
+    )
+      throw new OptionsError(
+        'next',
+        `must return what JSON can hold, but the value ${name} has ${describeValue(inner)}`,
+      );
+    return inner;
+  });
+  const length = text?.length ?? 0;
   if (length > lengthMax)
     throw new EngramError(
       'payload_too_large',

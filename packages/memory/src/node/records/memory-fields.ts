@@ -1,7 +1,8 @@
 import { EngramError } from '@engram/kernel';
+import { withByteOrderMarks } from '@engram/kernel/internal/msgpack-texts';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
-import { Packr, RESERVE_START_SPACE } from 'msgpackr';
+import { isNativeAccelerationEnabled, Packr, RESERVE_START_SPACE } from 'msgpackr';
 import { memoryLimits, type JsonValue, type Memory } from '../../core/index.js';
 import { rebuildHint } from '../database/rebuild-hint.js';
 
@@ -45,7 +46,7 @@ export function unpackArray(bytes: Uint8Array, what: string): readonly unknown[]
     throw damaged(what, 'cannot be decoded', cause);
   }
   if (!Array.isArray(value)) throw damaged(what, 'is not a list of fields');
-  return value;
+  return isNativeAccelerationEnabled ? value : withByteOrderMarks(value, bytes);
 }
 
 export function toMemoryFields(memory: Memory): MemoryFields {

@@ -1,4 +1,4 @@
-import { checkOptions, describeValue, EngramError, OptionsError, wrongArgument } from '@engram/kernel';
+import { checkOptions, describeValue, EngramError, isWellFormed, OptionsError, wrongArgument } from '@engram/kernel';
 import { checkSignal } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { CloseStack } from '@engram/kernel/node';
@@ -242,6 +242,8 @@ export class LogHandle implements DurableLog {
 
 /** A copy after a zero byte, so that no entry looks like one of the protocol. */
 function payloadOf(given: unknown): Uint8Array {
+  if (typeof given === 'string' && !isWellFormed(given))
+    throw wrongArgument('the text contains half of a surrogate pair, which UTF-8 cannot express; use toWellFormed()');
   const bytes = typeof given === 'string' ? Buffer.from(given) : given;
   if (!isBytes(bytes)) throw wrongArgument(`append takes bytes or a string, not ${describeValue(given)}`);
   if (bytes.length > entryBytesMax)

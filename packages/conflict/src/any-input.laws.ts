@@ -1,0 +1,56 @@
+import { deepStrictEqual } from 'node:assert';
+import fc from 'fast-check';
+import { test } from 'vitest';
+import { anyJson, anyNumber, anyText, attempt, refused } from '../../../test-inputs.js';
+import { cases } from '../../../test-tier.js';
+import { Counter, ObservedMap, ObservedSet, Register } from './index.js';
+
+const runs = { numRuns: cases(500), endOnFailure: true };
+const sent = (state: unknown): unknown => JSON.parse(Buffer.from(JSON.stringify(state)).toString());
+
+/** Passes a copy, and changes that after the call. */
+function lendJson<Result>(json: unknown, call: (value: unknown) => Result): Result {
+  const value = [structuredClone(json)];
+  const result = call(value);
+  Reflect.set(value, 0, 'changed');
+  return result;
+}
+
+const changes = [
+  { Type: Counter, change: (state, actor, _, number) => state.increment(actor, number), value: (_, number) => number },
+  {
+    Type: Counter,
+    change: (state, actor, _, number) => state.decrement(actor, number).decrement(actor, number),
+    value: (_, number) => 0 - 2 * number,
+  },
+  {
+    Type: ObservedSet,
+    change: (state, actor, json) => lendJson(json, (item) => state.add(actor, item)),
+    value: (json) => [[json]],
+  },
+  {
+    Type: Register,
+    change: (state, actor, json, at) => lendJson(json, (item) => state.write(actor, item, at)),
+    value: (json) => [json],
+  },
+];
+
+test.each(changes)(
+  'any change of a $Type.name is refused or arrives unchanged: whole, as a delta, and in a map',
+  ({ Type, change, value }) =>
+    fc.assert(
+      fc.asyncProperty(anyText, anyText, anyJson, anyNumber, async (actor, key, json, number) => {
+        const expected = value(json, number);
+        const state = await attempt(() => change(Type.empty(), actor, json, number));
+        if (state === refused) return;
+        deepStrictEqual(Type.empty().merge(Type.from(sent(state))).value, expected);
+        deepStrictEqual(Type.empty().mergeDelta(sent(state.deltaSince(Type.empty()))).value, expected);
+        const map = await attempt(() =>
+          ObservedMap.empty().update(actor, key, Type, (present) => change(present, actor, json, number)),
+        );
+        if (map === refused || expected === 0) return;
+        deepStrictEqual(Object.entries(ObservedMap.from(sent(map)).value), [[key, expected]]);
+      }),
+      runs,
+    ),
+);

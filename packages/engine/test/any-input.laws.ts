@@ -1,0 +1,105 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { anyJson, anyNumber, anyText, attempt, refused } from '../../../test-inputs.js';
+import { cases } from '../../../test-tier.js';
+import { openMemories } from '@engram/memory';
+import { openMemoryNode } from '../src/index.js';
+
+const log = { info() {}, warn() {}, error() {} };
+
+/** A store of each library. Of the two nodes, one forwards each call to the other. */
+const stores = {
+  openMemories: async (directory: string) => [await openMemories({ directory })],
+  async openMemoryNode(directory: string) {
+    const open = (id: string, seeds: string[]) =>
+      openMemoryNode({ id, dataDirectory: join(directory, id), join: seeds, policies: { partitions: 1 }, log });
+    const a = await open('a', []);
+    const nodes = [a, await open('b', [a.address])];
+    await Promise.all(nodes.map((node) => node.ready()));
+    return nodes;
+  },
+};
+
+const anyDraft = fc.oneof(
+  ...Object.entries({
+    content: anyText,
+    id: anyText,
+    space: anyText,
+    tags: fc.tuple(anyText),
+    confidence: anyNumber,
+    whenMs: anyNumber,
+    metadata: fc.tuple(anyText, anyJson).map((entry) => Object.fromEntries([entry])),
+    embedding: fc.tuple(anyNumber, fc.constant(1)).map((numbers) => Float32Array.from(numbers)),
+  }).map(([field, values]) => values.map((value) => ({ [field]: value }))),
+);
+const marked = `\ufeff${'x'.repeat(100)}`;
+const knownDrafts = [
+  { content: marked },
+  { content: '\ufeffa', tags: ['\ufeffa'] },
+  { metadata: { [marked]: marked, inner: { list: [1] } } },
+  { metadata: { ['__proto__']: { a: 1 } } },
+  { embedding: Float32Array.of(1, 2) },
+].flatMap((draft) => [draft, draft]);
+
+function overwrite(value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
+  for (const [key, inner] of Object.entries(value)) {
+    overwrite(inner);
+    Reflect.set(value, key, 7);
+  }
+}
+
+test.each(Object.entries(stores))(
+  '%s refuses any memory or keeps it unchanged, and no other argument stops it',
+  async (_, open) => {
+    const directory = await mkdtemp(join(tmpdir(), 'engram-inputs-'));
+    let nodes = await open(directory);
+    const close = () => Promise.all(nodes.map((node) => node.close()));
+    onTestFinished(async () => {
+      await close();
+      await rm(directory, { recursive: true, force: true });
+    });
+    const stored = [];
+    for (const [at, draft] of [...knownDrafts, ...fc.sample(anyDraft, cases(400))].entries()) {
+      const { content = 'A note', ...details } = structuredClone(draft);
+      const storing = attempt(() => nodes[at % nodes.length].remember(content, details));
+      overwrite(details);
+      const memory = await storing;
+      if (memory !== refused) stored.push({ id: memory.id, space: memory.space, ...draft });
+    }
+    for (const [at, [text, number]] of fc.sample(fc.tuple(anyText, anyNumber), cases(100)).entries()) {
+      const node = nodes[at % nodes.length];
+      const calls = [
+        () => node.recall(text),
+        () => node.recall('note', { space: text }),
+        () => node.recall('note', { limit: number }),
+        () => node.recall('note', { minConfidence: number }),
+        () => node.recall({ embedding: [number, 1] }),
+        () => node.get(text),
+        () => node.list({ tag: text }),
+        () => node.list({ after: text }),
+        () => node.list({ metadata: { [text]: text } }),
+        () => node.list({ limit: number }),
+        () => node.list({ afterMs: number }),
+        () => node.list({ timeoutMs: number }),
+        () => node.patterns({ limit: number }),
+        () => node.forget(text, { space: 'the-empty-space' }),
+      ];
+      for (const call of calls)
+        await attempt(call, 'deadline_exceeded').catch((error) =>
+          expect.soft(error, `${call} with ${JSON.stringify(text.slice(0, 20))}, ${number}`).toBeUndefined(),
+        );
+    }
+    // JSON tells an own `__proto__` from a prototype.
+    const asJson = (memory: object, like: object) => JSON.stringify(Object.keys(like).map((field) => memory?.[field]));
+    for (const isRestarted of [false, true]) {
+      if (isRestarted) nodes = await close().then(() => open(directory));
+      for (const node of nodes)
+        for (const draft of stored)
+          expect.soft(asJson(await node.get(draft.id, { space: draft.space }), draft)).toBe(asJson(draft, draft));
+    }
+  },
+);

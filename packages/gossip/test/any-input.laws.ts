@@ -1,0 +1,62 @@
+import { deepStrictEqual } from 'node:assert';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { anyBytes, anyJson, anyNumber, anyText, anyViewKind, attempt, lend, refused } from '../../../test-inputs.js';
+import { cases } from '../../../test-tier.js';
+import { openSharedMap, type SharedMapOptions } from '../src/index.js';
+
+type Numbered = readonly [number, ...unknown[]];
+
+async function open(options: SharedMapOptions) {
+  const map = await openSharedMap<Numbered>((a, b) => (a[0] >= b[0] ? a : b), options);
+  onTestFinished(() => map.close());
+  return map;
+}
+
+test.each([false, true])(
+  'any key and value are refused, or unchanged at peers and after a restart; collectDeletes: %s',
+  async (collectDeletes) => {
+    const directory = await mkdtemp(join(tmpdir(), 'engram-inputs-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const early = await open({});
+    const map = await open({ directory, collectDeletes, peers: [early.address] });
+    const expected = new Map<string, Numbered>();
+    const inputs = fc.sample(fc.tuple(anyText, anyJson, anyBytes(), anyViewKind), cases(400));
+    inputs.push([`\ufeff${'x'.repeat(100)}`, `\ufeff${'x'.repeat(100)}`, Uint8Array.of(0xc1), 'Buffer']);
+    for (const [at, [key, json, bytes, kind]] of inputs.entries()) {
+      if (at % 7 === 0 && (await attempt(() => map.delete(key))) !== refused) expected.delete(key);
+      if ((await attempt(() => lend(bytes, kind, (view) => map.set(key, [at, json, view])))) !== refused)
+        expected.set(key, [at, json, bytes]);
+    }
+    const expectAll = (actual: typeof map) => {
+      expect([...actual.keys()].sort()).toEqual([...expected.keys()].sort());
+      for (const [key, value] of expected) deepStrictEqual(actual.get(key), value);
+      return true;
+    };
+    expectAll(map);
+    for (const peer of [early, await open({ peers: [map.address], intervalMs: 50 })])
+      await expect.poll(() => expectAll(peer)).toBe(true);
+    await map.close();
+    expectAll(await open({ directory }));
+  },
+);
+
+test('any ttl is refused, or leaves a map that peers and a restart can read', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'engram-inputs-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const peer = await open({});
+  const map = await open({ directory, peers: [peer.address] });
+  const lasting: string[] = [];
+  for (const [at, [text, ttlMs]] of fc.sample(fc.tuple(anyText, anyNumber), cases(400)).entries()) {
+    const key = text + at;
+    const set = await attempt(() => map.update(key, () => [at, map.actorFor(key)], { ttlMs }));
+    if (set !== refused && ttlMs > 3_600_000) lasting.push(key);
+  }
+  await expect.poll(() => lasting.filter((key) => !peer.has(key))).toEqual([]);
+  await map.close();
+  const again = await open({ directory });
+  expect(lasting.filter((key) => !again.has(key))).toEqual([]);
+});

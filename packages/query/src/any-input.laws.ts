@@ -1,0 +1,28 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { anyNumber, anyText, attempt, refused } from '../../../test-inputs.js';
+import { cases } from '../../../test-tier.js';
+import { createSearch } from './index.js';
+
+test('any names, keys and numbers are refused, or give each hit or say what is missing', () =>
+  fc.assert(
+    fc.asyncProperty(
+      fc.uniqueArray(anyText, { minLength: 1, maxLength: 3 }),
+      fc.record({ weight: anyNumber, limit: anyNumber, deadlineMs: anyNumber }, { requiredKeys: [] }),
+      async (names, { weight = 1, limit = 10, deadlineMs = 60_000 }) => {
+        const shards = Object.fromEntries(
+          names.map((name) => [name, { replicas: [async () => [name]], machines: [name], weight }]),
+        );
+        const order = (a: string, b: string): number => names.indexOf(a) - names.indexOf(b);
+        const result = await attempt(
+          () => createSearch({ shards, order, key: (hit) => hit })('', { limit, deadlineMs }),
+          ...(deadlineMs < 60_000 ? ['unavailable'] : []),
+        );
+        if (result === refused) return;
+        const answered = names.filter((name) => !result.missing.some(({ shard }) => shard === name));
+        expect(result.hits).toEqual(answered.slice(0, limit));
+        if (deadlineMs >= 60_000) expect([result.partial, result.coverage]).toEqual([false, 1]);
+      },
+    ),
+    { numRuns: cases(1_000), endOnFailure: true },
+  ));

@@ -1,0 +1,106 @@
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { anyBytes, anyNumber, anyText, anyViewKind, attempt, lend, refused } from '../../../test-inputs.js';
+import { cases } from '../../../test-tier.js';
+import { createSwim } from '../src/index.js';
+
+const runs = { numRuns: cases(200), endOnFailure: true };
+const hex = (bytes: Uint8Array = new Uint8Array()): string => Buffer.from(bytes).toString('hex');
+const often = { interval: 2 };
+
+async function pair() {
+  const options = { cluster: 'inputs', bind: '127.0.0.1:0' };
+  const a = await createSwim({ ...options, name: 'a' });
+  const b = await createSwim({ ...options, name: 'b', seeds: [a.address] });
+  const failures: unknown[] = [];
+  onTestFinished(async () => {
+    await Promise.all([a.close(), b.close()]);
+    expect(failures).toEqual([]);
+  });
+  for (const node of [a, b]) {
+    node.on('failed', ({ error }) => failures.push(error));
+    await node.join();
+  }
+  await expect.poll(() => a.members.reachable.length).toBe(2);
+  return { a, b };
+}
+
+test('a request, a query and their answers are refused or arrive unchanged, under any topic', async () => {
+  const { a, b } = await pair();
+  await fc.assert(
+    fc.asyncProperty(anyText, anyBytes(256 * 1024), anyViewKind, async (topic, bytes, kind) => {
+      const stops = await attempt(() => [a, b].map((node) => node.handle((got) => got, { topic })));
+      if (stops === refused) return;
+      for (const to of ['a', 'b']) {
+        const answer = await attempt(() => lend(bytes, kind, (view) => a.request(to, view, { topic })));
+        if (answer !== refused) expect(hex(answer)).toBe(hex(bytes));
+      }
+      const all = await attempt(() => lend(bytes, kind, (view) => a.query(view, { topic })));
+      if (all !== refused) expect([...all.answers.values()].map((each) => hex(each))).toEqual([hex(bytes), hex(bytes)]);
+      for (const stop of stops) stop();
+    }),
+    runs,
+  );
+});
+
+test('a text is refused or arrives unchanged', async () => {
+  const { a, b } = await pair();
+  b.handle((got) => got);
+  await fc.assert(
+    fc.asyncProperty(anyText, async (text) => {
+      const answer = await attempt(() => a.request('b', text));
+      if (answer !== refused) expect(Buffer.from(answer).toString()).toBe(text);
+    }),
+    runs,
+  );
+});
+
+test('a message and metadata are refused or arrive unchanged', async () => {
+  const { a, b } = await pair();
+  await fc.assert(
+    fc.asyncProperty(anyBytes(128, 1_400, 16 * 1024, 256 * 1024), anyViewKind, async (bytes, kind) => {
+      let got: string | undefined;
+      const stop = b.on('message', (message) => (got = hex(message.bytes)));
+      if ((await attempt(() => lend(bytes, kind, (view) => a.send('b', view)))) !== refused)
+        await expect.poll(() => got, often).toBeDefined();
+      expect(got ?? hex(bytes)).toBe(hex(bytes));
+      stop();
+      if ((await attempt(() => lend(bytes, kind, (view) => a.setMetadata(view)))) !== refused)
+        expect(hex(a.self.metadata)).toBe(hex(bytes));
+    }),
+    runs,
+  );
+  await expect.poll(() => hex(b.members.get('a')!.metadata)).toBe(hex(a.self.metadata));
+});
+
+test('a broadcast is refused or arrives unchanged', async () => {
+  const { a, b } = await pair();
+  const [sent, got]: string[][] = [[], []];
+  b.on('broadcast', ({ topic, bytes }) => got.push(`${topic} ${hex(bytes)}`));
+  for (const [topic, bytes, kind] of fc.sample(fc.tuple(anyText, anyBytes(512), anyViewKind), runs.numRuns))
+    if ((await attempt(() => lend(bytes, kind, (view) => a.broadcast(topic, view)))) !== refused)
+      sent.push(`${topic} ${hex(bytes)}`);
+  await expect.poll(() => got.length).toBe(sent.length);
+  expect(got.sort()).toEqual(sent.sort());
+});
+
+test('no name and no timeout stops a node', async () => {
+  const { a, b } = await pair();
+  b.handle((got) => got);
+  await fc.assert(
+    fc.asyncProperty(anyText, anyNumber, async (name, timeoutMs) => {
+      const calls = [
+        () => a.doubt(name),
+        () => a.forget(name),
+        () => a.rttMs(name),
+        () => a.members.get(name),
+        () => a.send(name, Uint8Array.of(1)),
+        () => a.request('b', 'text', { timeoutMs }),
+        () => a.query('text', { timeoutMs }),
+      ];
+      for (const call of calls) await attempt(call, 'unavailable', 'deadline_exceeded');
+      expect(hex(await a.request('b', Uint8Array.of(1)))).toBe('01');
+    }),
+    runs,
+  );
+});
