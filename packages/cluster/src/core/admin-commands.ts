@@ -239,7 +239,8 @@ function setPolicies(map: ClusterMap, policies: Partial<ClusterPolicies>): Comma
 
 function setValue(map: ClusterMap, { name, expected, value }: Extract<MapCommand, { kind: 'set-value' }>): CommandPlan {
   const { [name]: present, ...others } = map.values ?? {};
-  if (present !== expected)
+  // A name such as `constructor` finds a member of the prototype.
+  if ((typeof present === 'string' ? present : undefined) !== expected)
     return refused(
       'precondition_failed',
       `the value ${describeValue(name)} has changed meanwhile`,

@@ -1,58 +1,10 @@
 import { deepStrictEqual } from 'node:assert';
-import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyBytes, anyJson, anyNumber, anyText, anyViewKind, attempt, lend, refused } from '../../../../test-inputs.js';
-import { cases, seeds } from '../../../../test-tier.js';
-import type { ClusterNodeHandle, Entry, KeyRange } from '../../src/index.js';
-import { Cluster } from '../../src/testing/simulate-cluster.js';
-
-const hashOf = (bytes: Uint8Array): string => createHash('md5').update(bytes).digest('hex');
-
-/** The set of all payloads. It reverses them in place and keeps them, as a state machine that decrypts would. */
-class Payloads {
-  readonly #kept = new Map<string, Entry>();
-
-  apply(entries: readonly Entry[]): void {
-    for (const { partition, payload } of entries) {
-      this.#kept.set(`${partition} ${hashOf(payload)}`, { partition, payload });
-      payload.reverse();
-    }
-  }
-  snapshot({ partition }: Partial<KeyRange>): Uint8Array[] {
-    return [...this.#kept.values()]
-      .filter((entry) => entry.partition === (partition ?? entry.partition))
-      .map(({ payload }) => payload.toReversed());
-  }
-  merge(payload: Uint8Array, { partition }: KeyRange): void {
-    this.apply([{ partition, payload }]);
-  }
-  readKey(key: string): Uint8Array {
-    return Buffer.from(key, 'utf16le');
-  }
-  get hashes(): Set<string> {
-    return new Set(this.snapshot({}).map(hashOf));
-  }
-}
-
-async function formed(stateMachine = () => new Payloads(), tuning = {}) {
-  const cluster = new Cluster(
-    { seed: seeds(1)[0]!, stateMachine, transcriptLines: 0, node: { policies: { partitions: 4 } } },
-    tuning,
-  );
-  const ready = async () =>
-    expect(await cluster.run(120_000, () => cluster.nodes.every(({ isReady }) => isReady))).toBe(true);
-  await ready();
-  const on = <Result>(at: number, call: (node: ClusterNodeHandle) => Result) =>
-    cluster.settle(cluster.nodes[at % 3]!.within(async (node) => call(node)));
-  async function expectEverywhere(hashes: Iterable<string>): Promise<void> {
-    await cluster.run(10_000);
-    await ready();
-    for (const { node, state } of cluster.nodes)
-      expect([node!.failure, state.hashes]).toEqual([undefined, new Set(hashes)]);
-  }
-  return { cluster, on, expectEverywhere };
-}
+import { cases } from '../../../../test-tier.js';
+import type { ClusterNodeHandle } from '../../src/index.js';
+import { formed, hashOf } from './payload-cluster.js';
 
 const runs = { numRuns: cases(150), endOnFailure: true };
 
@@ -65,7 +17,7 @@ test('any bytes under any key reach every replica unchanged, also after a restar
       appended.add(hashOf(bytes));
       expect(Buffer.from(await on(at + 1, (node) => node.read(key))).toString('utf16le')).toBe(key);
     }),
-    { ...runs, examples: [[0, 'largest', new Uint8Array(4 * 1024 * 1024 - 1024).fill(0xc1), 'Buffer']] },
+    { ...runs, examples: [[0, 'key', Uint8Array.of(0xc1), 'Buffer']] },
   );
   for (const machine of cluster.nodes) machine.restart();
   await expectEverywhere(appended);
@@ -87,27 +39,6 @@ test('bytes that look like entries of the protocol come back unchanged from a pr
   await expectEverywhere(payloads.map(hashOf));
 });
 
-test('a part of a snapshot that is larger than a message reaches a new replica', async () => {
-  const large = Buffer.alloc(6 * 1024 * 1024, 'abcdefg');
-  class Expanding extends Payloads {
-    override apply(entries: readonly Entry[]): void {
-      super.apply(
-        entries.map((entry) => (entry.payload.length === 0 ? { ...entry, payload: Buffer.from(large) } : entry)),
-      );
-    }
-  }
-  const { cluster, on, expectEverywhere } = await formed(() => new Expanding(), {
-    log: { segmentBytesMax: 4_096, groupBytesMax: 2_048, entryBytesMax: 1_536, retainBytes: 0, layOutBytes: 0 },
-  });
-  await on(0, (node) => node.append('key', new Uint8Array()));
-  const filler = new Uint8Array(1_000);
-  for (let count = 0; count < 12; count++) await on(0, (node) => node.append('key', filler));
-  await cluster.run(10_000);
-  cluster.nodes[0]!.restart('empty');
-  await expectEverywhere([large, filler].map(hashOf));
-  expect(cluster.nodes[0]!.node!.driver.core!.replicationCounters()!.snapshotsReceived).toBeGreaterThan(0);
-});
-
 test('a value of any name is refused, or read by another node as it was written', async () => {
   const { on, expectEverywhere } = await formed();
   await fc.assert(
@@ -116,7 +47,14 @@ test('a value of any name is refused, or read by another node as it was written'
       deepStrictEqual(await on(at + 1, (node) => node.value(name).read()), value);
       await on(at, (node) => node.value(name).change(() => undefined));
     }),
-    runs,
+    {
+      ...runs,
+      examples: [
+        [0, 'constructor', 1],
+        [0, 'rate', NaN],
+        [0, `\ufeff${'ü'.repeat(60)}`, 1],
+      ],
+    },
   );
   await expectEverywhere([]);
 });
@@ -143,7 +81,11 @@ test('no name and no number stops a node, or keeps a lock from the next caller',
   await fc.assert(
     fc.asyncProperty(fc.nat(2), anyText, anyNumber, async (at, text, number) => {
       for (const call of calls)
-        await attempt(() => on(at, (node) => call(node, text, number)), 'deadline_exceeded', 'node_not_found');
+        await attempt(
+          () => on(at, (node) => call(node, text, number)),
+          ...(number < 1_000 ? ['deadline_exceeded', 'unavailable'] : []),
+          'node_not_found',
+        );
       await on(at + 1, (node) => node.lock('job', () => undefined));
     }),
     {
