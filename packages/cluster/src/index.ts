@@ -24,12 +24,15 @@ export {
 export type { ClusterSwim } from './node/membership/cluster-swim.js';
 export { ClusterKeyring } from './node/membership/cluster-keyring.js';
 export type { LeaveOptions } from './node/leave.js';
-export type { ClusterNodeEvents } from './node/node-events.js';
+export type { ClusterNodeEvents, NodeHandleEvents } from './node/node-events.js';
 export type { RecoveredState, RecoverOptions, RecoveryReport } from './node/recovery/recovery-report.js';
 export type { Durability } from './node/replicas/replicated-log.js';
 export type { ReplicatedValue, ValueHandle, ValueOptions } from './node/turns/replicated-value.js';
 export type { Entry, KeyRange, StateMachine } from './node/state-machine.js';
 export type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './node/turns/turn.js';
+export type { CallMetrics } from './node/watch/call-watch.js';
+export type { LostMajority } from './node/watch/majority-watch.js';
+export type { NodeMetrics } from './node/watch/node-watch.js';
 
 // The pure cores that decide: formation, the cluster map, replica maintenance and failover.
 export * from './core/index.js';

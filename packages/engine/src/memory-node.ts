@@ -7,7 +7,13 @@ import {
   resolveClusterNodeOptions,
   type Host,
 } from '@engram/cluster/internal/node';
-import type { ClusterNodeOptions, RunningNode, RunningNodeHandle, ValueHandle } from '@engram/cluster';
+import type {
+  ClusterNodeOptions,
+  NodeHandleEvents,
+  RunningNode,
+  RunningNodeHandle,
+  ValueHandle,
+} from '@engram/cluster';
 import { CloseStack, sleep } from '@engram/kernel/node';
 import {
   checkOptions,
@@ -171,6 +177,7 @@ export interface PurgesCluster {
 /** What `openMemoryNode` returns. Later releases may add members, so do not implement it. */
 export interface MemoryNodeHandle extends MemoryNode, ErasesMemories, PurgesCluster, RunningNodeHandle {
   value<Value>(name: string): ValueHandle<Value>;
+  on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void;
 }
 
 /**
@@ -243,65 +250,71 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     this.#ids = new UlidFactory(host.random.fork('ids'));
   }
 
-  async remember(content: string, given: MemoryDetails & AtLevel & WithinTime = {}): Promise<Memory> {
-    checkOptions<MemoryDetails & AtLevel & WithinTime>('remember', given, {
-      space: true,
-      id: true,
-      tags: true,
-      confidence: true,
-      whenMs: true,
-      embedding: true,
-      metadata: true,
-      ack: true,
-      timeoutMs: true,
+  remember(content: string, given: MemoryDetails & AtLevel & WithinTime = {}): Promise<Memory> {
+    return this.watched('remember', given?.space, async () => {
+      checkOptions<MemoryDetails & AtLevel & WithinTime>('remember', given, {
+        space: true,
+        id: true,
+        tags: true,
+        confidence: true,
+        whenMs: true,
+        embedding: true,
+        metadata: true,
+        ack: true,
+        timeoutMs: true,
+      });
+      const { space, id: givenId, ack, timeoutMs, ...details } = given;
+      // Every memory has an id from here on, so that an attempt with an unknown outcome can be repeated.
+      const id = givenId === undefined ? this.#ids.next(this.#host.wallClockMs()) : parseMemoryId(givenId);
+      const draft = { ...detailsOf(details), space: spaceOf(space), id, content };
+      const { memory } = await this.#run({ timeoutMs, isWrite: true }, (operations) =>
+        operations.store(draft, levelOf(ack)),
+      );
+      return memory;
     });
-    const { space, id: givenId, ack, timeoutMs, ...details } = given;
-    // Every memory has an id from here on, so that an attempt with an unknown outcome can be repeated.
-    const id = givenId === undefined ? this.#ids.next(this.#host.wallClockMs()) : parseMemoryId(givenId);
-    const draft = { ...detailsOf(details), space: spaceOf(space), id, content };
-    const { memory } = await this.#run({ timeoutMs, isWrite: true }, (operations) =>
-      operations.store(draft, levelOf(ack)),
-    );
-    return memory;
   }
 
-  async recall(cue: string | GivenCue, given: RecallFrom = {}): Promise<RecallAnswer> {
-    checkOptions<RecallFrom>('recall', given, {
-      space: true,
-      limit: true,
-      minConfidence: true,
-      explain: true,
-      patterns: true,
-      timeoutMs: true,
+  recall(cue: string | GivenCue, given: RecallFrom = {}): Promise<RecallAnswer> {
+    return this.watched('recall', given?.space, async () => {
+      checkOptions<RecallFrom>('recall', given, {
+        space: true,
+        limit: true,
+        minConfidence: true,
+        explain: true,
+        patterns: true,
+        timeoutMs: true,
+      });
+      const { space, limit = recallLimitDefault, timeoutMs, ...options } = given;
+      const asked = cueOf(cue);
+      let spaces = space === '*' ? ('*' as const) : spacesOf(space);
+      for (;;) {
+        const request = { ...options, limit, spaces, cue: asked };
+        const answer = await this.#run({ timeoutMs }, (operations) => operations.recall(request)).catch(spaceNotFound);
+        if (!('unknown' in answer)) return answer;
+        // A space exists from its first memory on. Until then it is empty.
+        spaces = spaces === '*' ? [] : spaces.filter((known) => known !== answer.unknown);
+        if (spaces.length === 0) return nothingRecalled;
+      }
     });
-    const { space, limit = recallLimitDefault, timeoutMs, ...options } = given;
-    const asked = cueOf(cue);
-    let spaces = space === '*' ? ('*' as const) : spacesOf(space);
-    for (;;) {
-      const request = { ...options, limit, spaces, cue: asked };
-      const answer = await this.#run({ timeoutMs }, (operations) => operations.recall(request)).catch(spaceNotFound);
-      if (!('unknown' in answer)) return answer;
-      // A space exists from its first memory on. Until then it is empty.
-      spaces = spaces === '*' ? [] : spaces.filter((known) => known !== answer.unknown);
-      if (spaces.length === 0) return nothingRecalled;
-    }
   }
 
-  async forget(id: string, given: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
-    checkOptions<InSpace & AtLevel & WithinTime>('forget', given, { space: true, ack: true, timeoutMs: true });
-    const { space, ack, timeoutMs } = given;
-    const forgotten = this.#run({ timeoutMs, isWrite: true }, (operations) =>
-      operations.forget(spaceOf(space), parseMemoryId(id), levelOf(ack)),
-    );
-    return (await unlessAbsent(() => forgotten)) !== undefined;
+  forget(id: string, given: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
+    return this.watched('forget', given?.space, async () => {
+      checkOptions<InSpace & AtLevel & WithinTime>('forget', given, { space: true, ack: true, timeoutMs: true });
+      const { space, ack, timeoutMs } = given;
+      const forgotten = this.#run({ timeoutMs, isWrite: true }, (operations) =>
+        operations.forget(spaceOf(space), parseMemoryId(id), levelOf(ack)),
+      );
+      return (await unlessAbsent(() => forgotten)) !== undefined;
+    });
   }
 
   forgetMatching(filter: ForgetFilter, options: ForgetMatchingOptions = {}): Promise<Forgotten> {
-    return forgetMatching(this.#erase, filter, options);
+    return this.watched('forgetMatching', options?.space, () => forgetMatching(this.#erase, filter, options));
   }
 
   deleteSpace(space: string, options: DeleteSpaceOptions = {}): Promise<{ readonly memories: number }> {
-    return deleteSpace(this.#erase, space, options);
+    return this.watched('deleteSpace', space, () => deleteSpace(this.#erase, space, options));
   }
 
   async finalizeUpgrade(): Promise<boolean> {
@@ -309,59 +322,69 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     return (await this.node.driver.execute({ kind: 'finalize-upgrade' })).changed;
   }
 
-  async get(id: string, given: InSpace & WithinTime = {}): Promise<Memory | undefined> {
-    checkOptions<InSpace & WithinTime>('get', given, { space: true, timeoutMs: true });
-    return unlessAbsent(() =>
-      this.#run(given, (operations) => operations.get(spaceOf(given.space), parseMemoryId(id))),
-    );
-  }
-
-  async list(given: ListFrom = {}): Promise<ClusterPage> {
-    checkOptions<ListFrom>('list', given, {
-      space: true,
-      tag: true,
-      afterMs: true,
-      beforeMs: true,
-      metadata: true,
-      limit: true,
-      after: true,
-      timeoutMs: true,
+  get(id: string, given: InSpace & WithinTime = {}): Promise<Memory | undefined> {
+    return this.watched('get', given?.space, async () => {
+      checkOptions<InSpace & WithinTime>('get', given, { space: true, timeoutMs: true });
+      return unlessAbsent(() =>
+        this.#run(given, (operations) => operations.get(spaceOf(given.space), parseMemoryId(id))),
+      );
     });
-    const { space, after, limit = listLimitDefault, timeoutMs, ...filter } = given;
-    const request = {
-      ...filter,
-      limit,
-      embeddings: true,
-      ...(after !== undefined && { after: parseMemoryId(after) }),
-    };
-    const page = this.#run({ timeoutMs }, async (operations) => ({
-      ...(await operations.list(spaceOf(space), request)),
-      partial: operations.staleReason !== undefined,
-    }));
-    return (await unlessAbsent(() => page)) ?? { memories: [], partial: false };
   }
 
-  async patterns(given: PatternsFrom = {}): Promise<readonly AgedPattern[]> {
-    checkOptions<PatternsFrom>('patterns', given, { space: true, limit: true, timeoutMs: true });
-    const { space, limit = patternsLimitDefault } = given;
-    if (!(Number.isInteger(limit) && limit >= 1 && limit <= limitMax))
-      throw new OptionsError('limit', `must be a whole number from 1 to ${limitMax}, not ${describeValue(limit)}`);
-    return (
-      (await unlessAbsent(() => this.#run(given, (operations) => operations.patterns(spaceOf(space), limit)))) ?? []
-    );
+  list(given: ListFrom = {}): Promise<ClusterPage> {
+    return this.watched('list', given?.space, async () => {
+      checkOptions<ListFrom>('list', given, {
+        space: true,
+        tag: true,
+        afterMs: true,
+        beforeMs: true,
+        metadata: true,
+        limit: true,
+        after: true,
+        timeoutMs: true,
+      });
+      const { space, after, limit = listLimitDefault, timeoutMs, ...filter } = given;
+      const request = {
+        ...filter,
+        limit,
+        embeddings: true,
+        ...(after !== undefined && { after: parseMemoryId(after) }),
+      };
+      const page = this.#run({ timeoutMs }, async (operations) => ({
+        ...(await operations.list(spaceOf(space), request)),
+        partial: operations.staleReason !== undefined,
+      }));
+      return (await unlessAbsent(() => page)) ?? { memories: [], partial: false };
+    });
   }
 
-  async spaces(given: WithinTime = {}): Promise<SpaceList> {
-    checkOptions<WithinTime>('spaces', given, { timeoutMs: true });
-    return this.#run(given, (operations) => operations.listSpaces());
+  patterns(given: PatternsFrom = {}): Promise<readonly AgedPattern[]> {
+    return this.watched('patterns', given?.space, async () => {
+      checkOptions<PatternsFrom>('patterns', given, { space: true, limit: true, timeoutMs: true });
+      const { space, limit = patternsLimitDefault } = given;
+      if (!(Number.isInteger(limit) && limit >= 1 && limit <= limitMax))
+        throw new OptionsError('limit', `must be a whole number from 1 to ${limitMax}, not ${describeValue(limit)}`);
+      return (
+        (await unlessAbsent(() => this.#run(given, (operations) => operations.patterns(spaceOf(space), limit)))) ?? []
+      );
+    });
   }
 
-  async purge(given: WithinTime & { readonly id?: string } = {}): Promise<PurgeReport> {
-    checkOptions<WithinTime & { readonly id?: string }>('purge', given, { id: true, timeoutMs: true });
-    const { id, timeoutMs = timeoutMsDefault } = given;
-    this.checkOpen();
-    checkTimeout(timeoutMs);
-    return this.#opened.purges.run(timeoutMs, id);
+  spaces(given: WithinTime = {}): Promise<SpaceList> {
+    return this.watched('spaces', undefined, async () => {
+      checkOptions<WithinTime>('spaces', given, { timeoutMs: true });
+      return this.#run(given, (operations) => operations.listSpaces());
+    });
+  }
+
+  purge(given: WithinTime & { readonly id?: string } = {}): Promise<PurgeReport> {
+    return this.watched('purge', undefined, async () => {
+      checkOptions<WithinTime & { readonly id?: string }>('purge', given, { id: true, timeoutMs: true });
+      const { id, timeoutMs = timeoutMsDefault } = given;
+      this.checkOpen();
+      checkTimeout(timeoutMs);
+      return this.#opened.purges.run(timeoutMs, id);
+    });
   }
 
   protected async runClose(): Promise<void> {

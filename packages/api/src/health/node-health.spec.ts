@@ -2,7 +2,7 @@ import { parseNodeId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { FakeMembership, nodeIn } from '../../test/fake-membership.js';
 import { FakePlacement, mapOf } from '../../test/fake-placement.js';
-import { clusterSummaryOf, nodeHealthOf } from './node-health.js';
+import { clusterSummaryOf, nodeHealthOf, readinessOf } from './node-health.js';
 
 test('a cluster is degraded while a node in minority mode is still primary, because no other could take over', () => {
   const membership = new FakeMembership();
@@ -93,4 +93,15 @@ test('a node whose copies do not count is called gone only if membership misses 
   expect(reasonsWith({})).toEqual(awaited);
   expect(reasonsWith({ 'node-2': 'alive' })).toEqual(awaited);
   expect(reasonsWith({ 'node-2': 'dead' })).toEqual([expect.stringContaining('node-2 is gone')]);
+});
+
+test('partitions without a majority are named and make the cluster critical, but leave the node ready', () => {
+  const lost = { voters: false, partitions: [3, 7], absent: ['node-4', 'node-5'].map(parseNodeId) };
+  const [membership, placement] = [new FakeMembership(), Object.assign(new FakePlacement(), { majority: { lost } })];
+  expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement)).toEqual({
+    status: 'degraded',
+    reasons: ['2 partitions have no majority of replicas, so quorum writes fail: start or reconnect node-4, node-5'],
+  });
+  expect(clusterSummaryOf(membership, placement).status).toBe('critical');
+  expect(readinessOf({ ready: true, reasons: [] }, membership, placement).ready).toBe(true);
 });

@@ -4,6 +4,7 @@ import {
   copiesWantedOf,
   fewestCopies,
   fillingReason,
+  lostMajorityReason,
   minorityModeReason,
   partitionsShortOf,
   type PlacementView,
@@ -46,6 +47,7 @@ function noQuorumReasonOf({ coordinator }: PlacementView): string {
 export function nodeHealthOf(engine: EngineHealth, membership: Membership, placement: PlacementView): NodeHealth {
   const trouble = membership.failure();
   const unready = reasonsUnready(membership, placement);
+  const lost = placement.majority?.lost;
   const reasons = [
     ...new Set([
       ...engine.reasons,
@@ -55,6 +57,7 @@ export function nodeHealthOf(engine: EngineHealth, membership: Membership, place
       ...clusterProblems(membership),
       ...reasonsUncalled(membership, placement),
       ...(unready.length === 0 ? reasonsUncoordinated(placement) : []),
+      ...(lost?.voters === false ? [lostMajorityReason(lost)] : []),
       ...reasonsUnderReplicated(membership, placement),
       ...(placement.hasLostVote
         ? [
@@ -136,7 +139,7 @@ export function clusterSummaryOf(membership: Membership, placement: PlacementVie
   const isWithoutPrimary = declining.size > 0 && map?.table.some(({ primary }) => declining.has(primary)) === true;
   const statuses: readonly ClusterHealthStatus[] = [
     health.status,
-    lacks ? 'critical' : 'healthy',
+    lacks || placement.majority?.lost?.voters === false ? 'critical' : 'healthy',
     isForming || underReplicated > 0 || isWithoutPrimary ? 'degraded' : 'healthy',
     reasonsUncoordinated(placement).length > 0 ? 'degraded' : 'healthy',
     reasonsIncompatible(membership).length > 0 ? 'degraded' : 'healthy',

@@ -89,6 +89,7 @@ import { ClusterRumour } from './membership/cluster-rumour.js';
 import { CoreWaiters } from './calls/core-waiters.js';
 import type { RecoveryPorts } from './recovery/recovery-ports.js';
 import { TurnChannel } from './turns/turn-channel.js';
+import { MajorityWatch } from './watch/majority-watch.js';
 
 /** Parts that exist once the node belongs to a cluster. */
 interface Running {
@@ -110,6 +111,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly turns: TurnChannel;
   /** For `recover`. @internal */
   readonly recovery: RecoveryPorts;
+  /** Which majorities are lost. @internal */
+  readonly majority: MajorityWatch;
   readonly #parts: ReplicatedParts;
   readonly #options: ReplicatedNodeOptions;
   readonly #state: StateStore;
@@ -174,6 +177,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       dispatch: (event) => this.#dispatch(event),
       stop: (reason) => this.#fail(new EngramError('invalid_config', reason)),
     };
+    this.majority = new MajorityWatch(log);
     this.#parts = parts;
     this.#options = options;
     this.#state = state;
@@ -879,6 +883,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#waiters.refuseCommands('not_ready', this.#failure);
     this.#options.log.error({ err: error }, this.#failure);
     void this.#running?.performer.close(new EngramError('log_failed', this.#failure, { hint: 'Restart the node.' }));
+    this.#options.onFailed?.();
   }
 }
 

@@ -4,11 +4,13 @@ import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
 import type { ClusterSwim } from './membership/cluster-swim.js';
 import type { LeaveOptions } from './leave.js';
-import type { ClusterNodeEvents } from './node-events.js';
+import type { ClusterNodeEvents, NodeHandleEvents } from './node-events.js';
 import type { RecoverOptions, RecoveryReport } from './recovery/recovery-report.js';
 import type { Durability } from './replicas/replicated-log.js';
 import type { ReplicatedValue, ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './turns/turn.js';
+import type { LostMajority } from './watch/majority-watch.js';
+import type { NodeMetrics } from './watch/node-watch.js';
 
 /** How durable an entry must be when `append` resolves, and how long to try. */
 export interface AppendOptions {
@@ -108,6 +110,10 @@ export interface ClusterNode extends RunningNode {
 
 /** What every running node has, whatever it replicates. Later releases may add members, so do not implement it. */
 export interface RunningNodeHandle extends RunningNode, ListsMembers, TakesTurns {
+  /** What has had no majority for about ten seconds. Undefined while the voters and all partitions have one. */
+  readonly lostMajority: LostMajority | undefined;
+  /** Returns the state and the counters of this node. It asks no other node. */
+  metrics(): NodeMetrics;
   /**
    * Like `lock`, but does not wait in line: if another call has or awaits the name, `work` does not run.
    *
@@ -124,6 +130,7 @@ export interface RunningNodeHandle extends RunningNode, ListsMembers, TakesTurns
    */
   leaderOf(name: string, options?: ValueOptions): Promise<Leader | undefined>;
   value<Value>(name: string): ValueHandle<Value>;
+  on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void;
 }
 
 /** What `startClusterNode` returns. Later releases may add members, so do not implement it. */
@@ -147,6 +154,7 @@ export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
    */
   recover(options?: RecoverOptions): Promise<RecoveryReport>;
   value<Value>(name: string): ValueHandle<Value>;
+  on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void;
 }
 
 /** @deprecated As a value, this is the class `ClusterNode` of `@engram/cluster/core`. Use `ClusterCore`. */

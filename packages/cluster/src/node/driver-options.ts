@@ -39,6 +39,8 @@ export interface ReplicatedNodeOptions {
   readonly onLeaseChanged: (held: boolean) => void;
   /** Called when an operator has turned the minority mode on or off. @default nothing */
   readonly onMinorityModeChanged?: (isOn: boolean) => void;
+  /** Called when replication has stopped for good. @default nothing */
+  readonly onFailed?: () => void;
   /** Called when this node runs out of room, and when it has room again. @default nothing */
   readonly onRoomChanged?: () => void;
   /** Called when another process or a failure ended a replication stream. The node may have failed. */

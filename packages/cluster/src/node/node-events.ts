@@ -12,16 +12,24 @@ export interface ClusterNodeEvents {
   readonly 'member-changed': { readonly member: NodeId; readonly isAlive: boolean };
 }
 
-/** The names of all events of a node. */
+/** The names of those events. */
 export const clusterNodeEventNames = [
   'primary-changed',
   'lease-changed',
   'member-changed',
 ] as const satisfies readonly (keyof ClusterNodeEvents)[];
 
+/** The events of a running node. Later releases may add more. */
+export interface NodeHandleEvents extends ClusterNodeEvents {
+  /** This node needs a restart, for example because its disk has failed or `apply` has thrown. */
+  readonly failed: { readonly reason: string };
+}
+
+const eventNames = [...clusterNodeEventNames, 'failed'];
+
 export class NodeEvents {
   /** Each listener, and the same bound to the context in which it was added. */
-  readonly #listeners = new Map<keyof ClusterNodeEvents, Map<unknown, (about: never) => void>>();
+  readonly #listeners = new Map<keyof NodeHandleEvents, Map<unknown, (about: never) => void>>();
   /** Called with each map that this node learns. @internal */
   onMapChanged: (() => void) | undefined;
   readonly #waiting = new Set<() => void>();
@@ -33,9 +41,9 @@ export class NodeEvents {
     this.#onThrown = onThrown;
   }
 
-  on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void {
-    if (!clusterNodeEventNames.includes(name))
-      throw new OptionsError(name, `is not an event; the events are ${clusterNodeEventNames.join(', ')}`);
+  on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void {
+    if (!eventNames.includes(name))
+      throw new OptionsError(name, `is not an event; the events are ${eventNames.join(', ')}`);
     if (typeof listener !== 'function')
       throw new OptionsError('listener', `must be a function, not ${describeValue(listener)}`);
     const listeners = this.#listeners.get(name) ?? new Map<unknown, (about: never) => void>();
@@ -43,10 +51,10 @@ export class NodeEvents {
     return () => void listeners.delete(listener);
   }
 
-  emit<Name extends keyof ClusterNodeEvents>(name: Name, about: ClusterNodeEvents[Name]): void {
+  emit<Name extends keyof NodeHandleEvents>(name: Name, about: NodeHandleEvents[Name]): void {
     for (const listener of this.#listeners.get(name)?.values() ?? []) {
       try {
-        (listener as (about: ClusterNodeEvents[Name]) => void)(about);
+        (listener as (about: NodeHandleEvents[Name]) => void)(about);
       } catch (error) {
         this.#onThrown(name, error);
       }

@@ -2,10 +2,12 @@ import { EngramError, type NodeId } from '@engram/kernel';
 import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { leavePlanOf, type LeaveOptions } from './leave.js';
-import type { ClusterNodeEvents } from './node-events.js';
+import type { NodeHandleEvents } from './node-events.js';
 import type { ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
 import type { Leader, LockAttempt, Turn, TurnOptions } from './turns/turn.js';
+import type { LostMajority } from './watch/majority-watch.js';
+import type { NodeMetrics } from './watch/node-watch.js';
 
 /** What every running node offers. Subclasses add what they replicate, and close it. */
 export abstract class NodeHandle implements RunningNodeHandle {
@@ -18,6 +20,7 @@ export abstract class NodeHandle implements RunningNodeHandle {
 
   constructor(node: ReplicatingNode) {
     this.node = node;
+    if ('recover' in this) node.watch.recovery = 'call recover() on one of the remaining nodes';
   }
 
   get id(): NodeId {
@@ -36,6 +39,14 @@ export abstract class NodeHandle implements RunningNodeHandle {
     return this.node.waitsFor;
   }
 
+  get lostMajority(): LostMajority | undefined {
+    return this.node.driver.majority.lost;
+  }
+
+  metrics(): NodeMetrics {
+    return this.node.watch.metrics();
+  }
+
   ready(options?: { readonly signal?: AbortSignal }): Promise<void> {
     return this.node.ready(options);
   }
@@ -45,11 +56,16 @@ export abstract class NodeHandle implements RunningNodeHandle {
   }
 
   value<Value>(name: string): ValueHandle<Value> {
-    return this.node.value(name);
+    const value = this.node.value<Value>(name);
+    return {
+      ...value,
+      read: (options) => this.watched('value.read', name, () => value.read(options)),
+      change: (next, options) => this.watched('value.change', name, () => value.change(next, options)),
+    };
   }
 
   lead(name: string, work: (turn: Turn) => unknown, options?: TurnOptions): Promise<void> {
-    return this.node.turns.lead(name, work, options);
+    return this.watched('lead', name, () => this.node.turns.lead(name, work, options));
   }
 
   lock<Result>(
@@ -57,7 +73,7 @@ export abstract class NodeHandle implements RunningNodeHandle {
     work: (turn: Turn) => Result | PromiseLike<Result>,
     options?: TurnOptions,
   ): Promise<Result> {
-    return this.node.turns.lock(name, work, options);
+    return this.watched('lock', name, () => this.node.turns.lock(name, work, options));
   }
 
   tryLock<Result>(
@@ -65,14 +81,14 @@ export abstract class NodeHandle implements RunningNodeHandle {
     work: (turn: Turn) => Result | PromiseLike<Result>,
     options?: TurnOptions,
   ): Promise<LockAttempt<Result>> {
-    return this.node.turns.tryLock(name, work, options);
+    return this.watched('tryLock', name, () => this.node.turns.tryLock(name, work, options));
   }
 
   leaderOf(name: string, options?: ValueOptions): Promise<Leader | undefined> {
-    return this.node.leaderOf(name, options);
+    return this.watched('leaderOf', name, () => this.node.leaderOf(name, options));
   }
 
-  on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void {
+  on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void {
     return this.node.on(name, listener);
   }
 
@@ -108,6 +124,11 @@ export abstract class NodeHandle implements RunningNodeHandle {
 
   /** Closes the node and what it replicates. Called once. */
   protected abstract runClose(): Promise<void>;
+
+  /** Counts a call of the program, and publishes it for tracing. */
+  protected watched<Result>(method: string, key: unknown, call: () => Promise<Result>): Promise<Result> {
+    return this.node.watch.calls.run(method, key, call);
+  }
 
   /** Whether `close` was called. */
   protected get isClosing(): boolean {

@@ -26,7 +26,7 @@ import { NodeMembership } from './membership/node-membership.js';
 import { libraryVersion } from './membership/member-metadata.js';
 import { settingsOfOptions, type NodeSettings } from './node-settings.js';
 import type { NodeTuning } from './node-tuning.js';
-import { NodeEvents, type ClusterNodeEvents } from './node-events.js';
+import { NodeEvents, type NodeHandleEvents } from './node-events.js';
 import { OpenCalls } from './calls/open-calls.js';
 import { Readiness } from './readiness.js';
 import type { ReplicatedState } from './replicas/replicated-state.js';
@@ -34,6 +34,7 @@ import { ReplicatedValues, type ValueHandle, type ValueOptions } from './turns/r
 import type { ReplicatedParts } from './replicas/replication-performer.js';
 import type { Leader } from './turns/turn.js';
 import { keyOfTurn, TurnCalls } from './turns/turn-calls.js';
+import { NodeWatch } from './watch/node-watch.js';
 
 /** What a node replicates: its log, the state behind it, and the directory with the votes and the cluster id. */
 export interface ReplicatingNodeParts {
@@ -75,6 +76,8 @@ export class ReplicatingNode {
   readonly peers: NodeMembership;
   /** The calls of `lead` and `lock`. @internal */
   readonly turns: TurnCalls;
+  /** Metrics, and reports of failures. @internal */
+  readonly watch: NodeWatch;
   /** Resolves when the seeds have answered or failed for the first time. @internal */
   seedsContacted: Promise<unknown> | undefined;
   readonly #host: Host;
@@ -126,6 +129,7 @@ export class ReplicatingNode {
     const peerKeys = membership.keyring && new PeerKeys(membership.keyring.secrets(), host.nonce);
     const events = new NodeEvents((name, error) => log.error({ err: error }, `a listener of ${name} has thrown`));
     let peers: NodeMembership | undefined;
+    let node: ReplicatingNode | undefined;
     const driver = await ClusterDriver.open(parts, {
       ...settings.replication,
       nodeId: parts.nodeId,
@@ -149,6 +153,8 @@ export class ReplicatingNode {
         observer.onMinorityModeChanged?.(isOn);
         void peers?.publish();
       },
+      // A listener may close the node, so it runs outside of the event of the core.
+      onFailed: () => queueMicrotask(() => node?.watch.checkFailure()),
       onRoomChanged: () => void peers?.publish(),
       onStreamLost: (peer) => peers?.swim.doubt(peer),
       onLagChanged: (lag, isHigh) => observer.onLagChanged?.(lag, isHigh),
@@ -158,7 +164,7 @@ export class ReplicatingNode {
       async bind(directory, hasData) {
         const shared = { host, driver, directory, hasData, peerKeys, random: random.membership, log };
         peers = await NodeMembership.open(membership, shared);
-        return new ReplicatingNode(host, settings, driver, peers, events);
+        return (node = new ReplicatingNode(host, settings, driver, peers, events));
       },
     };
   }
@@ -188,6 +194,7 @@ export class ReplicatingNode {
       generation: () => peers.swim.self.generation,
       mapChanged: (limitMs) => driver.mapChanged(limitMs),
     });
+    this.watch = new NodeWatch(this, events, host.clock);
     this.#readiness = new Readiness(this.id, driver, this.membership, host.clock);
     peers.observe({ onJoined: () => events.changed(), onMembers: (others) => events.membersSeen(others) });
   }
@@ -295,7 +302,7 @@ export class ReplicatingNode {
   }
 
   /** Calls the listener for each event. Returns a function that removes it. */
-  on<Name extends keyof ClusterNodeEvents>(name: Name, listener: (about: ClusterNodeEvents[Name]) => void): () => void {
+  on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void {
     return this.#events.on(name, listener);
   }
 

@@ -183,7 +183,15 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     return this.node.driver;
   }
 
-  async append(key: string, given: Uint8Array, options: AppendOptions = {}): Promise<Durability> {
+  append(key: string, payload: Uint8Array, options?: AppendOptions): Promise<Durability> {
+    return this.watched('append', key, () => this.#append(key, payload, options));
+  }
+
+  read(key: string, options?: ValueOptions): Promise<Uint8Array> {
+    return this.watched('read', key, () => this.#read(key, options));
+  }
+
+  async #append(key: string, given: Uint8Array, options: AppendOptions = {}): Promise<Durability> {
     checkOptions('append', options, { ack: true, timeoutMs: true });
     const { ack, timeoutMs = 10_000 } = options;
     if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);
@@ -201,7 +209,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     });
   }
 
-  async read(key: string, options: ValueOptions = {}): Promise<Uint8Array> {
+  async #read(key: string, options: ValueOptions = {}): Promise<Uint8Array> {
     checkOptions('read', options, { timeoutMs: true });
     const { timeoutMs = 10_000 } = options;
     if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);

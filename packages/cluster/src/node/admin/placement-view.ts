@@ -9,6 +9,7 @@ import type { FillingStatus } from '../replicas/filling.js';
 import type { ComparisonReport } from '../replicas/replica-comparer.js';
 import { copiesWantedOf, partitionsShortOf } from '../replicas/replica-count.js';
 import type { CallProblem } from '../transport/control-link.js';
+import type { LostMajority } from '../watch/majority-watch.js';
 
 /** Requests of other nodes that were refused since the start. */
 export interface PeerRefusals {
@@ -36,6 +37,8 @@ export interface PlacementView {
    * True if a majority of the voters answers this node, or did a moment ago. Always true for a node that runs alone.
    */
   hasQuorum(): boolean;
+  /** Which majorities are lost. Absent on a node that runs alone. */
+  readonly majority?: { readonly lost: LostMajority | undefined };
   /** Who keeps the map of the cluster. Undefined on a node that runs alone. */
   readonly coordinator: CoordinatorStatus | undefined;
   /** The replicas that this node is still getting. Undefined if there are none. */

@@ -29,6 +29,8 @@ export interface ConditionPorts {
   detoured(): readonly NodeId[];
   probes(): SwimMetrics['probes'];
   onChanged(): void;
+  /** Lets other checks share the timer. */
+  onCheck?(): void;
 }
 
 export class ConditionWatch {
@@ -60,6 +62,7 @@ export class ConditionWatch {
   }
 
   #check(): void {
+    this.#ports.onCheck?.();
     this.#checkUdp();
     if (this.#refusal && nowMs(this.#ports.clock) - this.#refusal.atMs > refusalLastsMs) this.#refusal = undefined;
     const { state, syncMs } = this.#ports.disk() ?? {};

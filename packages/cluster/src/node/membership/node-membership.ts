@@ -40,6 +40,8 @@ export interface MembershipObserver {
   onJoined?(clusterId: ClusterId, how: JoinedHow): void;
   /** Called with all other members, at most once per turn of the event loop after they have changed. */
   onMembers?(others: readonly SwimMember<MemberMetadata>[]): void;
+  /** Called about once a second. */
+  onCheck?(): void;
 }
 
 /** What `open` has read and bound. */
@@ -140,6 +142,9 @@ export class NodeMembership {
       detoured: () => driver.links.dialer.detours?.peers ?? [],
       probes: () => swim.metrics().probes,
       onChanged: () => void this.publish(),
+      onCheck: () => {
+        for (const observer of this.#observers) observer.onCheck?.();
+      },
     });
     swim.on('rejected', (event) => this.#conditions.rejected(event));
     this.cluster = new ClusterMembership({

@@ -11,6 +11,7 @@ const rewordAfterMs = 30_000;
 const reasonLengthMax = 120;
 
 export const diskIsFull = 'its disk is full';
+export const logHasFailed = 'its log has failed';
 /** Such a node takes no new data, but can still write what frees room. */
 export const diskIsLow = 'its disk is nearly full';
 
@@ -70,7 +71,7 @@ export class RoomWatch {
 
   #read(): LackOfRoom | undefined {
     const logs = this.#ports.logs();
-    if (logs.includes('failed')) return { reason: 'its log has failed', cannotWrite: true };
+    if (logs.includes('failed')) return { reason: logHasFailed, cannotWrite: true };
     const level = this.#ports.level();
     const disk = logs.includes('full') || level === 'exhausted' ? diskIsFull : this.#ports.storeProblem();
     if (disk !== undefined) return { reason: printable(disk), cannotWrite: true };

@@ -1,0 +1,54 @@
+import { tracingChannel } from 'node:diagnostics_channel';
+import { nowMs, type Clock, type NodeId } from '@engram/kernel';
+
+/** The calls of one method in this process, since the node's start. */
+export interface CallMetrics {
+  /** Calls that have not settled. */
+  readonly open: number;
+  readonly resolved: number;
+  readonly rejected: number;
+  /** The time of all settled calls together. */
+  readonly seconds: number;
+}
+
+const channel = tracingChannel('engram.cluster.call');
+
+/** Counts the calls of a node, and publishes them on a tracing channel. */
+export class CallWatch {
+  readonly #node: NodeId;
+  readonly #clock: Clock;
+  readonly #counts = new Map<string, Record<keyof CallMetrics, number>>();
+
+  constructor(node: NodeId, clock: Clock) {
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  /** @param key The key, name or space that the call is about. */
+  run<Result>(method: string, key: unknown, call: () => Promise<Result>): Promise<Result> {
+    const startedAtMs = nowMs(this.#clock);
+    const running = channel.tracePromise(call, { node: this.#node, method, key });
+    const counts = this.#counts.get(method) ?? { open: 0, resolved: 0, rejected: 0, seconds: 0 };
+    this.#counts.set(method, counts);
+    counts.open++;
+    const settled = (outcome: 'resolved' | 'rejected'): void => {
+      counts.open--;
+      counts[outcome]++;
+      counts.seconds += (nowMs(this.#clock) - startedAtMs) / 1_000;
+    };
+    return running.then(
+      (result) => {
+        settled('resolved');
+        return result;
+      },
+      (error: unknown) => {
+        settled('rejected');
+        throw error;
+      },
+    );
+  }
+
+  metrics(): Record<string, CallMetrics> {
+    return Object.fromEntries([...this.#counts].map(([method, counts]) => [method, { ...counts }]));
+  }
+}

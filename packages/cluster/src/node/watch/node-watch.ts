@@ -1,0 +1,120 @@
+import type { Clock, NodeId } from '@engram/kernel';
+import { replicasOf } from '@engram/placement';
+import type { SwimMetrics } from '@engram/swim';
+import type { NodeEvents } from '../node-events.js';
+import { partitionsShortOf } from '../replicas/replica-count.js';
+import { logHasFailed } from '../replicas/room-watch.js';
+import type { ReplicatingNode } from '../replicating-node.js';
+import { CallWatch, type CallMetrics } from './call-watch.js';
+
+/** The state of a node at one moment, and its counters since its start. Later releases may add fields. */
+export interface NodeMetrics {
+  readonly isReady: boolean;
+  readonly hasFailed: boolean;
+  /** Whether a majority of the voters has answered within the last seconds. */
+  readonly hasQuorum: boolean;
+  /** Numbers of partitions. All are 0 until the node knows the map of its cluster. */
+  readonly partitions: {
+    readonly total: number;
+    /** Those whose primary is this node. */
+    readonly primary: number;
+    /** Those of which this node has a replica, as the primary or as a follower. */
+    readonly replica: number;
+    /** Those of the whole cluster with fewer live replicas than its policy asks for. */
+    readonly underReplicated: number;
+    /** Those in `lostMajority`. */
+    readonly withoutMajority: number;
+  };
+  readonly replication: {
+    /** The entries of this primary that its slowest follower lacks. */
+    readonly lagEntries: number;
+    /** The age of the oldest entry that a follower lacks. */
+    readonly lagSeconds: number;
+    /** The entries of this primary that no quorum has yet. */
+    readonly unshippedEntries: number;
+    readonly entriesShipped: number;
+    readonly entriesReceived: number;
+    readonly snapshotsSent: number;
+    readonly snapshotsReceived: number;
+  };
+  /** By method, such as `append` or `value.change`. A method appears with its first call. */
+  readonly calls: Readonly<Record<string, CallMetrics>>;
+  readonly swim: SwimMetrics;
+}
+
+const badDiskReason = 'a write to the disk of this node has failed; check the disk, then restart the node';
+
+/** Tells a program how its node is: through metrics, the event `failed`, and warnings of a lost majority. */
+export class NodeWatch {
+  readonly calls: CallWatch;
+  /** The way back from a lost majority, as the warning names it. */
+  recovery = 'run `engram cluster recover`';
+  readonly #node: ReplicatingNode;
+  readonly #events: NodeEvents;
+  #wasFailed = false;
+
+  constructor(node: ReplicatingNode, events: NodeEvents, clock: Clock) {
+    this.calls = new CallWatch(node.id, clock);
+    this.#node = node;
+    this.#events = events;
+    node.peers.observe({ onCheck: () => this.#check() });
+  }
+
+  metrics(): NodeMetrics {
+    const { id, driver, failure, isClosing, waitsFor, peers } = this.#node;
+    const [map, status, counters] = [driver.map(), driver.replication(), driver.core?.replicationCounters()];
+    const [table, followers] = [map?.table ?? [], status?.peers ?? []];
+    return {
+      isReady: waitsFor === undefined && (failure ?? this.#failure) === undefined && !isClosing,
+      hasFailed: this.#failure !== undefined,
+      hasQuorum: driver.hasQuorum(),
+      partitions: {
+        total: table.length,
+        primary: table.filter(({ primary }) => primary === id).length,
+        replica: table.filter((placement) => replicasOf(placement).includes(id)).length,
+        underReplicated: map ? partitionsShortOf(map, (node) => this.#isAlive(node)).length : 0,
+        withoutMajority: driver.majority.lost?.partitions.length ?? 0,
+      },
+      replication: {
+        lagEntries: Math.max(0, ...followers.map(({ entries }) => entries)),
+        lagSeconds: Math.max(0, ...followers.map(({ seconds }) => seconds)),
+        unshippedEntries: status?.unshippedEntries ?? 0,
+        entriesShipped: counters?.entriesShipped ?? 0,
+        entriesReceived: counters?.entriesReceived ?? 0,
+        snapshotsSent: counters?.snapshotsSent ?? 0,
+        snapshotsReceived: counters?.snapshotsReceived ?? 0,
+      },
+      calls: this.calls.metrics(),
+      swim: peers.swim.metrics(),
+    };
+  }
+
+  /** Emits `failed` if the node has failed since the last call. */
+  checkFailure(): void {
+    const [reason, wasFailed] = [this.#failure, this.#wasFailed];
+    this.#wasFailed = reason !== undefined;
+    if (reason !== undefined && !wasFailed) this.#events.emit('failed', { reason });
+  }
+
+  /** A removal is asked for, and so no failure. */
+  get #failure(): string | undefined {
+    const { driver, membership } = this.#node;
+    const hasBadDisk = driver.lackOfRoom?.reason === logHasFailed || driver.hasLostVote;
+    return driver.failure ?? membership.failure ?? (hasBadDisk ? badDiskReason : undefined);
+  }
+
+  #check(): void {
+    this.checkFailure();
+    const { driver, failure, isClosing } = this.#node;
+    if (driver.core === undefined || failure !== undefined || isClosing) return;
+    const map = driver.map();
+    const lacksVoters = driver.coordinator.name === 'builtin' && (map === undefined || !driver.hasQuorum());
+    driver.majority.check({ map, lacksVoters, isAlive: (node) => this.#isAlive(node) }, this.recovery);
+  }
+
+  /** A leaving node counts until it has gone. */
+  #isAlive(node: NodeId): boolean {
+    const { id, driver } = this.#node;
+    return node === id ? driver.hasKnownDisk : driver.isAlive(node);
+  }
+}

@@ -1,0 +1,125 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { tracingChannel } from 'node:diagnostics_channel';
+import { expect, onTestFinished, test } from 'vitest';
+import { seeds } from '../../../../test-tier.js';
+import { Cluster } from '../../src/testing/simulate-cluster.js';
+
+const payload = Uint8Array.of(1);
+const back = 'the voters and all partitions have a majority again';
+
+async function formed(nodes: number, replicas = 3) {
+  const stateMachine = () => ({ apply() {}, snapshot: () => [], merge() {} });
+  const cluster = new Cluster({
+    seed: seeds(1)[0]!,
+    nodes,
+    stateMachine,
+    node: { policies: { partitions: 6, replicas } },
+  });
+  const warnings = cluster.nodes.map((machine) => {
+    const lines: string[] = [];
+    machine.onWarning = (line) => void (/gone for good|majority again/.test(line) && lines.push(line));
+    return lines;
+  });
+  expect(await cluster.run(60_000, () => cluster.nodes.every(({ isReady }) => isReady))).toBe(true);
+  return { cluster, warnings, machines: cluster.nodes, node: cluster.nodes[0]!.node! };
+}
+
+test('a failover, a long pause, a leave and a slow start of all nodes cause no warning of a lost majority', async () => {
+  const { cluster, warnings, machines, node } = await formed(3);
+  machines[0].pause(15_000);
+  await cluster.run(25_000);
+  machines[1].kill();
+  await cluster.run(20_000);
+  expect(node.metrics().partitions).toMatchObject({ underReplicated: 6, withoutMajority: 0 });
+  for (const machine of [machines[0], machines[2]]) machine.kill();
+  for (const machine of machines) {
+    machine.restart();
+    await cluster.run(15_000);
+  }
+  machines[2].stop();
+  await cluster.run(20_000);
+  expect(warnings.flat()).toEqual([]);
+});
+
+test('a node reports lost voters once, stays ready, and says when recover() has ended it', async () => {
+  const { cluster, warnings, machines, node } = await formed(3);
+  machines[1].kill();
+  machines[2].kill();
+  await cluster.run(40_000);
+  expect(node.lostMajority).toEqual({
+    voters: true,
+    partitions: [0, 1, 2, 3, 4, 5],
+    absent: [machines[1].id, machines[2].id],
+  });
+  expect(node.metrics()).toMatchObject({ isReady: true, hasQuorum: false, hasFailed: false });
+  await cluster.settle(machines[0].within((own) => own.recover()));
+  await cluster.run(3_000);
+  expect(node.lostMajority).toBeUndefined();
+  expect(warnings[0]).toEqual([expect.stringMatching(/no majority of the voters.*call recover\(\)/), back]);
+});
+
+test('two of three nodes that return with empty disks are a lost majority', async () => {
+  const { cluster, machines, node } = await formed(3);
+  machines[1].restart('empty');
+  machines[2].restart('empty');
+  await cluster.run(25_000);
+  expect(node.lostMajority).toMatchObject({ voters: true, absent: [machines[1].id, machines[2].id] });
+});
+
+test('partitions without a majority are reported while the voters have one, until their node is back', async () => {
+  const { cluster, warnings, machines, node } = await formed(3, 1);
+  const { primary } = machines[2].node!.metrics().partitions;
+  machines[2].kill();
+  await cluster.run(35_000);
+  expect(node.lostMajority).toMatchObject({ voters: false, absent: [machines[2].id] });
+  expect(node.metrics()).toMatchObject({ hasQuorum: true, partitions: { total: 6, withoutMajority: primary } });
+  machines[2].restart();
+  await cluster.run(10_000);
+  expect(warnings[0]).toEqual([expect.stringContaining('no majority of replicas'), back]);
+});
+
+test.each(['state machine', 'disk'])('a node whose %s fails emits failed once', async (part) => {
+  const {
+    cluster,
+    machines: [machine],
+    node,
+  } = await formed(1);
+  const events: unknown[] = [];
+  node.on('failed', (event) => events.push(event));
+  if (part === 'disk') machine.diskFails = true;
+  else machine.state.apply = () => JSON.parse('{');
+  await expect(cluster.settle(machine.append('key', payload))).rejects.toThrow();
+  await cluster.run(3_000);
+  expect(events).toEqual([{ reason: part === 'disk' ? expect.stringContaining('check the disk') : node.failure }]);
+  expect(node.metrics()).toMatchObject({ hasFailed: true, isReady: false });
+});
+
+test('calls are counted and traced, and the function of a lock runs in the store of its call', async () => {
+  const {
+    cluster,
+    machines: [machine],
+    node,
+  } = await formed(1);
+  const [channel, store, ended] = [tracingChannel('engram.cluster.call'), new AsyncLocalStorage(), []];
+  const subscribers = { asyncEnd: (call) => ended.push(call) };
+  channel.subscribe(subscribers);
+  channel.start.bindStore(store, ({ method }) => method);
+  onTestFinished(() => {
+    channel.unsubscribe(subscribers);
+    channel.start.unbindStore(store);
+    store.disable();
+  });
+  await cluster.settle(machine.append('key', payload));
+  await expect(cluster.settle(machine.read('key'))).rejects.toThrow('readKey');
+  await cluster.settle(
+    machine.within((own) => own.lock('job', () => [store.getStore(), own.metrics().calls.lock.open])),
+  );
+  expect(ended).toMatchObject([
+    { node: node.id, method: 'append', key: 'key', result: { copies: 1 } },
+    { method: 'read', error: { code: 'precondition_failed' } },
+    { method: 'lock', key: 'job', result: ['lock', 1] },
+  ]);
+  const { calls } = node.metrics();
+  expect(calls).toMatchObject({ append: { open: 0, resolved: 1, rejected: 0 }, read: { rejected: 1 } });
+  expect(calls.append.seconds).toBeGreaterThan(0);
+});
