@@ -18,6 +18,11 @@ export interface MembershipSettings {
   readonly cluster: ClusterId;
   /** Number of nodes that form a new cluster by themselves. Without it somebody calls `initialize` on one node. */
   readonly expect: number | undefined;
+  /**
+   * Whether there may be more nodes than `expect`. New ones could then form a second cluster before a busy member of the first
+   * has answered, so each waits for its silent seeds.
+   */
+  readonly mayOutnumberFounders?: boolean;
   readonly bind: string;
   readonly advertise?: string | undefined;
   readonly preset: SwimPreset;
@@ -65,6 +70,7 @@ export function settingsOfOptions(
     membership: {
       cluster,
       expect,
+      mayOutnumberFounders: discovery.length > 0 || join.length > (expect ?? Infinity),
       bind: options.listen,
       advertise: options.advertise,
       preset: options.preset,

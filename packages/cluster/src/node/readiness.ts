@@ -34,6 +34,15 @@ export class Readiness {
     return missing;
   }
 
+  /** Whether too few nodes run for this one to get ready. */
+  get needsOthers(): boolean {
+    const map = this.#driver.map();
+    if (map === undefined || !this.#driver.hasQuorum()) return true;
+    return map.table
+      .map(replicasOf)
+      .some((group) => 2 * group.filter((id) => this.#driver.isAlive(id)).length <= group.length);
+  }
+
   #missing(): string | undefined {
     const map = this.#driver.map();
     const formation = this.#membership.formation();

@@ -58,6 +58,8 @@ export interface OpeningNode {
 
 /** A node that is not ready by then says what it waits for. */
 const waitingReportedMs = 10_000;
+const startOthersHint =
+  'Start the other nodes without waiting for this one. A StatefulSet needs podManagementPolicy: Parallel for that.';
 const removedReason =
   'this node was removed from its cluster and can be stopped; with an empty data directory it joins as a new one';
 const leaveMs = 7_000;
@@ -258,7 +260,10 @@ export class ReplicatingNode {
     after(this.#host.clock, waitingReportedMs, () => {
       const { waitsFor } = this;
       if (waitsFor !== undefined && !this.isClosing)
-        log.warn({ waitsFor }, `node ${this.id} is not ready yet; it waits for: ${waitsFor}`);
+        log.warn(
+          { waitsFor, ...(this.#readiness.needsOthers && { hint: startOthersHint }) },
+          `node ${this.id} is not ready yet; it waits for: ${waitsFor}`,
+        );
     });
   }
 

@@ -1,6 +1,7 @@
 import { replicasOf } from '@engram/placement/core';
 import { expect, test } from 'vitest';
 import type { LeaveOptions } from '../../src/index.js';
+import { swimAddressOf } from '../../src/testing/simulated-machine.js';
 import { TestCluster, type Node } from './test-cluster.js';
 
 async function formed(nodes: number, replicas = 3) {
@@ -108,4 +109,14 @@ test('wrong options of a leave are refused before it begins', async () => {
     await expect(cluster.nodes[0].node.leave(options)).rejects.toMatchObject({ code: 'invalid_options' });
   await write(cluster, 'late');
   expect(await leave(cluster, cluster.nodes, 500, 'SIGTERM')).toEqual([]);
+});
+
+test('as many newcomers as form a cluster join the existing one, although it answers late', async () => {
+  const cluster = await formed(1);
+  const { clusterId } = cluster.agreed;
+  cluster.nodes[0].pause(7_000);
+  cluster.sim.program.optionsOf = () => ({ expect: 3, join: [1, 2, 3, 4].map(swimAddressOf) });
+  const newcomers = [cluster.join(), cluster.join(), cluster.join()];
+  expect(await cluster.until(() => newcomers.every(({ isReady }) => isReady), 20_000)).toBe(true);
+  for (const { node } of newcomers) expect(node.driver.map().clusterId).toBe(clusterId);
 });

@@ -62,6 +62,8 @@ export interface ClusterMembershipOptions {
   readonly keyIds?: (() => readonly string[]) | undefined;
   /** What this node publishes about its faults. @default nothing @internal */
   readonly condition?: () => NodeCondition;
+  /** False while the node must not propose a new cluster. @default always true @internal */
+  readonly mayForm?: () => boolean;
   readonly log: MembershipErrors;
   /** Called when the node belongs to a cluster. */
   readonly onJoined: (clusterId: ClusterId, how: JoinedHow) => void;
@@ -176,6 +178,7 @@ export class ClusterMembership {
       }),
     );
     this.#options.onMembers?.(others);
+    if (this.#options.mayForm?.() === false) return;
     const peers = others.filter(({ state }) => state === 'alive');
     this.#formation.peers(
       peers.map(({ name, metadata }) => ({

@@ -6,7 +6,7 @@
  * ```
  */
 import { createDiscovery, type Discovery } from '@engram/discovery';
-import { EngramError, type Clock, type ClusterId, type Log, type NodeId, type Random } from '@engram/kernel';
+import { EngramError, nowMs, type Clock, type ClusterId, type Log, type NodeId, type Random } from '@engram/kernel';
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { PeerKeys } from '@engram/rpc';
 import { createSwim, Keyring, type SwimMember, type SwimNode } from '@engram/swim';
@@ -60,6 +60,8 @@ const knownAloneAfterMs = 1_000;
 const idCheckMs = 5_000;
 /** Time for handing over partitions. It takes a few round trips. */
 const handOverMs = 2_000;
+/** How long seeds that do not answer keep a new cluster from forming. */
+const silentSeedsMs = 15_000;
 const deregisterMs = 2_000;
 /** The pause before the seeds are contacted again doubles between these bounds. */
 const retrySeedsMs = 250;
@@ -77,6 +79,7 @@ export class NodeMembership {
   readonly #log: Log;
   readonly #peers: KnownPeersFile | undefined;
   readonly #conditions: ConditionWatch;
+  #hasAskedSeeds = false;
   readonly #observers: MembershipObserver[] = [];
   readonly #stopFollowingKeys: (() => void) | undefined;
   readonly #stopping = new AbortController();
@@ -148,6 +151,7 @@ export class NodeMembership {
     });
     swim.on('rejected', (event) => this.#conditions.rejected(event));
     this.cluster = new ClusterMembership({
+      mayForm: () => this.#hasAskedSeeds || settings.mayOutnumberFounders !== true,
       condition: () => this.#conditions.condition,
       swim,
       driver,
@@ -224,9 +228,23 @@ export class NodeMembership {
   contactSeeds(): ReturnType<SwimNode['join']> {
     this.discovery?.start();
     void this.#register();
-    return this.swim
-      .join({ signal: abortAfter(this.clock, this.#settings.joinTimeoutMs) })
-      .finally(() => void this.#retrySeeds());
+    const joined = this.swim.join({ signal: abortAfter(this.clock, this.#settings.joinTimeoutMs) });
+    if (this.#settings.mayOutnumberFounders === true) void this.#awaitSilentSeeds(joined);
+    return joined.finally(() => void this.#retrySeeds());
+  }
+
+  /** A seed that neither answers nor refuses may be a busy member of an existing cluster. */
+  async #awaitSilentSeeds(first: ReturnType<SwimNode['join']>): Promise<void> {
+    const { signal } = this.#stopping;
+    const endsAtMs = nowMs(this.clock) + silentSeedsMs;
+    const isDue = (): boolean =>
+      !signal.aborted && this.cluster.formation().state === 'forming' && nowMs(this.clock) < endsAtMs;
+    for (let attempt = first; ; attempt = this.swim.join({ signal })) {
+      const reasons = await attempt.then(({ failed }) => failed.map(({ reason }) => reason).join(), String);
+      if (!reasons.includes('no response') || !isDue()) break;
+    }
+    this.#hasAskedSeeds = true;
+    if (!signal.aborted) this.cluster.meet();
   }
 
   /** Tells the other nodes that the state of this one has changed. A node that is stopping tells nothing more. */
