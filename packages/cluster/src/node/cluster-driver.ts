@@ -82,6 +82,7 @@ import {
   votedForOtherCluster,
 } from './membership/join-checks.js';
 import { reportReplication } from './replicas/replication-reports.js';
+import { Backlog, missingAt } from './replicas/backlog.js';
 import { Filling, type FillingStatus } from './replicas/filling.js';
 import { FormatRecorder } from './admin/format-recorder.js';
 import { recordedFormat } from './storage/data-directory.js';
@@ -140,6 +141,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   #closed: Promise<void> | undefined;
   #isInMinorityMode: boolean;
   readonly #filling = new Filling();
+  readonly #backlog = new Backlog();
   readonly #waiters = new CoreWaiters();
   readonly #ownCalls = new Map<string, ForwardedCalls['answer']>();
 
@@ -402,7 +404,10 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     return this.#card;
   }
   get filling(): FillingStatus | undefined {
-    return this.#filling.status(this.#clock.now());
+    const now = this.#clock.now();
+    return (
+      this.#backlog.status(() => missingAt(this.core, this.map(), this.#card.id), now) ?? this.#filling.status(now)
+    );
   }
   get hasKnownDisk(): boolean {
     return this.map()?.roster.find(({ id }) => id === this.#card.id)?.storageId === this.#card.storageId;

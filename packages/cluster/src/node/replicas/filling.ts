@@ -3,15 +3,15 @@ import { replicasOf, type ClusterMap } from '@engram/placement';
 import type { NodeInfo } from '../../core/index.js';
 import { copiesWantedOf } from './replica-count.js';
 
-/** The replicas that a node with an empty disk is still getting. @inline */
+/** The replicas that a node with an empty or outdated disk is still getting. @inline */
 export interface FillingStatus {
   readonly replicas: number;
-  /** Whether the cluster lacks them because this node has lost its disk, and they are arriving. The node is not ready then. */
+  /** Whether the cluster lacks them because this node has lost its disk or was down, and they are arriving. The node is not ready then. */
   readonly isRestoring: boolean;
 }
 
 /** A repair that is stuck must not stop a rolling update, which may be what cures it. */
-const patienceMs = 60_000;
+export const patienceMs = 60_000;
 
 /** Follows how far this node is filled. A node that only adds to the cluster is ready meanwhile, so a new cluster does not wait. */
 export class Filling {
