@@ -175,6 +175,9 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       founding: options.founding,
       clusterId: () => this.#clusterId ?? this.#rumour?.clusterId,
       confirmCluster: () => this.#rumour?.accept(),
+      useAddresses: (roster) => {
+        if (!this.map()) this.#addresses.agreed(new Map(roster.map((node) => [node.id, node.addresses])));
+      },
       storedVote: () => readAcceptor(state, options.dataDirectory)?.accepted,
       dispatch: (event) => this.#dispatch(event),
       stop: (reason) => this.#fail(new EngramError('invalid_config', reason)),

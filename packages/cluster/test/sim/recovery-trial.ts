@@ -72,7 +72,7 @@ async function play(world: RecoveryWorld, note: (fact: string) => void): Promise
     const callers = [spared, ...world.running.filter(() => random.below(3) === 0)];
     const calls = callers.map((node) => node.within((handle) => handle.recover()));
     for (const call of calls) call.catch(() => undefined);
-    await runUnderLoad(5_000, () => hasBegun);
+    await runUnderLoad(10_000, () => hasBegun);
     if (hasBegun && random.below(2) === 0) {
       note('crashed meanwhile');
       await world.run(random.below(anyOf([20, 200, 1_500])));

@@ -172,3 +172,15 @@ test('a survivor that knows no recovery is named, and nothing is changed', async
 test.for([3, 7])('recoveries under load and crashes lose only what no survivor had: seed %i', async (seed) => {
   expect((await runRecoveryTrial({ seed })).violations).toEqual([]);
 });
+
+test('a running node is not given up because a restarted one has yet to meet it', async () => {
+  const world = await RecoveryWorld.formed(1, 1);
+  const [a, b] = [world.nodes[0]!, world.addNode()];
+  await world.expectWorking([a, b]);
+  a.kill();
+  await world.run(8_000);
+  a.restart();
+  await world.run(5_000, () => a.node !== undefined);
+  expect(a.node!.members()).toHaveLength(1);
+  expect(await world.recover(a)).toMatchObject({ isNeeded: false, survivors: ['n1', 'n2'] });
+});

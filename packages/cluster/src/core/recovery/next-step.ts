@@ -42,9 +42,13 @@ export interface RecoveryFacts {
   /** For a cluster whose map no survivor knows. */
   readonly founding: BootstrapPolicies;
   readonly wallClockMs: number;
+  readonly uptimeMs: number;
   /** A random number, so that groups of survivors which do not see each other begin different eras. */
   readonly salt: number;
 }
+
+/** Time for a running cluster to find a restarted node that it has taken for dead. */
+const reconnectMs = 30_000;
 
 /** @param surveys One of each live member. */
 export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFacts): RecoveryStep {
@@ -62,6 +66,8 @@ export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFact
   if (known && newest.every((state) => isQuorum(state, disks))) return stepWithVoters(survivors);
   if (survivors.some(({ holdsLease }) => holdsLease))
     return { kind: 'wait', reason: 'voters that seem lost still grant leases' };
+  if (!known && facts.uptimeMs < reconnectMs)
+    return { kind: 'wait', reason: 'a node that knows the map may still find this one' };
   return newEra(survivors, known, facts);
 }
 

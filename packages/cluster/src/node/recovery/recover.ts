@@ -9,7 +9,7 @@ import {
   type PlannedRecovery,
   type RecoveryStep,
 } from '../../core/recovery/next-step.js';
-import type { Attempt, Losses, Survey } from '../../core/recovery/survey.js';
+import { hasDisk, newestStates, type Attempt, type Losses, type Survey } from '../../core/recovery/survey.js';
 import { checkTimeout } from '../calls/open-calls.js';
 import type { RecoveryMember } from './recovery-member.js';
 import type { RecoveredState, RecoverOptions, RecoveryReport } from './recovery-report.js';
@@ -32,6 +32,7 @@ class RecoverCall {
   readonly #writable = new Set<number>();
   readonly #mapBefore: MapContent | undefined;
   readonly #awaited = new Set<string>();
+  readonly #confirmedLost = new Set<string>();
   #done: Attempt | undefined;
   #attempt: Attempt | undefined;
   #waitsFor: string | undefined;
@@ -91,6 +92,8 @@ class RecoverCall {
           return 'some partitions take no writes yet';
         return this.#report((done ?? step).losses, done !== undefined);
       default:
+        if (step.losses.lostNodes.some((id) => !this.#confirmedLost.has(id)))
+          return this.#callLost(step.losses, surveys);
         if (this.#isDryRun) return this.#report(step.losses, true);
         // They may only be restarting, so giving them up takes another call.
         if (done && done === this.#attempt)
@@ -127,6 +130,20 @@ class RecoverCall {
     return surveys.sort((a, b) => (a.card.id < b.card.id ? -1 : 1));
   }
 
+  /** After a restart or a split, membership may lack a running node for a while. So each is called before it is given up. */
+  async #callLost({ lostNodes }: Losses, surveys: readonly Survey[]): Promise<string> {
+    const roster = newestStates(surveys)[0]?.value.roster ?? [];
+    this.#member.parts.node.driver.recovery.useAddresses(roster);
+    await Promise.all(
+      lostNodes.map(async (id) => {
+        const answer = await this.#member.survey(id).catch(() => undefined);
+        if (!answer || answer.isExcluded || !hasDisk(roster, answer.card)) this.#confirmedLost.add(id);
+      }),
+    );
+    const running = lostNodes.find((id) => !this.#confirmedLost.has(id));
+    return running ? `${running} runs, and membership has yet to find it` : 'the lost nodes were slow to time out';
+  }
+
   #nextStep(surveys: readonly Survey[]): RecoveryStep {
     const { host, node } = this.#member.parts;
     const { recovery, coordinator } = node.driver;
@@ -138,6 +155,7 @@ class RecoverCall {
       clusterId,
       founding: recovery.founding,
       wallClockMs: host.wallClockMs(),
+      uptimeMs: nowMs(host.clock) - this.#member.startedAtMs,
       salt: host.random.fork(`era ${nowMs(host.clock)}`).below(2 ** 20),
     });
   }

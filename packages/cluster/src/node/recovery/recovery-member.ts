@@ -33,6 +33,7 @@ type Member = SwimMember<MemberMetadata>;
 /** The part of every node in recoveries: it answers surveys, keeps nodes of other eras out, and enters a new era. */
 export class RecoveryMember {
   readonly parts: RecoveryParts;
+  readonly startedAtMs: number;
   readonly #reservation = new EraReservation();
   /** The generations of members that have stopped for good, so that they are not asked again. */
   readonly #excluded = new Map<NodeId, number>();
@@ -44,6 +45,7 @@ export class RecoveryMember {
 
   constructor(parts: RecoveryParts) {
     this.parts = parts;
+    this.startedAtMs = nowMs(parts.host.clock);
   }
 
   /** Must be called before the node listens. @throws EngramError `store_damaged` */

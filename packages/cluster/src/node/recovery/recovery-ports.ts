@@ -9,6 +9,8 @@ export interface RecoveryPorts {
   clusterId(): ClusterId | undefined;
   /** Lets the node join the cluster that it has heard of, without waiting for its map. */
   confirmCluster(): void;
+  /** Lets a node that has no map call the nodes of this roster. */
+  useAddresses(roster: MapContent['roster']): void;
   storedVote(): Accepted<MapContent> | undefined;
   dispatch(event: ClusterEvent): void;
   /** Ends replication until the next start. */
