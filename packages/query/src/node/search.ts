@@ -286,8 +286,9 @@ function checkOptions<Query, Hit>(options: SearchOptions<Query, Hit>): void {
       throw new OptionsError(`shards.${name}.replicas`, 'must be a list of functions, with at least one');
     if (machines.length !== replicas.length)
       throw new OptionsError(`shards.${name}.machines`, 'must name the machine of each replica');
-    if (weight !== undefined && !(Number.isFinite(weight) && weight >= 0))
-      throw new OptionsError(`shards.${name}.weight`, `must be a number from 0 on, not ${describeValue(weight)}`);
+    // The sum of all weights must be finite too.
+    if (weight !== undefined && !(Number.isFinite(weight) && weight >= 0 && weight <= 1e300))
+      throw new OptionsError(`shards.${name}.weight`, `must be a number from 0 to 1e300, not ${describeValue(weight)}`);
   }
 }
 
