@@ -46,7 +46,8 @@ function excuseFor(members: readonly string[], lost: readonly Loss[], isPermanen
   if (lost.some(({ by }) => by === 'SIGKILL')) return 'SIGKILL';
   const crash = lost.find(({ by }) => by === 'crash')!;
   if (isDecisive([crash])) return crash.serving.length < 3 ? 'crash among fewer than three' : undefined;
-  if (isPermanent || crash.isAfterDeploy) return undefined;
+  // Two pods survive no crash, wherever the copies of a third went.
+  if (isPermanent || (crash.isAfterDeploy && crash.serving.length > 2)) return undefined;
   const hasSpare = crash.serving.some((id) => !members.includes(id));
   const isUnavoidable = ({ atMs, stoppedAtMs = atMs }: Loss): boolean =>
     stoppedAtMs <= crash.atMs && atMs <= crash.atMs + closeMs && (!hasSpare || crash.atMs - atMs < replaceMs);

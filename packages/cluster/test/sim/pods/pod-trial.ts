@@ -269,7 +269,8 @@ class PodTrial {
 
   #readMaps(): void {
     const known = this.#map;
-    for (const { node } of this.#processes.values()) {
+    for (const [machine, process] of this.#processes) {
+      const node = process.node ?? machine.node;
       const map = node?.driver.map();
       if (map && !this.#clusterIds.has(map.clusterId)) {
         if (known && this.#excused.size === 0) this.#violate(`second cluster: ${node!.id} has formed one`);
