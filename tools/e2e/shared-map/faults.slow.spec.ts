@@ -27,7 +27,15 @@ test.each(seeds(...range(Number(process.env['MAP_SEEDS'] ?? 8))))(
     const options = { collectDeletes: seed % 4 > 0 };
     const maps = await openAll(world, options);
     const reports: string[] = [];
-    const watch = (map: Sets): unknown => map.on('peer-reported', ({ reason }) => reports.push(reason));
+    const rewound = new Set<number>();
+    const isTrue = (index: number, peer: number, reason: string): boolean => {
+      if (reason.includes('its file lacks')) return rewound.has(index);
+      const [, ms, relation] = /clock is at least (\d+) ms (\w+)/.exec(reason) ?? [];
+      const aheadMs = machines[peer]!.clockAheadMs - machines[index]!.clockAheadMs;
+      return Number(ms) <= (relation === 'ahead' ? aheadMs : -aheadMs);
+    };
+    const watch = (map: Sets, index: number): unknown =>
+      map.on('peer-reported', ({ peer, reason }) => isTrue(index, Number(peer), reason) || reports.push(reason));
     maps.forEach(watch);
     // All create the large value at once. In some seeds it expires, and each write renews it.
     const large = seed % 4 === 3 ? { ttlMs: 600_000 } : {};
@@ -47,9 +55,24 @@ test.each(seeds(...range(Number(process.env['MAP_SEEDS'] ?? 8))))(
       if (!exists) removed.add(what);
       void map.saved().then(() => exists !== removed.has(what) && model.set(what, exists));
     };
-    world.lossRate = random.pick([0, 0.1, 0.3]);
+    const lossRate = (world.lossRate = random.pick([0, 0.1, 0.3]));
+    const snapshots = machines.map((_, index) => [world.snapshot(index)]);
+    /** What only one disk has cannot outlast that disk, so the peers get everything first. */
+    const rewind = async (index: number): Promise<void> => {
+      world.lossRate = 0;
+      for (const machine of machines) machine.isCutOff = false;
+      await world.run(30_000);
+      world.lossRate = lossRate;
+      if (random.chance(0.5)) world.loseTail(index);
+      else random.pick(snapshots[index]!)();
+      rewound.add(index);
+      for (const machine of machines) machine.isCutOff = random.chance(0.4);
+      watch((maps[index] = await open(world, index, options)), index);
+    };
     for (let step = 0; step < 80; step++) {
       const index = random.below(3);
+      if (random.chance(0.2)) snapshots[index]!.push(world.snapshot(index));
+      if (random.chance(0.025)) await rewind(index);
       const map = maps[index]!;
       const action = random.pick(['add', 'add', 'add', 'remove', 'create', 'delete', 'brief', 'reuse', 'cut', 'crash']);
       // A first deadline or a renewal, perhaps of a key that another process has deleted.
@@ -79,7 +102,7 @@ test.each(seeds(...range(Number(process.env['MAP_SEEDS'] ?? 8))))(
       else if (action === 'crash') {
         world.crash(index);
         machines[index]!.isCutOff ||= random.chance(0.3);
-        watch((maps[index] = await open(world, index, options)));
+        watch((maps[index] = await open(world, index, options)), index);
       }
       await world.run(random.pick([0, 5, 20, 40, 100, 1_000]));
     }
@@ -97,6 +120,31 @@ test.each(seeds(...range(Number(process.env['MAP_SEEDS'] ?? 8))))(
       expect([contentOf(map), map.size, map.has('brief')]).toEqual([contentOf(maps[0]!), [...map].length, false]);
     }
     expect([model.size > 10, reports]).toEqual([true, []]);
+  },
+);
+
+test.each(seeds(...range(Number(process.env['MAP_SEEDS'] ?? 8))))(
+  'a value that nobody renews lasts for its window and no longer, although clocks differ: seed %i',
+  async (seed) => {
+    const world = new World(seed, 3);
+    const { random } = world;
+    const [ttlMs, skewMs] = [3_000, random.pick([50, 300, 1_000, 2_000])];
+    // Processes that have not heard of each other's creation yet share the later deadline. They sync before they send.
+    const spreadMs = 500;
+    for (const machine of world.machines) machine.clockAheadMs = random.below(skewMs);
+    const maps = await openAll(world, { collectDeletes: random.chance(0.5) });
+    const firstHits = new Map<Sets, number>();
+    while (world.nowMs < 4 * ttlMs) {
+      const writer = random.pick(maps);
+      if (!writer.has('hits')) firstHits.set(writer, world.nowMs);
+      add(writer, 'hits', [world.nowMs], writer.has('hits') ? {} : { ttlMs });
+      expect(writer.get('hits')!.has(world.nowMs)).toBe(true);
+      await world.run(random.pick([20, 100, 400]));
+      const shown = maps.flatMap((map) => map.get('hits')?.value ?? []);
+      expect(world.nowMs - Math.min(...shown)).toBeLessThanOrEqual(ttlMs + skewMs + spreadMs);
+      for (const [map, atMs] of firstHits)
+        if (world.nowMs < atMs + ttlMs - skewMs) expect(map.get('hits')?.has(atMs)).toBe(true);
+    }
   },
 );
 
@@ -119,12 +167,18 @@ test('while all change one large value, neither pushes, comparisons nor files ca
   expect(world.writtenBytes / 300).toBeLessThan(300);
 });
 
-test('an actor outlasts a crash, before which no peer has got a write that the file lacks', async () => {
-  const world = new World(1, 2);
+test.each([
+  ['keeps its actor if its peers answer', false, 1],
+  ['takes a new actor if it is cut off', true, 12],
+])('after a crash, no peer has a write that the file lacks, and the map %s', async (_name, isCutOff, actors) => {
+  const world = new World(1, 5);
   const peer = await open(world, 1);
+  for (const index of [2, 3, 4]) await open(world, index);
+  const reports: unknown[] = [];
   for (const round of range(12)) {
-    world.machines[0]!.isCutOff = true;
+    world.machines[0]!.isCutOff = isCutOff;
     const map = await open(world, 0);
+    map.on('peer-reported', (report) => reports.push(report));
     add(map, 'key', [round]);
     await world.settle(map.saved());
     world.machines[0]!.isCutOff = false;
@@ -134,7 +188,8 @@ test('an actor outlasts a crash, before which no peer has got a write that the f
     await world.run(30);
     world.crash(0);
   }
-  expect(Object.keys(peer.get('key')!.toJSON().known!)).toHaveLength(1);
+  expect(Object.keys(peer.get('key')!.toJSON().known!)).toHaveLength(actors);
+  expect(reports).toEqual([]);
 });
 
 test('a process that returns after an hour brings back no deleted or expired key, and ends no renewed one', async () => {

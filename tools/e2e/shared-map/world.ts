@@ -66,6 +66,26 @@ export class World {
     }
   }
 
+  /** Copies the files of a machine. The returned function crashes it, and puts the copy back. */
+  snapshot(index: number): () => void {
+    const { files } = this.machines[index]!;
+    const copy = structuredClone(files);
+    return () => {
+      this.crash(index);
+      files.clear();
+      for (const [path, { text }] of copy) files.set(path, { text, synced: text.length });
+    };
+  }
+
+  /** A crash that also takes synced lines. */
+  loseTail(index: number): void {
+    this.crash(index);
+    for (const file of this.machines[index]!.files.values()) {
+      file.synced = Math.max(file.text.indexOf('\n') + 1, this.random.below(file.text.length + 1));
+      file.text = file.text.slice(0, file.synced);
+    }
+  }
+
   /** What `openSharedMap` needs to run on a machine, until its next crash. */
   optionsOf(index: number): SharedMapOptions {
     const machine = this.machines[index]!;

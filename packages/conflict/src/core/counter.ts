@@ -2,7 +2,17 @@ import { describeValue, wrongArgument } from '@engram/kernel';
 import { recogniseCopies } from '@engram/kernel/internal/realms';
 import { flatDeltas } from './delta.js';
 import { malformed, readRows, readText } from './read-json.js';
-import { byKey, checkActor, emptyState, readState, Replicated, rules, state, type Rules } from './replicated.js';
+import {
+  byKey,
+  checkActor,
+  emptyState,
+  operations,
+  readState,
+  Replicated,
+  rules,
+  state,
+  type Rules,
+} from './replicated.js';
 import { joinByKey, put, trieOf } from './trie.js';
 
 /** The sums of one actor, and how much of each a map has removed. All four only grow, so the larger one is the later one. */
@@ -56,6 +66,11 @@ export class Counter extends Replicated<Content> {
   /** @internal */
   get [rules](): Rules<Content> {
     return Counter.#rules;
+  }
+
+  /** @internal */
+  override *[operations](): Iterable<readonly [actor: string, count: number]> {
+    for (const [actor, [up, down]] of this[state].content) yield [actor, up + down];
   }
 
   /** All increments less all decrements. It can be negative. */

@@ -42,6 +42,8 @@ export const rules = Symbol.for('engram.rules');
 export const state = Symbol('state');
 /** By this member, `@engram/gossip` recognises the types whose deltas it sends. */
 const digest = Symbol.for('engram.digest');
+/** By this member, `@engram/gossip` notices that a peer has operations which their own writer has lost. */
+export const operations = Symbol.for('engram.operations');
 
 /** What `Counter`, `ObservedSet`, `Register` and `ObservedMap` have in common. All are immutable. */
 export abstract class Replicated<Content = unknown> {
@@ -88,6 +90,11 @@ export abstract class Replicated<Content = unknown> {
   /** @internal A hash of the state. After a change, only the changed entries are hashed again. */
   [digest](): bigint {
     return hash64(JSON.stringify([...this[state].known]), this[rules].deltas!.digest(this[state].content));
+  }
+
+  /** @internal For each actor, a number that grows with its operations. */
+  [operations](): Iterable<readonly [actor: string, count: number]> {
+    return this[state].known;
   }
 
   /** For `JSON.stringify` and `from`. Equal states give equal texts. */

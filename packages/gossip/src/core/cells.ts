@@ -14,6 +14,8 @@ export interface ValueCodec<Value> {
     /** Returns `present` itself if nothing is new, and undefined if the delta comes too early. */
     merge(present: Value, delta: unknown): Value | undefined;
     digest(value: Value): bigint;
+    /** For each actor, a number that grows with its operations. */
+    operations(value: Value): Iterable<readonly [actor: string, count: number]>;
   };
 }
 

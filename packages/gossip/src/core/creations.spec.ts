@@ -146,3 +146,25 @@ test.each<[string, string, unknown]>([
 ])('a malformed record is refused: %#', (...record) => {
   expect(() => replica('a').merge(...record)).toThrow('is not a record of a shared map');
 });
+
+test.each([
+  ['ends the old value at once', 50, undefined, 2],
+  ['ends it also for a write that renews', 50, 10, 2],
+  ['that is far ahead neither ends nor extends the old value', 5_000, undefined, 9],
+  ['that is far ahead adds nothing to a renewal', 5_000, 10, 9],
+])('a key that is created again by a faster clock %s', (_name, behindMs, ttlMs, shown) => {
+  const [fast, slow] = [replica('a'), replica('b')];
+  fast.set('key', 9, 10_000);
+  const old = recordsOf(fast);
+  exchange(fast, slow);
+  fast.advance(10_000);
+  slow.advance(10_000 - behindMs);
+  fast.set('key', 1, 10_000);
+  exchange(fast, slow);
+  for (const record of old) slow.merge(...record);
+  slow.set('key', 2, ttlMs);
+  expect(slow.value('key')).toBe(shown);
+  exchange(slow, fast);
+  slow.advance(10_000);
+  for (const map of [fast, slow]) expect(map.value('key')).toBe(shown === 2 ? 2 : 1);
+});

@@ -1,6 +1,7 @@
 import type { Cell, Cells, Input } from './cells.js';
 import { DeadlineHeap } from './deadline-heap.js';
 import { collectedTree, creationsTree, notARecord, type Change } from './map-trees.js';
+import { clockSkewMsMax } from './peer-clocks.js';
 import { includes, packRanges, union, unpackRanges, type Ranges } from './serial-ranges.js';
 
 /** A key from the `set` that created it until its delete or expiry. Times are milliseconds since 1970. */
@@ -45,6 +46,7 @@ export class Creations<Value> {
   readonly #counts = { lasting: 0, expiring: 0 };
   #arrivals = 0;
   #nowMs = 0;
+  #missedLifetimeMs: number | undefined;
 
   constructor(cells: Cells<Value>, origin: string, changed: (change: Change) => void) {
     this.#cells = cells;
@@ -54,6 +56,17 @@ export class Creations<Value> {
 
   get isEmpty(): boolean {
     return this.#bySerial.size + this.#collected.size === 0;
+  }
+
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
+  /** The lifetime of a creation that had expired when it arrived, if there was one since the last call. */
+  takeMissed(): number | undefined {
+    const lifetimeMs = this.#missedLifetimeMs;
+    this.#missedLifetimeMs = undefined;
+    return lifetimeMs;
   }
 
   /** Never too late, but too early after a renewal. */
@@ -97,7 +110,12 @@ export class Creations<Value> {
   /** Writes to a creation, or makes a new one. The first deadline of a target makes its successor. */
   write(key: string, target: Source | undefined, value: Value, ttlMs: number | undefined): void {
     const isExpiring = ttlMs !== undefined || (target !== undefined && target.expiresAt > 0);
-    const deadlines = [this.#nowMs + Math.ceil(ttlMs ?? 0), ...this.of(key).map(({ expiresAt }) => expiresAt)];
+    const deadlines = [
+      this.#nowMs + Math.ceil(ttlMs ?? 0),
+      ...(target?.expiresAt
+        ? [this.#lastOverlapping(key, target).expiresAt]
+        : [this.#timeOf(key) + 1, ...this.of(key).map(({ expiresAt }) => expiresAt)]),
+    ];
     const expiresAt = isExpiring ? Math.min(Math.max(...deadlines), Number.MAX_SAFE_INTEGER) : 0;
     const id = target?.id ?? this.#nextId(key, isExpiring);
     this.merge(
@@ -119,8 +137,11 @@ export class Creations<Value> {
     const { block, serial, key } = partsOf(id);
     const present = this.get(id);
     const isIn = (name: string): boolean => includes(this.#collected.get(name) ?? none, serial);
-    if (!present && (isIn(originalOf(block)) || (expiresAt > 0 ? expiresAt <= this.#nowMs : isIn(successorOf(block)))))
+    if (!present && (isIn(originalOf(block)) || (expiresAt === 0 && isIn(successorOf(block))))) return true;
+    if (!present && expiresAt > 0 && expiresAt <= this.#timeOf(key)) {
+      this.#missedLifetimeMs = expiresAt - createdAt;
       return true;
+    }
     const merged = this.#cells.merge(key, present?.cell, input);
     if (!merged) return false;
     if (!merged.cell) throw notARecord(null);
@@ -137,6 +158,7 @@ export class Creations<Value> {
       merged.delta === undefined ? undefined : JSON.stringify([createdAt, creation.expiresAt, merged.delta]);
     this.#changed({ tree: creationsTree, key: id, delta });
     if (!present && originalOf(block) !== block && lifeOf(id) === undefined) this.collect(block, [serial, 1]);
+    if (!present && createdAt > this.#nowMs) this.#dropOvertaken(key);
     return true;
   }
 
@@ -176,12 +198,31 @@ export class Creations<Value> {
    * Any earlier, a key that was deleted and set again could inherit the old deadline, while the delete is on its way.
    */
   #extend(key: string, creation: Creation<Value>): void {
-    let last = creation;
-    for (const other of this.of(key))
-      if (other.createdAt < last.expiresAt && other.expiresAt > last.expiresAt) last = other;
+    const last = this.#lastOverlapping(key, creation);
     if (last.expiresAt <= this.#nowMs || this.#cells.contains(key, last.cell!, creation.cell!)) return;
     creation.expiresAt = last.expiresAt;
     this.#changed({ tree: creationsTree, key: creation.id });
+  }
+
+  /** The one that ends last, of those that follow a creation without a gap. One that began after its end is a new value. */
+  #lastOverlapping<First extends Source>(key: string, first: First): First | Creation<Value> {
+    let last: First | Creation<Value> = first;
+    for (const other of this.of(key))
+      if (other.createdAt < last.expiresAt && other.expiresAt > last.expiresAt) last = other;
+    return last;
+  }
+
+  /** The time that a key has reached, here or at a peer that created it. A clock that is far ahead must not end values. */
+  #timeOf(key: string): number {
+    const latest = this.of(key).findLast(({ createdAt }) => createdAt <= this.#nowMs + clockSkewMsMax);
+    return Math.max(this.#nowMs, latest?.createdAt ?? 0);
+  }
+
+  /** A faster clock has seen the key expire, and created it again. An `update` here would mix the old value with the new one. */
+  #dropOvertaken(key: string): void {
+    const timeMs = this.#timeOf(key);
+    for (const creation of this.of(key))
+      if (creation.expiresAt > 0 && this.#lastOverlapping(key, creation).expiresAt <= timeMs) this.drop(creation);
   }
 
   /** Forgets a creation. Something else must keep its copies from returning. */

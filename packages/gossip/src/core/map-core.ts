@@ -7,6 +7,7 @@ import type { GossipEffect, GossipOptions } from './gossip.js';
 import { earlier, MapComparison } from './map-comparison.js';
 import type { MapRecords } from './map-records.js';
 import { creationsTree, plainTree, textOf, type Change, type RecordId } from './map-trees.js';
+import { PeerClocks, readClockMessage } from './peer-clocks.js';
 import { encodeNotices, noticeOf, readTree, routeOf, type Notice, type Route } from './push-messages.js';
 import { PushQueue } from './push-queue.js';
 
@@ -31,7 +32,8 @@ export type MapEffect =
   | { readonly kind: 'await-turn' }
   | { readonly kind: 'merged'; readonly from: string; readonly records: readonly Change[] }
   | { readonly kind: 'equal'; readonly peer: string }
-  | { readonly kind: 'peer-reported'; readonly peer: string; readonly reason: string };
+  /** Reports with the same `subject` repeat each other, although their reasons differ. */
+  | { readonly kind: 'peer-reported'; readonly peer: string; readonly reason: string; readonly subject?: string };
 
 const callersMax = 256;
 const deferredMax = 64;
@@ -56,6 +58,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   readonly #comparison: MapComparison;
   readonly #deltaPeers = new DeltaPeers();
   readonly #early = new EarlyDeltas();
+  readonly #clocks = new PeerClocks();
   readonly #queue: PushQueue;
   #listed = new Set<string>();
   #compared: readonly string[] = [];
@@ -110,6 +113,9 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       case 'peers':
         for (const name of event.peers) if (!this.#listed.has(name)) this.#notify(name, ['hello']);
         this.#listed = new Set(event.peers);
+        // A stored actor waits for an `equal`, which a comparison that only hands records over does not reach by itself.
+        if (this.#records.actor.isInDoubt)
+          for (const name of event.compared) if (!this.#compared.includes(name)) this.#mayFollowUp.add(name);
         this.#compared = event.compared;
         for (const name of event.peers) this.#callers.delete(name);
         this.#updateTargets();
@@ -171,6 +177,11 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     const parts = partsOf(bytes);
     if (this.#queue.heardFrom(from)) this.#awaitTurn();
     if (routeOf(parts[0])) return this.#receivedPush(from, parts, now);
+    const clock = readClockMessage(parts[0], this.#records.nowMs);
+    if (clock?.reason)
+      this.#effects.push({ kind: 'peer-reported', peer: from, reason: clock.reason, subject: 'clock' });
+    if (clock?.answer) this.#effects.push({ kind: 'send', to: from, bytes: clock.answer });
+    if (clock) return;
     if (parts[0]?.kind === 'root') this.#calledBy(from);
     if (noticeOf(parts[0])) return this.#receivedNotices(from, parts);
     // A comparison would fetch what the next pushes bring. The process that began it tries again.
@@ -192,6 +203,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     const tookDeltas = this.#deltaPeers.takesDeltas(from);
     const { effects, isEqual } = this.#comparison.received(from, bytes, parts, now);
     this.#perform(effects);
+    this.#checkMerges(from, now);
     const records = this.#records.takeChanges();
     if (records.length > 0) this.#repaired(from, records, now);
     // It may have answered roots that were out of date.
@@ -207,6 +219,18 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       this.#mayFollowUp.delete(from);
       this.#followUps.delete(from);
     } else if (this.#mayFollowUp.has(from)) this.#followUps.set(from, plusMs(now, followUpMs));
+  }
+
+  /** Acts on what the records of a peer have shown about its clock, and about the file of this process. */
+  #checkMerges(peer: string, now: Instant): void {
+    const lifetimeMs = this.#records.takeMissed();
+    const bytes =
+      lifetimeMs === undefined ? undefined : this.#clocks.question(peer, this.#records.nowMs, lifetimeMs, now);
+    if (bytes) this.#effects.push({ kind: 'send', to: peer, bytes });
+    const key = this.#records.takeRegained();
+    if (key === undefined) return;
+    const reason = `it has writes to ${key} that this process made and its file lacks, so the file seems to be an older copy or to have lost its end. The map takes them back, and goes on with a new actor`;
+    this.#effects.push({ kind: 'peer-reported', peer, reason });
   }
 
   #followUp(now: Instant): void {
@@ -286,6 +310,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         couldBeDelta ||= !isDelta && change.delta !== undefined;
       }
     }
+    this.#checkMerges(from, now);
     if (couldBeDelta && this.#deltaPeers.takesDeltas(from) !== false) this.#notify(from, ['welcome']);
     if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
     this.#retryEarly(records, now);

@@ -11,6 +11,8 @@ import {
   type Change,
   type MapTree,
 } from './map-trees.js';
+import { markOf } from './push-messages.js';
+import { StoredActor } from './stored-actor.js';
 
 /** A key that leaves a marker. */
 interface Slot<Value> {
@@ -37,6 +39,7 @@ const movedPrefix = '_ ';
  * The first deadline moves the value of a life to a creation, its successor, which a delete of that life still ends.
  */
 export class MapRecords<Value> {
+  readonly actor: StoredActor;
   readonly #codec: ValueCodec<Value>;
   readonly #plain: Cells<Value>;
   readonly #tagged: Cells<Value>;
@@ -49,8 +52,10 @@ export class MapRecords<Value> {
   readonly #views = new Map<string, Value>();
   #size = 0;
   #changes: Change[] = [];
+  #regainedKey: string | undefined;
 
   constructor(codec: ValueCodec<Value>, { origin = '0', collectDeletes = false }: RecordsOptions = {}) {
+    this.actor = new StoredActor(origin);
     this.#codec = codec;
     this.#plain = new Cells(codec, false);
     this.#tagged = new Cells(codec, true);
@@ -80,6 +85,23 @@ export class MapRecords<Value> {
 
   get nextExpiry(): number {
     return this.#creations.nextExpiry;
+  }
+
+  /** The time of the last `advance`. */
+  get nowMs(): number {
+    return this.#creations.nowMs;
+  }
+
+  /** The lifetime of a key that had expired when it arrived, if there was one since the last call. */
+  takeMissed(): number | undefined {
+    return this.#creations.takeMissed();
+  }
+
+  /** A key of which a peer had writes of this process that its file lacked, if there was one since the last call. */
+  takeRegained(): string | undefined {
+    const key = this.#regainedKey;
+    this.#regainedKey = undefined;
+    return key;
   }
 
   value(key: string): Value | undefined {
@@ -155,6 +177,32 @@ export class MapRecords<Value> {
 
   /** Merges a record of another process. Returns false for a delta that comes too early. Changes nothing if it throws. */
   merge(tree: string, key: string, record: unknown, isDelta = false): boolean {
+    if (isDelta || tree === collectedTree || !this.actor.isInDoubt) return this.#merge(tree, key, record, isDelta);
+    const before = this.#ownOperations(tree, key, record);
+    this.#merge(tree, key, record, false);
+    if (this.#ownOperations(tree, key, record) > before) {
+      this.#regainedKey = userKeyOf({ tree: tree as MapTree, key });
+      this.actor.abandon();
+    }
+    return true;
+  }
+
+  /** How much earlier starts have written to a record. They save before they send, so no peer can have more. */
+  #ownOperations(tree: string, key: string, record: unknown): number {
+    const value = tree === creationsTree ? this.#creations.get(key)?.cell?.value : this.#slots.get(key)?.value;
+    if (value === undefined) return 0;
+    const life: unknown = tree === extendedTree && Array.isArray(record) ? record[0] : 0;
+    const target = tree === creationsTree ? key : life === 0 ? undefined : String(life);
+    let sum = 0;
+    for (const [actor, count] of this.#codec.deltas?.operations(value) ?? []) {
+      if (!this.actor.isEarlier(actor)) continue;
+      // An `update` may have copied operations from other records of the key.
+      if (actor.split('.')[1] === (target && markOf(target))) sum += count;
+    }
+    return sum;
+  }
+
+  #merge(tree: string, key: string, record: unknown, isDelta: boolean): boolean {
     if (tree === plainTree) return this.#mergeSlot(tree, key, 0, isDelta ? { delta: record } : { json: record });
     if (tree === collectedTree) {
       if (!key.startsWith(movedPrefix)) this.#creations.collect(key, record);

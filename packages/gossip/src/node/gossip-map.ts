@@ -66,6 +66,9 @@ export class GossipMap<Value> implements LiveMap<Value> {
   /** Writes in a row reach the core as one event. */
   readonly #untold: Change[] = [];
   #catchUp: CatchUp | undefined;
+  #listed: { readonly peers: readonly string[]; readonly compared: readonly string[] } = { peers: [], compared: [] };
+  /** The peers that were equal while the map opened. */
+  readonly #equal = new Set<string>();
   /** The events of the opening, which wait until the caller has had the chance to listen. */
   #held: (() => void)[] | undefined = [];
   #onProgress: (() => void) | undefined;
@@ -89,24 +92,47 @@ export class GossipMap<Value> implements LiveMap<Value> {
     if (file) file.onFailure = (error) => this.#emit('not-saved', { error });
   }
 
-  async start(): Promise<void> {
+  /** @param expectsPeers Whether the options give the map peers, or an address at which they can find it again. */
+  async start(expectsPeers: boolean): Promise<void> {
     this.#dispatch({ kind: 'loaded', changes: Array.from(this.#records.all(), ([tree, key]) => ({ tree, key })) });
     this.#scheduleExpiry();
     this.#link.start({
-      received: (from, bytes) => this.#operate({}, () => this.#dispatch({ kind: 'received', from, bytes })),
+      received: (from, bytes) => {
+        this.#met(from);
+        this.#operate({}, () => this.#dispatch({ kind: 'received', from, bytes }));
+      },
       maySend: () => this.#maySend(),
       peersChanged: (peers, compared) => {
+        this.#listed = { peers, compared };
+        for (const peer of peers) this.#met(peer);
         this.#catchUp ??= new CatchUp(compared, this.#host.clock);
         this.#dispatch({ kind: 'peers', peers, compared });
       },
       refused: (peer, reason) => this.#report(peer, reason),
     });
     await this.#catchUp?.ended;
+    if (this.#file?.hasActor) await this.#compareWithTheRest();
+    this.#records.actor.confirm(this.#equal, expectsPeers);
     this.#host.clock.soon(() => {
       const held = this.#held ?? [];
       this.#held = undefined;
       for (const emit of held) emit();
     });
+  }
+
+  /** Over swim, a map compares with a few neighbours. To keep its actor, it needs the word of the other members too. */
+  async #compareWithTheRest(): Promise<void> {
+    const { peers, compared } = this.#listed;
+    const rest = peers.filter((peer) => !this.#equal.has(peer));
+    if (rest.length === 0 || rest.some((peer) => compared.includes(peer))) return;
+    this.#catchUp = new CatchUp(rest, this.#host.clock);
+    this.#dispatch({ kind: 'peers', peers, compared: peers });
+    await this.#catchUp.ended;
+    this.#dispatch({ kind: 'peers', ...this.#listed });
+  }
+
+  #met(peer: string): void {
+    if (this.#records.actor.met(peer) && !this.#closed) this.#file?.changed([]);
   }
 
   get address(): string {
@@ -163,7 +189,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   actorFor(key: string): string {
     this.#checkWritable(key);
-    const actor = this.#file?.keepActor(this.#origin) ?? this.#origin;
+    const actor = this.#file ? this.#records.actor.use() : this.#origin;
     // Each creation or life of a key numbers its operations from 1, and their values may be merged.
     const target = this.#current.nextTarget(key, this.#operation?.ttlMs !== undefined);
     return target === undefined ? actor : `${actor}.${markOf(target)}`;
@@ -321,15 +347,16 @@ export class GossipMap<Value> implements LiveMap<Value> {
       case 'merged':
         return this.#merged(effect.from, effect.records);
       case 'equal':
+        if (this.#held) this.#equal.add(effect.peer);
         this.#catchUp?.doneWith(effect.peer);
         return this.#emit('equal', { peer: effect.peer });
       case 'peer-reported':
-        return this.#report(effect.peer, effect.reason);
+        return this.#report(effect.peer, effect.reason, effect.subject);
     }
   }
 
-  #report(peer: string, reason: string): void {
-    const name = `${peer} ${reason}`;
+  #report(peer: string, reason: string, subject = reason): void {
+    const name = `${peer} ${subject}`;
     const now = this.#host.clock.now();
     const last = this.#reported.get(name);
     if (last !== undefined && msBetween(last, now) < reportedMs) return;

@@ -17,7 +17,7 @@ import { readTree } from '../core/push-messages.js';
 export type StoredRecord = readonly [tree: string, key: string, record: unknown];
 
 export type Format = 1 | 2;
-/** In the place of a tree. The key of this line is the actor. */
+/** In the place of a tree. The key of this line is the actor, and its record lists the actor's peers. The last one counts. */
 export const actorLine = 'actor';
 
 const format: Format = 2;

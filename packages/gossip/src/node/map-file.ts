@@ -36,8 +36,8 @@ export class MapFile {
   #deltasLength = 0;
   #format: Format = 1;
   #saveDeltas = false;
-  #actor: string | undefined;
-  #savedActor: string | undefined;
+  /** The JSON of the actor's lines in the file. */
+  #savedActor = '';
   /** The latest write, which may be over. */
   #last: Promise<void> = Promise.resolve();
   #isWriteQueued = false;
@@ -87,12 +87,7 @@ export class MapFile {
   }
 
   get hasActor(): boolean {
-    return this.#actor !== undefined;
-  }
-
-  /** The actor of this file. The first one that is offered is saved with the next change, and stays. */
-  keepActor(offered: string): string {
-    return (this.#actor ??= offered);
+    return this.#records.actor.name !== undefined;
   }
 
   changed(changes: readonly Change[]): void {
@@ -139,11 +134,12 @@ export class MapFile {
       if (error.code !== 'ENOENT') throw error;
     });
     if (!content) return;
+    let actor: [name: string, peers: unknown] | undefined;
     for (const [tree, key, record] of recordsOf(content, this.#name, this.#path)) {
       try {
         const read = readTree(tree);
         if (read) this.#records.merge(read.tree, key, record, read.isDelta);
-        else this.#actor = key;
+        else actor = [key, record];
       } catch (error) {
         throw failure(
           'invalid_options',
@@ -152,6 +148,7 @@ export class MapFile {
         );
       }
     }
+    if (actor) this.#records.actor.load(...actor);
     // Only now, because a delta may have renewed its record.
     this.#records.advance(this.#host.wallClockMs());
     this.#records.takeChanges();
@@ -172,13 +169,15 @@ export class MapFile {
     this.#deltasLength = 0;
     this.#isWriteQueued = false;
     try {
-      const isOutdated = this.#neededFormat > this.#format || this.#actor !== this.#savedActor;
+      const isOutdated = this.#neededFormat > this.#format;
       if (file === undefined || isOutdated || this.#bytes > this.#rewriteAtBytes) return await this.#rewrite();
-      this.#bytes += await this.#append(
-        file,
-        '',
-        [...changed.values()].flatMap((unsaved) => this.#linesOf(unsaved)),
-      );
+      const actor = this.#actorLines();
+      const actorJson = JSON.stringify(actor);
+      this.#bytes += await this.#append(file, '', [
+        ...(actorJson === this.#savedActor ? [] : actor),
+        ...[...changed.values()].flatMap((unsaved) => this.#linesOf(unsaved)),
+      ]);
+      this.#savedActor = actorJson;
     } catch (error) {
       await this.#file?.close().catch(() => undefined);
       this.#file = undefined;
@@ -192,13 +191,18 @@ export class MapFile {
     return record === undefined ? [] : [[tree, key, record]];
   }
 
-  *#allLines(actor: string | undefined): Iterable<StoredRecord> {
-    if (actor !== undefined) yield [actorLine, actor, null];
+  #actorLines(): readonly StoredRecord[] {
+    const { actor } = this.#records;
+    return actor.name === undefined ? [] : [[actorLine, actor.name, actor.peers]];
+  }
+
+  *#allLines(actor: readonly StoredRecord[]): Iterable<StoredRecord> {
+    yield* actor;
     for (const [tree, key] of this.#records.all()) yield* this.#linesOf({ tree, key, deltas: undefined });
   }
 
   async #rewrite(): Promise<void> {
-    const [format, actor] = [this.#neededFormat, this.#actor];
+    const [format, actor] = [this.#neededFormat, this.#actorLines()];
     const temporary = `${this.#path}.new`;
     const file = await this.#disk.open(temporary, 'w');
     try {
@@ -217,7 +221,7 @@ export class MapFile {
     await this.#disk.syncDirectory(dirname(this.#path));
     this.#file = await this.#disk.open(this.#path, 'a');
     this.#format = format;
-    this.#savedActor = actor;
+    this.#savedActor = JSON.stringify(actor);
     this.#rewriteAtBytes = 2 * this.#bytes + growthBytesMin;
   }
 

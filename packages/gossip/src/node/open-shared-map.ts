@@ -95,7 +95,7 @@ export async function openSharedMap<Value>(
       timing,
       empty: isDataType(type) ? type.empty() : undefined,
     });
-    await map.start();
+    await map.start((swim ?? listen ?? peers) !== undefined);
     return map;
   } catch (error) {
     await Promise.all([link?.close(), file?.close()]);

@@ -44,7 +44,8 @@ export interface SharedMapEvents {
   readonly equal: { readonly peer: string };
   /**
    * A peer cannot be kept equal: it has another key or name, sends what cannot be read, or a merge gives different results in
-   * both processes. Each reason is reported once a minute at most.
+   * both processes. Or its clock differs enough to hide keys, or it has writes that this process's file has lost.
+   * Each reason is reported once a minute at most.
    */
   readonly 'peer-reported': { readonly peer: string; readonly reason: string };
 }
@@ -91,7 +92,7 @@ export interface LiveMap<Value, Absent = undefined> extends SharedMap<Value> {
   update(key: string, change: (present: Value | Absent) => Value, options?: WriteOptions): Value;
   /**
    * The actor with which this process changes the value of a key. Call it within `update`. With `directory` it outlasts
-   * restarts and crashes, and the map then saves each of its writes before it sends it.
+   * each restart at which all peers confirm the file, and the map saves each of its writes before it sends it.
    */
   actorFor(key: string): string;
   /** The keys that have a value. */
