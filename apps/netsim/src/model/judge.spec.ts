@@ -4,7 +4,7 @@ import { Journal } from './journal.js';
 import { judge } from './judge.js';
 
 /** Writes a journal by hand. Each call takes a second, and begins a second after the one before. */
-function story() {
+function story(failovers = []) {
   let nowMs = 0;
   const journal = new Journal(['notes'], () => nowMs);
   const space = journal.of('notes');
@@ -25,7 +25,7 @@ function story() {
   });
   const retry = (version, terms) => void version.stores.push(call('store', { id: version.id, ...terms }));
   const broken = (judged) => judged.flatMap(({ name, violations }) => (violations.length > 0 ? [name] : []));
-  const circumstances = { epochMs: 0, clockErrorMs: 0, hasLostDisk: false, failovers: [] };
+  const circumstances = { epochMs: 0, clockErrorMs: 0, hasLostDisk: false, failovers };
   return {
     store(terms = {}, { hasKey = false, ...more } = {}) {
       const content = markNumbered(space.versions.length);
@@ -75,6 +75,20 @@ describe('an acknowledged memory is missing', () => {
   ])('%s', (_title, happen, broken) => {
     const run = story();
     happen(run, run.store());
+    run.list();
+    expect(run.broken()).toEqual(broken);
+  });
+
+  test.each([
+    [64, []],
+    [65, ['nothing-lost']],
+  ])('as one of %i that expire late, after a failover under a ttl that is now lifted', (count, broken) => {
+    const run = story([{ fromMs: 0, untilMs: Infinity }]);
+    const memories = Array.from({ length: 100 }, () => run.store());
+    run.policy({ ttlMs: 1_000 });
+    run.policy({});
+    run.list(...memories.slice(0, count));
+    run.list(...memories.slice(0, 30));
     run.list();
     expect(run.broken()).toEqual(broken);
   });

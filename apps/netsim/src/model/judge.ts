@@ -4,7 +4,7 @@ import { seconds } from '../checkers/checker.js';
 import { markOf, type Shown } from './api.js';
 import type { Call, Journal, Read, SpaceJournal, Store, Version } from './journal.js';
 import { recordHistoryOf } from './record-history.js';
-import { isAcknowledged, isFirm, mayAct, SpaceModel, type Circumstances } from './space-model.js';
+import { isAcknowledged, isFirm, mayAct, SpaceModel, type Circumstances, type Span } from './space-model.js';
 
 export const promises = {
   'nothing-lost':
@@ -36,6 +36,8 @@ type Report = (check: keyof typeof promises, atMs: number, text: string) => void
 
 /** Expiry may take this long after a memory is due. */
 const overdueMs = 60_000;
+/** What a replaced `ttl` may still expire, as docs/guarantees.md promises. */
+const lateExpiriesMax = 64;
 
 export function judge(journal: Journal, circumstances: Circumstances, settled?: Settled): readonly Judgement[] {
   const found: { readonly check: string; readonly atMs: number; readonly text: string }[] = [];
@@ -77,6 +79,8 @@ class SpaceJudge {
   readonly #byContent: ReadonlyMap<string, Version>;
   /** The current reads that have shown each version. */
   readonly #sightings = new Map<Version, Read[]>();
+  /** The versions whose absence only a late step of expiry explains, and the policies that may have begun those steps. */
+  readonly #late = { versions: new Set<Version>(), policies: new Set<Span>() };
   /** Each version is reported once. */
   readonly #reported = new Set<Version>();
 
@@ -190,7 +194,8 @@ class SpaceJudge {
     if (firm) {
       const seen = this.#sightings.get(version)?.findLast(({ endMs }) => endMs < read.startMs);
       const fromMs = Math.max(firm.startMs, seen?.startMs ?? 0);
-      if (this.#model.mayBeGone(version, { fromMs, untilMs: read.endMs })) return undefined;
+      const during = { fromMs, untilMs: read.endMs };
+      if (this.#model.mayBeGone(version, during)) return this.#countIfLate(version, during);
       return `its write was acknowledged at ${seconds(firm.endMs)}${seen ? `, and it was read at ${seconds(seen.endMs)}` : ''}`;
     }
     const [weak] = acknowledged;
@@ -199,6 +204,18 @@ class SpaceJudge {
     if (this.#model.mayBeDropped(version, { fromMs: version.stores[0]!.startMs, untilMs: read.endMs }))
       return undefined;
     return `its write was acknowledged as ${weak.reached} by ${weak.node} at ${seconds(weak.endMs)}`;
+  }
+
+  /** Returns why a version must exist, once more have expired late than is allowed. */
+  #countIfLate(version: Version, during: Span): string | undefined {
+    const { versions, policies } = this.#late;
+    const causes = this.#model.lateExpiriesOf(version, during);
+    if (causes.length === 0 || versions.has(version)) return undefined;
+    for (const cause of causes) policies.add(cause);
+    if (versions.size >= lateExpiriesMax * policies.size)
+      return `${versions.size} others have already expired after their ttl was replaced`;
+    versions.add(version);
+    return undefined;
   }
 
   #wholeList(read: Read, shown: ReadonlySet<Version>): void {

@@ -30,6 +30,12 @@ export interface Span {
   readonly untilMs: number;
 }
 
+/** A time in which a version may be removed. */
+interface Removal extends Span {
+  /** Set if that takes a late step of expiry: the time of the policy that began the step. */
+  readonly lateAfter?: Span;
+}
+
 export const isFirm = ({ outcome, reached }: Write): boolean =>
   outcome === 'ok' && (reached === 'quorum' || reached === 'all' || reached === 'replica');
 export const isAcknowledged = ({ outcome }: Call): boolean => outcome === 'ok';
@@ -98,8 +104,18 @@ export class SpaceModel {
 
   /** Whether anything can have removed a version that was there, on a quorum, when `during` began. */
   mayBeGone(version: Version, during: Span): boolean {
+    return this.#removals(version, during).length > 0;
+  }
+
+  /** The replaced policies whose late step of expiry may have removed a version. Empty if anything else may have. */
+  lateExpiriesOf(version: Version, during: Span): readonly Span[] {
+    const policies = this.#removals(version, during).map(({ lateAfter }) => lateAfter);
+    return policies.every((policy) => policy !== undefined) ? policies : [];
+  }
+
+  #removals(version: Version, during: Span): readonly Removal[] {
     const forgets = (this.#forgets.get(version.id) ?? []).map(this.#spanOf);
-    return [...forgets, ...this.bulkRemovals(version)].some((span) => overlap(span, during));
+    return [...forgets, ...this.bulkRemovals(version)].filter((span) => overlap(span, during));
   }
 
   /**
@@ -119,14 +135,16 @@ export class SpaceModel {
   }
 
   /** The times in which a filter, a deletion or expiry may remove a version. */
-  bulkRemovals(version: Version): readonly Span[] {
+  bulkRemovals(version: Version): readonly Removal[] {
     const filters = this.#journal.filters.filter((call) => mayAct(call) && matches(version, call.filter));
-    const byTtl = this.#policies.flatMap(({ fromMs, untilMs, policy }) => {
+    const byTtl = this.#policies.flatMap((inForce): Removal[] => {
+      const { fromMs, untilMs, policy } = inForce;
       const dueMs = Math.max(fromMs, this.dueMs(version, policy.ttlMs));
       if (dueMs > untilMs || dueMs === Infinity) return [];
       // The step of an expiry that was in flight at a failover arrives late.
       const mayBeLate = this.#circumstances.failovers.some((span) => overlap(span, { fromMs: dueMs, untilMs }));
-      return [{ fromMs: dueMs, untilMs: mayBeLate ? Infinity : untilMs }];
+      const onTime = { fromMs: dueMs, untilMs };
+      return mayBeLate ? [onTime, { fromMs: dueMs, untilMs: Infinity, lateAfter: inForce }] : [onTime];
     });
     return [...filters.map(this.#spanOf), ...this.#deletions, ...byTtl];
   }
