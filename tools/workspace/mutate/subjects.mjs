@@ -15,12 +15,13 @@ export const subjects = {
   log: [
     'replication/src/core/{recovery,retention,segment-scan,write-ahead-log}.ts',
     'replication/src/node/{log-directory,recover-directory,segment-file,write-ahead-log}.ts',
+    'replication/src/node/log/{appends,log-handle,log-storage,promotions,shipping-driver,state-file}.ts',
     'gossip/src/node/map-file.ts',
     'cluster/src/node/storage/{checkpointed-state,durable-file,state-store}.ts',
   ],
   merges: [
     'conflict/src/core/{counter,dots,observed-map,observed-set,register,version-vector}.ts',
-    'gossip/src/core/{map-core,map-records}.ts',
+    'gossip/src/core/{creations,map-core,map-records,stored-actor}.ts',
     'query/src/core/merge-hits.ts',
     'memory/src/node/{spaces/space-state,erasure/version-tombstones}.ts',
     'engine/src/node/engine/{conflict-resolution,review,unconfirmed-writes}.ts',
@@ -30,8 +31,17 @@ export const subjects = {
     'engine/src/node/{erasure/*,purge/{local-purge,purge-steps}}.ts',
     'memory/src/node/erasure/{space-deletions,store-purge}.ts',
   ],
+  commands: [
+    'cli/src/commands/memories/{erase,filters,forget,purge}.ts',
+    'cli/src/commands/repair/{recover,recover-files,wal-salvage}.ts',
+    'cli/src/commands/{backups/backup,backups/restore,import/notes-plan,import/store-notes}.ts',
+  ],
+  backup: [
+    'backup/src/{backups,backup-shelf,log-archive,restore-fence,restore-plan,restores,s3-place,take-snapshot}.ts',
+  ],
+  discovery: ['discovery/src/node/{consul-source,etcd-client,etcd-registration,etcd-source,kubernetes-source}.ts'],
   access: [
-    'api/src/access/{access,api-key,guarded-operations,key-admin,local-access,roles,space-pattern}.ts',
+    'api/src/access/{access,api-key,client,guarded-operations,key-admin,local-access,roles,space-pattern}.ts',
     'api/src/http/{authorize,cross-origin,known-hosts}.ts',
     'rpc/src/{peer-identity,peer-keys}.ts',
     'swim/src/node/{frame-guard,keyring,replay-*,seal}.ts',

@@ -24,8 +24,8 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-const as = (role: Role, through = operations, audit?: Audit) =>
-  new GuardedOperations(new Client({ id: 'key', name: 'test', roles: [role], spaces: [mine] }), through, audit);
+const as = (role: Role | Role[], through = operations, audit?: Audit) =>
+  new GuardedOperations(new Client({ id: 'key', name: 'test', roles: [role].flat(), spaces: [mine] }), through, audit);
 const codeOf = async (call: () => unknown): Promise<string | undefined> => {
   try {
     return void (await call());
@@ -38,6 +38,7 @@ const [readers, writers] = [
   ['reader', 'writer', 'admin'],
   ['writer', 'admin'],
 ];
+const combinations = roleNames.reduce<Role[][]>((all, role) => all.flatMap((some) => [some, [...some, role]]), [[]]);
 const calls: [name: string, allowed: string[], call: (of: MemoryOperations, space: SpaceId) => unknown][] = [
   ['get', readers, (of, space) => of.get(space, id)],
   ['list', readers, (of, space) => of.list(space, { limit: 1 })],
@@ -52,7 +53,18 @@ const calls: [name: string, allowed: string[], call: (of: MemoryOperations, spac
   ['decideConflict', ['admin'], (of, space) => of.decideConflict(space, id, { strategy: 'undo' })],
 ];
 
-describe.each(calls)('%s', (_, allowed, call) => {
+describe.each(calls)('%s', (name, allowed, call) => {
+  test('needs one of its roles and the space, whatever other roles the key has', async () => {
+    for (const roles of combinations)
+      for (const space of [mine, theirs]) {
+        const code = await codeOf(() => call(as(roles), space));
+        const isInReach = space === mine || (name === 'space' && roles.includes('operator'));
+        expect(code !== 'forbidden' && code !== 'space_not_found', `${roles.join()} in ${space}`).toBe(
+          isInReach && roles.some((role) => allowed.includes(role)),
+        );
+      }
+  });
+
   test(`is for the roles ${allowed.join(', ')}`, async () => {
     for (const role of roleNames)
       expect([role, (await codeOf(() => call(as(role), mine))) === 'forbidden']).toEqual([
@@ -89,7 +101,8 @@ test('a list of conflicts leaves out those of others', async () => {
     { others: [{ space: mine }] },
   ];
   const through = { listConflicts: () => ({ conflicts, missingNodes: [] }) } as unknown as MemoryOperations;
-  expect((await as('reader', through).listConflicts({ limit: 9 })).conflicts).toEqual([conflicts[2]]);
+  for (const roles of [['reader'], [...roleNames]] satisfies Role[][])
+    expect((await as(roles, through).listConflicts({ limit: 9 })).conflicts).toEqual([conflicts[2]]);
 });
 
 test('a batch stores only into the spaces of the key, wherever the others stand', async () => {
@@ -97,6 +110,14 @@ test('a batch stores only into the spaces of the key, wherever the others stand'
     [theirs, mine, theirs, mine].map((space) => ({ space, content: 'more', tags: [] })),
   );
   expect(results.map(({ outcome }) => outcome === 'stored')).toEqual([false, true, false, true]);
+  expect(node.engine.space(theirs).memories).toBe(1);
+});
+
+test('an operator who also reads and writes does so only in the spaces of the key', async () => {
+  const guarded = as([...roleNames]);
+  const { memories } = await guarded.recall({ spaces: '*', cue: { text: 'tea' }, limit: 9 });
+  expect(memories.map(({ memory }) => memory.content)).toEqual(['tea of mine']);
+  await guarded.storeBatch([theirs, mine, theirs].map((space) => ({ space, content: 'more', tags: [] })));
   expect(node.engine.space(theirs).memories).toBe(1);
 });
 
