@@ -1,0 +1,30 @@
+# Every night, the commands of the manual and the model of the API, against real servers. Both need root for their namespaces.
+name: Real servers
+on:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  run:
+    strategy:
+      fail-fast: false
+      matrix:
+        script:
+          - runbooks
+          - durability:model -- --minutes 30 --seed ${{ github.run_number }}000
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      # Pages that need further programs are listed as not run.
+      - run: sudo apt-get update -qq && sudo apt-get install -qq etcd-server etcd-client prometheus prometheus-alertmanager systemd-container
+        if: ${{ matrix.script == 'runbooks' }}
+      - run: sudo env "PATH=$PATH" sh -ec 'npm ci; npm run build; npm run ${{ matrix.script }}'
