@@ -96,7 +96,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 360
-          # Only whether the process answers: a restart would not bring a lost majority back.
+          # Fails only if a restart can help: after a disk error, but not without a majority.
           livenessProbe:
             httpGet:
               path: /livez

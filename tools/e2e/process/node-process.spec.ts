@@ -181,7 +181,7 @@ describe.runIf(missingTracer === undefined)('an fdatasync that fails', { meta: {
     // The disk works again, but the writes that it dropped are unknown. So nothing is acknowledged yet.
     expect((await store(server, 'after the failure')).body.error).toMatchObject({ code: 'log_failed' });
     expect((await get(server, `/api/v1/memory/${acknowledged[0]}`)).status).toBe(200);
-    expect((await get(server, '/readyz')).status).toBe(503);
+    for (const probe of ['/readyz', '/livez']) expect((await get(server, probe)).status).toBe(503);
     await server.kill('SIGKILL');
     const again = await start(data);
     for (const id of acknowledged) expect((await get(again, `/api/v1/memory/${id}`)).status).toBe(200);

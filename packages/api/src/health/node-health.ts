@@ -71,6 +71,16 @@ export function nodeHealthOf(engine: EngineHealth, membership: Membership, place
   return { status: reasons.length > 0 ? 'degraded' : 'healthy', reasons };
 }
 
+/** Whether only a restart mends the node. It would not bring back a majority, room on a disk or a right configuration. */
+export function needsRestart(engine: EngineHealth, membership: Membership, placement: PlacementView): boolean {
+  return (
+    engine.status === 'failed' ||
+    placement.hasLostVote ||
+    placement.needsRestart === true ||
+    membership.needsRestart === true
+  );
+}
+
 /** A node is ready if it accepts writes now. */
 export function readinessOf(
   { ready, reasons }: { readonly ready: boolean; readonly reasons: readonly string[] },

@@ -67,7 +67,8 @@ import type { Primaries } from './replicas/replica-contents.js';
 import { checkCopies, measured } from './replicas/replica-count.js';
 import { NodeAddresses } from './membership/node-addresses.js';
 import { FullDiskWrites } from './replicas/full-disk-writes.js';
-import { diskIsFull, RoomWatch } from './replicas/room-watch.js';
+import { diskIsFull, logHasFailed, RoomWatch } from './replicas/room-watch.js';
+import { replicationFailureOf } from './replication-failure.js';
 import { SleepWatch } from './turns/sleep-watch.js';
 import { ReplicatedLog, type Durability, type NewWrite } from './replicas/replicated-log.js';
 import { ReplicationPerformer, type ReplicatedParts } from './replicas/replication-performer.js';
@@ -134,6 +135,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   #seen: readonly SeenNode[] = [];
   readonly #addresses = new NodeAddresses();
   #failure: string | undefined;
+  #needsRestart = false;
   readonly #formats: ReadableFormats;
   readonly #formatRecorder: FormatRecorder;
   #batchEntries: number;
@@ -418,6 +420,17 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   /** Why this node cannot continue. Undefined while it works. */
   get failure(): string | undefined {
     return this.#failure;
+  }
+
+  /** @internal */
+  get needsRestart(): boolean {
+    return this.#needsRestart || this.lackOfRoom?.reason === logHasFailed;
+  }
+
+  /** What the disk said when the log failed. @internal */
+  get logError(): string | undefined {
+    const { state, reason } = this.#parts.log.status();
+    return state === 'failed' ? reason : undefined;
   }
   isAlive(node: NodeId): boolean {
     if (this.core === undefined || node === this.#card.id) return this.core?.isAlive(node) ?? true;
@@ -882,11 +895,9 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   #fail(error: unknown): void {
     if (this.#failure !== undefined) return;
-    const { message } = error as Error;
-    this.#failure =
-      error instanceof EngramError && error.code === 'invalid_config'
-        ? `this node takes no writes: ${message}`
-        : `replication stopped because of a bug, so this node takes no writes; restart it (${message})`;
+    const { reason, needsRestart } = replicationFailureOf(error);
+    this.#failure = reason;
+    this.#needsRestart = needsRestart;
     this.#running?.driver.stop();
     this.#waiters.refuseCommands('not_ready', this.#failure);
     this.#options.log.error({ err: error }, this.#failure);

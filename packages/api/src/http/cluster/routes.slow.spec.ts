@@ -249,6 +249,13 @@ describe('a node of a cluster', () => {
     }
   });
 
+  test.each(['needsRestart', 'hasLostVote'])('is not alive if only a restart mends it: %s', async (state) => {
+    Object.assign(placement, { [state]: true });
+    const { status } = await get(node, '/livez');
+    Object.assign(placement, { [state]: false });
+    expect([status, (await get(node, '/livez')).status]).toEqual([503, 200]);
+  });
+
   test('whose replication has stopped is not ready, with the reason', async () => {
     placement.failure = 'replication stopped because of a bug';
     try {

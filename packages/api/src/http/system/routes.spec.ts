@@ -49,10 +49,10 @@ test('the node reports that it is alive, ready and healthy', async () => {
   }
 });
 
-test('a failed node is alive but neither ready nor healthy, and reports the reason', async () => {
+test('a failed node is neither alive, ready nor healthy, and reports the reason', async () => {
   const health = vi.spyOn(node.engine, 'health').mockReturnValue({ status: 'failed', reasons: ['the disk is gone'] });
   try {
-    expect((await get('/livez')).status).toBe(200);
+    expect(await get('/livez')).toMatchObject({ status: 503, body: { error: { code: 'not_ready' } } });
     expect(await get('/readyz')).toEqual({ status: 503, body: { ready: false, reasons: ['the disk is gone'] } });
     expect(await get('/health')).toMatchObject({
       status: 503,

@@ -1,9 +1,10 @@
+import { EngramError } from '@engram/kernel';
 import { Type } from 'typebox';
 import { clusterWarnings } from '../../health/conditions.js';
-import { readinessOf, readinessWithoutMajorityOf } from '../../health/node-health.js';
+import { needsRestart, readinessOf, readinessWithoutMajorityOf } from '../../health/node-health.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
-import { oneOf, ref } from '../schemas.js';
+import { ErrorAnswer, oneOf, ref } from '../schemas.js';
 import { healthFields, statusFields } from './fields.js';
 import * as schemas from './schemas.js';
 
@@ -32,10 +33,19 @@ export function routes(
         operationId: 'livez',
         tags,
         summary: 'Check liveness',
-        response: { 200: Type.Object({ alive: Type.Boolean() }, { description: 'The process is running.' }) },
+        description: '503 if only a restart can mend the node, as after an error of its disk.',
+        response: {
+          200: Type.Object({ alive: Type.Boolean() }, { description: 'The process is running.' }),
+          503: ref(ErrorAnswer),
+        },
       },
     },
-    () => ({ alive: true }),
+    () => {
+      if (!needsRestart(engine.health(), membership, placement)) return { alive: true };
+      throw new EngramError('not_ready', 'This node has failed, and only a restart can mend it.', {
+        hint: '/health and the log have the reason.',
+      });
+    },
   );
 
   server.get(

@@ -53,6 +53,8 @@ export interface PlacementView {
   split(known: Pick<SplitFacts, 'hasLeft' | 'mayBeProvisional'>): SplitStatus;
   /** Why replication has stopped on this node. Undefined while it works, and on a node that runs alone. */
   readonly failure: string | undefined;
+  /** Whether replication has stopped for a reason that a restart can mend. */
+  readonly needsRestart?: boolean;
   /** Whether this node cannot use its vote until it is restarted. */
   readonly hasLostVote: boolean;
   /** Counts the requests of other nodes that this node has refused since its start. */

@@ -21,6 +21,7 @@ import { backgroundClock } from '@engram/kernel/node';
 import type { SwimMember, SwimNode } from '@engram/swim';
 import type { FormationRecord, FormationStatus, JoinedHow } from '../../core/index.js';
 import type { ClusterDriver } from '../cluster-driver.js';
+import { replicationFailureOf } from '../replication-failure.js';
 import { FormationDriver, type Initialized } from './formation-driver.js';
 import {
   canRelay,
@@ -88,6 +89,7 @@ export class ClusterMembership {
   #met: ReadonlyMap<NodeId, SwimMember<MemberMetadata>> = new Map();
   #services: NodeServices | undefined;
   #failure: string | undefined;
+  #needsRestart = false;
   #isClosed = false;
   /** Whether the next turn of the event loop passes the members on. */
   #isMeeting = false;
@@ -117,6 +119,7 @@ export class ClusterMembership {
     });
     swim.on('failed', ({ error }) => {
       this.#failure = 'membership stopped because of a bug, so other nodes consider this one dead; restart the node';
+      this.#needsRestart = true;
       options.log.error({ err: error }, this.#failure);
     });
   }
@@ -124,6 +127,11 @@ export class ClusterMembership {
   /** Why this node takes no part in the cluster. Undefined while it does. */
   get failure(): string | undefined {
     return this.#failure;
+  }
+
+  /** False for a node whose id another process has: with each restart, they would take it from each other. @internal */
+  get needsRestart(): boolean {
+    return this.#needsRestart;
   }
 
   /** The other members, each with the last metadata of its process. @internal */
@@ -233,6 +241,7 @@ export class ClusterMembership {
       if (!isAgain) this.#options.log.error({ clusterId, err: error }, this.#failure);
       if (error instanceof EngramError && error.code === 'disk_full')
         after(this.#clock, fullDiskPauseMs, () => void this.#replicate(clusterId, founded, how, true));
+      else this.#needsRestart ||= replicationFailureOf(error).needsRestart;
     }
   }
 
@@ -245,6 +254,7 @@ export class ClusterMembership {
         () => this.publish(),
         (error: unknown) => {
           this.#failure = `this node agreed to belong to cluster ${clusterId}, but took part in another one; restart it`;
+          this.#needsRestart = true;
           log.error({ clusterId, err: error }, this.#failure);
         },
       )

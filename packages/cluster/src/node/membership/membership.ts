@@ -78,6 +78,8 @@ export interface Membership {
   metrics(): SwimMetrics | undefined;
   /** Why this node takes no part in the cluster although it is configured to. An operator has to solve the problem. */
   failure(): string | undefined;
+  /** Whether a restart can mend that failure, and nothing else. */
+  readonly needsRestart?: boolean;
   /** The cluster that the node belongs to, or what it waits for. Undefined for a node that runs alone. */
   formation(): FormationStatus | undefined;
   /**

@@ -101,6 +101,10 @@ export class ReportedMembership implements MembershipLifecycle {
     return this.#swim.metrics();
   }
 
+  get needsRestart(): boolean {
+    return this.#cluster.needsRestart;
+  }
+
   failure(): string | undefined {
     const isNear = this.#foreign !== undefined && this.#wallClockMs() - this.#foreign.atMs < foreignNearMs;
     return this.#cluster.failure ?? (isNear ? this.#foreign?.detail : undefined);

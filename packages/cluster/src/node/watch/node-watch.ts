@@ -42,7 +42,8 @@ export interface NodeMetrics {
   readonly swim: SwimMetrics;
 }
 
-const badDiskReason = 'a write to the disk of this node has failed; check the disk, then restart the node';
+const badDiskReason = (error: string | undefined): string =>
+  `a write to the disk of this node has failed; check the disk, then restart the node${error ? ` (${error})` : ''}`;
 
 /** Tells a program how its node is: through metrics, the event `failed`, and warnings of a lost majority. */
 export class NodeWatch {
@@ -100,7 +101,7 @@ export class NodeWatch {
   get #failure(): string | undefined {
     const { driver, membership } = this.#node;
     const hasBadDisk = driver.lackOfRoom?.reason === logHasFailed || driver.hasLostVote;
-    return driver.failure ?? membership.failure ?? (hasBadDisk ? badDiskReason : undefined);
+    return driver.failure ?? membership.failure ?? (hasBadDisk ? badDiskReason(driver.logError) : undefined);
   }
 
   #check(): void {
