@@ -28,6 +28,8 @@ jobs:
       - run: npm run netsim -- sweep memories-storm --seeds "$SEEDS"
       - run: npm run sweep -w @engram/cluster -- --seeds "$SEEDS"
         if: ${{ !cancelled() }}
+      - run: TEST_SEED=${{ github.run_number }}000 MAP_SEEDS=1000 npx vitest run shared-map/faults
+        if: ${{ !cancelled() }}
       - run: npm run sweep -w @engram/cluster -- --recovery --seeds "$SEEDS"
         if: ${{ !cancelled() }}
 
