@@ -6,7 +6,7 @@
 #
 # --timeout  how many seconds to wait until the copies are equal
 # --before   when the split began, such as 2026-12-24T14:15:00Z or seconds since 1970. **Reads every memory**, fails if
-#            one cannot be read, and counts those dated before and during the split. Only clients know what was
+#            one cannot be read, and counts those stored before and during the split. Only clients know what was
 #            acknowledged to them, so compare the counts with theirs.
 # --after    when it ended; the default is now
 # shellcheck source-path=SCRIPTDIR
@@ -34,9 +34,9 @@ conflicts=$(engram conflicts --json | jq '[.. | objects | select(.state? == "ope
 if [ -n "$before" ]; then
   counts=$(engram export | jq -rn --argjson from "$before" --argjson to "$after" '
     [$from, $to | todate[:19]] as [$began, $ended]
-    | reduce (inputs | select(.content) | .timestamp[:19]) as $time ([0, 0, 0];
+    | reduce (inputs | select(.content) | .stored_at[:19]) as $time ([0, 0, 0];
         .[if $time < $began then 0 elif $time <= $ended then 1 else 2 end] += 1)
-    | "\(.[0]) dated before the split, \(.[1]) during it, \(.[2]) after it"') || failed 'some memories cannot be read'
+    | "\(.[0]) stored before the split, \(.[1]) during it, \(.[2]) after it"') || failed 'some memories cannot be read'
   echo "All memories can be read: $counts"
 fi
 echo 'The cluster has recovered'

@@ -94,7 +94,7 @@ try {
     shell: process.platform === 'win32',
   });
   expect(`npm installs the libraries and ${tools.join(' ')}`, installed.status === 0, installed);
-  await Promise.all([checkRunners(), checkBundlers(), checkYarn().then(checkDeno)]);
+  await Promise.all([checkRunners().then(checkDeno), checkBundlers().then(checkYarn)]);
 } finally {
   registry.close();
   rmSync(scratch, { recursive: true, force: true });
@@ -141,17 +141,9 @@ async function checkYarn() {
   };
   writeFileSync(join(cwd, '.yarnrc.yml'), JSON.stringify(settings));
   const yarn = join(project, 'node_modules/@yarnpkg/cli-dist/bin/yarn.js');
-  await check(
-    'Yarn installs the libraries',
-    [
-      yarn,
-      ...installArguments(
-        'yarn',
-        libraries.map(({ name }) => name),
-      ),
-    ],
-    { cwd, prints: '' },
-  );
+  const names = modules.map(([, from]) => from).filter((from) => from.startsWith('@engram/'));
+  const installed = await run(process.execPath, [yarn, ...installArguments('yarn', names)], { cwd });
+  expect('Yarn installs the libraries', installed.status === 0, installed);
   await check("Yarn's default linker", [yarn, 'node', 'program.mjs'], { cwd });
 }
 

@@ -177,7 +177,7 @@ test('the checks around a change count the memories, and compare the load with a
     expectToEnd(
       ['validate_partition_recovery.sh', '--before', '1'],
       0,
-      / 0 dated before the split, [1-9]\d* during it, 0 after/,
+      / 0 stored before the split, [1-9]\d* during it, 0 after/,
     ),
     expectToEnd(['benchmark.sh', '--nodes', '5'], 1, /3 nodes are alive, not 5/),
   ]);
