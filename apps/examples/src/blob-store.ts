@@ -78,8 +78,11 @@ async function stop(): Promise<void> {
 }
 process.on('SIGTERM', stop).on('SIGINT', stop);
 
+const node = await started;
+// A node that has failed needs a restart, and has logged why.
+node.on('failed', () => process.exit(1));
 try {
-  await (await started).ready();
+  await node.ready();
   // It stays ready, so that a lost majority does not take every pod out of the load balancer.
   isReady = true;
 } catch (error) {

@@ -42,7 +42,8 @@ export async function underKubernetes(
   await kubectl('create', 'configmap', 'blobs-founding', '--from-literal=nodes=3');
   await kubectl('apply', '-f', join(recipes, 'services.yaml'), '-f', manifest);
   await take('3');
-  await kubectl('delete', 'configmap', 'blobs-founding');
+  // With the defaults, every later pod has `expect` too, and must not form a second cluster.
+  if (!hasDefaults) await kubectl('delete', 'configmap', 'blobs-founding');
   return { hosts, take };
 
   async function take(step: string): Promise<void> {
