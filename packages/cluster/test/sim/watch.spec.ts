@@ -90,7 +90,7 @@ test.each(['state machine', 'disk'])('a node whose %s fails emits failed once', 
   else machine.state.apply = () => JSON.parse('{');
   await expect(cluster.settle(machine.append('key', payload))).rejects.toThrow();
   await cluster.run(3_000);
-  expect(events).toEqual([{ reason: part === 'disk' ? expect.stringContaining('check the disk') : node.failure }]);
+  expect(events).toEqual([{ reason: part === 'disk' ? expect.stringMatching(/the disk.*EIO/) : node.failure }]);
   expect(node.metrics()).toMatchObject({ hasFailed: true, isReady: false });
 });
 
