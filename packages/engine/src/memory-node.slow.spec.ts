@@ -257,3 +257,15 @@ test('a node watches the RAM of its program only if it is given a limit', async 
   await expect(other.remember('this fits')).resolves.toMatchObject({ content: 'this fits' });
   await expect(start('c', { maxRamBytes: ofProgram.at(-1)! })).rejects.toThrow(/maxRamBytes/);
 });
+
+test('a node counts its calls by method', async () => {
+  const node = await start('a');
+  await node.ready();
+  await node.remember('The ferry leaves at nine');
+  await expect(node.recall('ferry', { limit: 0 })).rejects.toThrow('limit');
+  expect(node.metrics()).toMatchObject({
+    isReady: true,
+    partitions: { primary: 16, withoutMajority: 0 },
+    calls: { remember: { resolved: 1 }, recall: { rejected: 1 } },
+  });
+});
