@@ -5,6 +5,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     'agent-commands': { file: 'agents/main.ts', measures: 'imports, syncs and the hook for a prompt' },
     deltas: { file: 'gossip/deltas.ts', measures: 'one change of a large shared value, beside Yjs' },
     gossip: { file: 'gossip/main.ts', measures: 'the time until ten shared maps have a change' },
+    keys: { file: 'keys/main.ts', measures: 'what encryption by keys costs of the write rate' },
     locks: { file: 'locks/main.ts', measures: 'locks, beside etcd' },
     locomo: { file: 'locomo/main.ts', measures: 'the quality of recall in conversations' },
     log: { file: 'log/main.ts', measures: 'replicated appends, beside NATS JetStream' },

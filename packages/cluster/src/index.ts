@@ -36,3 +36,6 @@ export type { NodeMetrics } from './node/watch/node-watch.js';
 
 // The pure cores that decide: formation, the cluster map, replica maintenance and failover.
 export * from './core/index.js';
+
+// Keys that can be rotated while the program runs.
+export { Keyring } from '@engram/kernel/internal/node';

@@ -49,6 +49,7 @@ export type {
   RunningNode,
 } from '@engram/cluster';
 export type { GivenCue, InSpace, Memory, MemoryDetails, Pattern } from '@engram/memory';
+export { Keyring } from '@engram/cluster';
 export { EngramError } from '@engram/kernel';
 export type { PurgedNode, PurgeReport } from './node/purge/purge-report.js';
 export type { AgedPattern } from './core/patterns/consolidation-record.js';

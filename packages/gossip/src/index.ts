@@ -25,3 +25,6 @@ export * from './core/index.js';
 
 // Exported again from the kernel, so that users of this name need not install it.
 export { EngramError } from '@engram/kernel';
+
+// Keys that can be rotated while the program runs.
+export { Keyring } from '@engram/kernel/internal/node';

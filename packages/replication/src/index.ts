@@ -45,3 +45,6 @@ export { createWhole, nodeFileSystem, writeFully, type LogFile, type LogFileSyst
 
 // Re-exported from the kernel, so that users of the log need not install it.
 export { EngramError, HybridClock, parseNodeId, type Hlc, type NodeId } from '@engram/kernel';
+
+// Keys that can be rotated while the program runs.
+export { Keyring } from '@engram/kernel/internal/node';

@@ -69,7 +69,7 @@ export function toFrame(payload: Uint8Array, bit = 0): Buffer {
 
 /** Cuts a connection into frames and signals. */
 export class FrameSocket {
-  readonly #socket: ByteStream;
+  #socket: ByteStream;
   readonly #clock: Clock;
   readonly #graceMs: number;
   /** Must be set before the turn ends in which the socket was made. Frames that arrive together may go to two receivers. */
@@ -88,7 +88,19 @@ export class FrameSocket {
     this.#socket = socket;
     this.#clock = clock;
     this.#graceMs = graceMs;
-    socket.on('data', (bytes) => this.#read(bytes));
+    this.#listenTo(socket);
+  }
+
+  /** Continues on a connection that wraps the present one. Bytes that have arrived outside of it are dropped. */
+  upgrade(socket: ByteStream): void {
+    this.#socket = socket;
+    this.#listenTo(socket);
+  }
+
+  #listenTo(socket: ByteStream): void {
+    socket.on('data', (bytes) => {
+      if (socket === this.#socket) this.#read(bytes);
+    });
     socket.on('error', (cause) => {
       this.#lost = new EngramError('unavailable', `The connection to the other node was lost: ${cause.message}.`, {
         hint: 'Check the address and whether the node runs, then try again.',
@@ -96,6 +108,7 @@ export class FrameSocket {
       });
     });
     socket.on('close', () => {
+      if (socket !== this.#socket) return;
       this.#isGone = true;
       this.#cancelDeadline();
       this.receiver.gone(this.#lost);
@@ -147,6 +160,7 @@ export class FrameSocket {
     this.#parts = [];
     this.#partBytes = 0;
     this.#neededBytes = headBytes;
+    const socket = this.#socket;
     let at = 0;
     while (bytes.length - at >= headBytes) {
       const head = bytes.readUInt32BE(at);
@@ -164,7 +178,7 @@ export class FrameSocket {
       at = end;
       if (isSignal) this.#readSignal(payload);
       else this.receiver.frame(payload);
-      if (this.#isLeaving) return;
+      if (this.#isLeaving || socket !== this.#socket) return;
     }
     if (at < bytes.length) this.#keep(bytes.subarray(at));
   }

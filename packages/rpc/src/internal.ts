@@ -12,3 +12,4 @@ export { CallSender, type CallOutcome, type CallSenderOptions, type SentCall } f
 export { serveForwardedCalls, type ServeForwardedOptions } from './call-receiver.js';
 export { peerHeaders, peerProtocolVersion } from './peer-identity.js';
 export { ClusterDefinition, type ClusterNode } from './gen/engram/v1/cluster.js';
+export type { PeerEncryption } from './peer-encryption.js';

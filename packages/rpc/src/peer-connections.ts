@@ -2,6 +2,7 @@ import { assert, EngramError, isNodeId, type NodeId } from '@engram/kernel';
 import { FrameSocket, type ByteStream, type FrameReceiver, type Signal } from './frame-socket.js';
 import { FrameStream, resolveFrameStreamOptions, type FrameListener, type FrameStreamOptions } from './frame-stream.js';
 import type { Greeting } from './gen/engram/v1/peer.js';
+import { bothOfferTls, tlsOffer, type PeerEncryption } from './peer-encryption.js';
 import { greetingOf, peerOf, type PeerIdentity } from './peer-identity.js';
 import type { PeerStatement } from './peer-keys.js';
 import { afterRunning } from './running-time.js';
@@ -63,7 +64,7 @@ export function callPeer(
   assert(isNodeId(peer), 'a node is called by its id', { peer });
   const { clock, closeGraceMs } = resolveFrameStreamOptions(options);
   const socket = new FrameSocket(connection, clock, closeGraceMs);
-  const nonce = self.keys?.nonce() ?? '';
+  const { nonce, encryption } = offerOf(self, connection);
   let isProven = false;
   const stream = new FrameStream(
     socket,
@@ -82,6 +83,11 @@ export function callPeer(
         const said = statement(channel, self, self.nodeId, peer, nonce, calledNonce);
         if (!self.keys.isProven({ by: 'called', ...said }, greeting.proof)) throw unproven(peer);
         isProven = true;
+        encryption?.negotiated(peer, connection, bothOfferTls(said));
+        if (encryption && bothOfferTls(said)) {
+          const psk = self.keys.pskOf({ by: 'called', ...said }, greeting.proof);
+          socket.upgrade(encryption.start(connection, psk, 'caller'));
+        }
         return socket.signal({ $case: 'proof', value: self.keys.prove({ by: 'caller', ...said }) });
       }
       stream.handshakeDone();
@@ -94,6 +100,7 @@ export function callPeer(
 /** A caller that has not proved yet who it is. */
 class Doorway implements FrameReceiver {
   readonly frameBytesMax = 0;
+  readonly #connection: ByteStream;
   readonly #from: string;
   readonly #options: PeerServiceOptions;
   readonly #socket: FrameSocket;
@@ -103,6 +110,7 @@ class Doorway implements FrameReceiver {
   #isRefused = false;
 
   constructor(connection: ByteStream, from: string, options: PeerServiceOptions) {
+    this.#connection = connection;
     this.#from = from;
     this.#options = options;
     const { clock, closeGraceMs, handshakeMs } = resolveFrameStreamOptions(options.stream?.('register'));
@@ -167,13 +175,17 @@ class Doorway implements FrameReceiver {
     };
     if (keys === undefined) return begin();
     if (greeting.nonce === '') throw unproven(peer);
-    const said = statement(channel, self, peer, self.nodeId, greeting.nonce, keys.nonce());
+    const { nonce, encryption } = offerOf(self, this.#connection);
+    const said = statement(channel, self, peer, self.nodeId, greeting.nonce, nonce);
     this.#prove = (proof) => {
       if (!keys.isProven({ by: 'caller', ...said }, proof)) throw unproven(peer);
+      encryption?.negotiated(peer, this.#connection, bothOfferTls(said));
       begin();
     };
     const proof = keys.prove({ by: 'called', ...said });
-    this.#socket.signal({ $case: 'greeting', value: greetingOf(self, { nonce: said.calledNonce, proof }) });
+    this.#socket.signal({ $case: 'greeting', value: greetingOf(self, { nonce, proof }) });
+    if (encryption && bothOfferTls(said))
+      this.#socket.upgrade(encryption.start(this.#connection, keys.pskOf({ by: 'called', ...said }, proof), 'called'));
   }
 
   #accept(channel: FrameChannel | 'relay', peer: NodeId): FrameStream {
@@ -185,6 +197,13 @@ class Doorway implements FrameReceiver {
     this.#cancelDeadline();
     return accepted;
   }
+}
+
+/** The nonce of this node for a connection, and the encryption that it offers with it. */
+function offerOf({ keys }: PeerIdentity, connection: ByteStream): { nonce: string; encryption?: PeerEncryption } {
+  const nonce = keys?.nonce() ?? '';
+  const encryption = keys?.encryption;
+  return encryption?.isNeededFor(connection) ? { nonce: tlsOffer + nonce, encryption } : { nonce };
 }
 
 function statement(

@@ -1,5 +1,6 @@
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { ClusterId, NodeId } from '@engram/kernel';
+import type { PeerEncryption } from './peer-encryption.js';
 
 /** What one end of a call proves with a key. A proof is valid for this call only. */
 export interface PeerStatement {
@@ -16,10 +17,12 @@ export interface PeerStatement {
 
 /**
  * The keys that all nodes of a cluster share. Two nodes prove to each other that they hold one without sending it: each
- * signs the random text of the other with it. A proof is of no use to an eavesdropper in another call. It does not
+ * signs the random text of the other with it. A proof is of no use to an eavesdropper in another call. By itself it does not
  * encrypt or protect what is sent afterwards, and it does not distinguish nodes that hold the same key.
  */
 export class PeerKeys {
+  /** Encrypts what follows the greetings, if the other node can. @internal */
+  encryption: PeerEncryption | undefined;
   #keys: readonly Buffer[];
   /** Returns a text that was never used before. */
   readonly nonce: () => string;
@@ -46,8 +49,17 @@ export class PeerKeys {
 
   /** Whether the proof was made for this statement with one of the keys. */
   isProven(statement: PeerStatement, proof: string | undefined): boolean {
+    return this.#keyOf(statement, proof) !== undefined;
+  }
+
+  /** The key for TLS that goes with a valid proof. Both ends have it, also during a rotation. @internal */
+  pskOf(statement: PeerStatement, proof: string): Buffer {
+    return Buffer.from(hkdfSync('sha256', this.#keyOf(statement, proof)!, proof, 'engram TLS between nodes', 32));
+  }
+
+  #keyOf(statement: PeerStatement, proof: string | undefined): Buffer | undefined {
     const given = Buffer.from(proof ?? '', 'base64url');
-    return this.#keys.some((key) => given.byteLength === 32 && timingSafeEqual(bound(key, statement), given));
+    return this.#keys.find((key) => given.byteLength === 32 && timingSafeEqual(bound(key, statement), given));
   }
 }
 

@@ -52,7 +52,7 @@ export type { FailedSeed, SeedSource } from './node/seeds.js';
 export type { Lookup } from './node/lookup.js';
 
 // Encryption keys.
-export { generateKey, Keyring, type KeyId, type KeyMaterial } from './node/keyring.js';
+export { generateKey, Keyring, type KeyId, type KeyMaterial } from '@engram/kernel/internal/node';
 
 // Protocol options and metrics.
 export { swimPresets, type MemberState, type IdConflict, type SwimOptions, type SwimPreset } from './core/index.js';

@@ -370,7 +370,7 @@ const cluster = z.object({
   allow_plain_nodes: boolean({
     default: false,
     description:
-      'Allows a cluster beyond loopback without `cluster.tls`. Traffic is then unencrypted, and any key holder can impersonate any node. Implied by `server.allow_unauthenticated` and `allow_keyless`.',
+      'Allows a cluster beyond loopback without `cluster.tls`. Only the cluster keys then encrypt traffic, and any key holder can impersonate any node. Implied by `server.allow_unauthenticated` and `allow_keyless`.',
   }),
   tls: z.object({
     ca_file: optionalFile({

@@ -83,13 +83,13 @@ export const tlsChecks: readonly Check[] = [
       const isCovered = server.auth_mode === 'none' || server.allow_unauthenticated || cluster.allow_keyless;
       if (!cluster.enabled || cluster.tls.ca_file !== undefined || isLoopback(server.grpc_bind.host) || isCovered)
         return undefined;
-      const risk = 'traffic between nodes can be read in transit, and anyone with a key can impersonate any node';
+      const risk = 'they show no certificates, so anyone with a cluster key can impersonate any node';
       return cluster.allow_plain_nodes
         ? { as: 'warn', reason: `accepts other nodes without TLS: ${risk}` }
         : {
             reason: `would accept other nodes without TLS: ${risk}`,
             suggestion:
-              'Set cluster.tls (`engram certs create` makes the files), or cluster.allow_plain_nodes = true when something else encrypts the network between nodes.',
+              'Set cluster.tls (`engram certs create` makes the files), or cluster.allow_plain_nodes = true to rely on the cluster keys alone.',
           };
     },
   },

@@ -9,11 +9,12 @@ import {
   type Log,
   type SpaceId,
 } from '@engram/kernel';
+import type { Keyring } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import { followersMax, labelLengthMax, partitionOf } from '@engram/placement';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
-import { checkKeys, ClusterKeyring } from './membership/cluster-keyring.js';
+import { checkKeys, isKeyring, type ClusterKeyring } from './membership/cluster-keyring.js';
 
 /** Options of `startClusterNode`. Only `id` and `dataDirectory` are required. */
 export interface ClusterNodeOptions {
@@ -50,7 +51,7 @@ export interface ClusterNodeOptions {
   /** Keys of 32 bytes in base64, with which nodes encrypt and authenticate. The first one encrypts. @default none */
   readonly keys?: readonly string[];
   /** In place of `keys`, to rotate them while the node runs. */
-  readonly keyring?: ClusterKeyring;
+  readonly keyring?: Keyring | ClusterKeyring;
   /**
    * Certificates with which nodes encrypt what they send each other and prove who they are. Each must contain the URI
    * `engram://cluster/<cluster>/node/<id>`. Changed files are used without a restart. Set it on all nodes or on none.
@@ -164,8 +165,8 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
       'must be an array of sources of @engram/discovery, such as [dnsSource({ name })]',
     );
   checkKeys(keys);
-  if (keyring !== undefined && !(keyring instanceof ClusterKeyring))
-    throw new OptionsError('keyring', 'must be a ClusterKeyring of @engram/cluster');
+  if (keyring !== undefined && !isKeyring(keyring))
+    throw new OptionsError('keyring', 'must be a Keyring or a ClusterKeyring of @engram/cluster');
   if (keyring !== undefined && keys.length > 0) throw new OptionsError('keyring', 'cannot be combined with keys');
   const { tls } = options;
   if (tls !== undefined) {

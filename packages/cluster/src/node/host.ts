@@ -27,6 +27,8 @@ export interface Host {
   readonly connect: Connect;
   /** The two halves of a `connect` that encrypts. @internal */
   readonly encryption?: Pick<Relaying, 'connectPlain' | 'encrypt'>;
+  /** Whether keys encrypt the connections. A simulation could not replay TLS from a seed. @internal */
+  readonly hasRealSockets?: boolean;
   /** Draws the random text of an authentication. @default 32 random bytes */
   readonly nonce?: () => string;
   /** Sockets and clocks of membership. @default the machine's */
@@ -51,5 +53,6 @@ export function machineHost(): Host {
     openDirectory: (path, id, formats) => openDataDirectory(path, id, random, formats),
     listen: listenTcp,
     connect: connectTcp,
+    hasRealSockets: true,
   };
 }

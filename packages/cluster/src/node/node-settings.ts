@@ -1,7 +1,7 @@
 /** How a node takes part in its cluster. The server derives this from its configuration, the libraries from their options. */
 import { staticSource, type DiscoverySource } from '@engram/discovery';
 import type { ClusterId, Log, Random } from '@engram/kernel';
-import type { SwimOptions, SwimPreset } from '@engram/swim';
+import type { Keyring, SwimOptions, SwimPreset } from '@engram/swim';
 import { ClusterKeyring } from './membership/cluster-keyring.js';
 import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
@@ -32,7 +32,7 @@ export interface MembershipSettings {
   readonly discovery: readonly DiscoverySource[];
   /** Whether the addresses of other nodes are saved, for a start at which no source of discovery answers. */
   readonly remembersPeers: boolean;
-  readonly keyring: ClusterKeyring | undefined;
+  readonly keyring: Keyring | ClusterKeyring | undefined;
   /** Whether other nodes learn which keys this one accepts, so that an operator can follow a rotation. */
   readonly publishesKeyIds: boolean;
   /** The certificate of this node, if nodes need one. */

@@ -12,7 +12,6 @@ import { checkSignal } from '@engram/kernel/internal/node';
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
-import { PeerKeys } from '@engram/rpc';
 import type { CallHandler } from '@engram/rpc/internal/node';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { ClusterDriver } from './cluster-driver.js';
@@ -32,6 +31,7 @@ import { Readiness } from './readiness.js';
 import type { ReplicatedState } from './replicas/replicated-state.js';
 import { ReplicatedValues, type ValueHandle, type ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatedParts } from './replicas/replication-performer.js';
+import { peerKeysOf } from './tls/key-tls.js';
 import type { Leader } from './turns/turn.js';
 import { keyOfTurn, TurnCalls } from './turns/turn-calls.js';
 import { NodeWatch } from './watch/node-watch.js';
@@ -128,7 +128,7 @@ export class ReplicatingNode {
   ): Promise<OpeningNode> {
     const { membership, random, log } = settings;
     const host = membership.tls?.over(machine) ?? machine;
-    const peerKeys = membership.keyring && new PeerKeys(membership.keyring.secrets(), host.nonce);
+    const peerKeys = peerKeysOf(membership, host, log);
     const events = new NodeEvents((name, error) => log.error({ err: error }, `a listener of ${name} has thrown`));
     let peers: NodeMembership | undefined;
     let node: ReplicatingNode | undefined;

@@ -1,7 +1,7 @@
 import { Agent, createServer, request, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
-import { partsOf } from '@engram/kernel/internal/node';
+import { keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
@@ -15,6 +15,7 @@ interface HttpLinkOptions {
   readonly listen?: string;
   readonly peers?: readonly string[];
   readonly key?: string;
+  readonly keyring?: Keyring;
   readonly allowUnauthenticated?: boolean;
 }
 
@@ -39,11 +40,12 @@ export class HttpLink implements Link {
   }
 
   static async open(name: string, options: HttpLinkOptions): Promise<HttpLink> {
-    const { listen = '127.0.0.1:0', peers = [], key, allowUnauthenticated = false } = options;
+    const { listen = '127.0.0.1:0', peers = [], allowUnauthenticated = false } = options;
     const { host } = addressOf('listen', listen);
-    if (key === undefined && !allowUnauthenticated && !isLoopback(host))
+    const keyring = keyringOf(options);
+    if (!keyring && !allowUnauthenticated && !isLoopback(host))
       throw new OptionsError('key', `is needed, because ${listen} can be reached from other machines`);
-    const link = new HttpLink(name, key === undefined ? unsealed : sealOf(key, name), checked(peers));
+    const link = new HttpLink(name, keyring ? sealOf(keyring, name) : unsealed, checked(peers));
     await link.#listen(listen);
     return link;
   }

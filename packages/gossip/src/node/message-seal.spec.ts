@@ -1,7 +1,8 @@
+import { Keyring } from '@engram/kernel/internal/node';
 import { expect, test } from 'vitest';
 import { sealOf } from './message-seal.js';
 
-const [key, otherKey] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string];
+const [key, otherKey] = [1, 2].map((byte) => new Keyring(Buffer.alloc(32, byte))) as [Keyring, Keyring];
 const message = Buffer.from('tea at four');
 
 test('a message opens only unchanged, with its key, in its map', () => {

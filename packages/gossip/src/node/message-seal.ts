@@ -1,5 +1,5 @@
-import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
-import { OptionsError } from '@engram/kernel';
+import { createCipheriv, createDecipheriv, randomBytes, type KeyObject } from 'node:crypto';
+import { findKey, usedKey, type Keyring } from '@engram/kernel/internal/node';
 
 const nonceBytes = 12;
 const tagBytes = 16;
@@ -12,29 +12,36 @@ export interface Seal {
 }
 
 /** AES-256-GCM. A repeated message is harmless, because merging it again changes nothing. */
-export function sealOf(key: string, name: string): Seal {
-  const secret = Buffer.from(key, 'base64');
-  if (secret.length !== 32) throw new OptionsError('key', 'must be 32 random bytes in base64');
+export function sealOf(keyring: Keyring, name: string): Seal {
   const context = Buffer.from(name);
   return {
     seal(message) {
       const nonce = randomBytes(nonceBytes);
-      const cipher = createCipheriv('aes-256-gcm', secret, nonce).setAAD(context);
+      const cipher = createCipheriv('aes-256-gcm', usedKey(keyring).key, nonce).setAAD(context);
       return Buffer.concat([nonce, cipher.update(message), cipher.final(), cipher.getAuthTag()]);
     },
     open(sealed) {
       if (sealed.length < nonceBytes + tagBytes) return undefined;
-      const decipher = createDecipheriv('aes-256-gcm', secret, sealed.subarray(0, nonceBytes), {
-        authTagLength: tagBytes,
-      });
-      decipher.setAAD(context).setAuthTag(sealed.subarray(-tagBytes));
-      try {
-        return Buffer.concat([decipher.update(sealed.subarray(nonceBytes, -tagBytes)), decipher.final()]);
-      } catch {
-        return undefined;
+      // A message does not name its key. Outside of a rotation, the first one fits.
+      for (const id of keyring.ids) {
+        const message = decrypt(sealed, findKey(keyring, id)!.key, context);
+        if (message) return message;
       }
+      return undefined;
     },
   };
+}
+
+function decrypt(sealed: Uint8Array, secret: KeyObject, context: Buffer): Buffer | undefined {
+  const decipher = createDecipheriv('aes-256-gcm', secret, sealed.subarray(0, nonceBytes), {
+    authTagLength: tagBytes,
+  });
+  decipher.setAAD(context).setAuthTag(sealed.subarray(-tagBytes));
+  try {
+    return Buffer.concat([decipher.update(sealed.subarray(nonceBytes, -tagBytes)), decipher.final()]);
+  } catch {
+    return undefined;
+  }
 }
 
 /** For processes that only reach each other on loopback. */

@@ -41,6 +41,7 @@ export async function openSharedMap<Value>(
     listen: true,
     peers: true,
     key: true,
+    keyring: true,
     allowUnauthenticated: true,
     swim: true,
     directory: true,
@@ -57,6 +58,7 @@ export async function openSharedMap<Value>(
     listen,
     peers,
     key,
+    keyring,
     allowUnauthenticated,
     swim,
     directory,
@@ -67,7 +69,7 @@ export async function openSharedMap<Value>(
   } = options;
   const host = partsOf<{ mapDisk: MapDisk }>(given ?? swim?.host);
   if (typeof name !== 'string') throw new OptionsError('name', `must be a text, not ${describeValue(name)}`);
-  for (const [option, value] of Object.entries({ listen, peers, key, allowUnauthenticated }))
+  for (const [option, value] of Object.entries({ listen, peers, key, keyring, allowUnauthenticated }))
     if (swim !== undefined && value !== undefined)
       throw new OptionsError(option, 'cannot be combined with swim, whose port, members and keyring the map uses');
   if (host.mapDisk !== undefined && swim === undefined)

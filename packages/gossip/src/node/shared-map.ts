@@ -1,3 +1,4 @@
+import type { Keyring } from '@engram/kernel/internal/node';
 import type { EngramError } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
@@ -13,6 +14,8 @@ export interface SharedMapOptions extends GossipOptions {
   readonly peers?: readonly string[];
   /** 32 random bytes in base64. Messages are encrypted with it, and those without it are refused. @default none */
   readonly key?: string;
+  /** In place of `key`, to rotate it while the map is open. */
+  readonly keyring?: Keyring;
   /** Allows listening beyond loopback without a key. Every process that reaches the port can then write. @default false */
   readonly allowUnauthenticated?: boolean;
   /**

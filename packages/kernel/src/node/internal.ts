@@ -1,6 +1,19 @@
 /** What our own packages need from the machine, and to behave inside another program. It may change in any release. */
 
 export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js';
+export {
+  findKey,
+  generateKey,
+  keyBytes,
+  keyIdBytes,
+  Keyring,
+  keyringOf,
+  usedKey,
+  type KeyId,
+  type KeyMaterial,
+  type RingKey,
+} from './keyring.js';
+export { hasPskSuite, pskSuite } from './psk-tls.js';
 export { lengthenShortTurns } from './long-work.js';
 export { checkSignal, onAbort } from './caller-signal.js';
 export { checkSpelling, warnIgnored } from './check-spelling.js';

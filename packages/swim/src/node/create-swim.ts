@@ -11,7 +11,7 @@ import {
   type Random,
   type TimerClock,
 } from '@engram/kernel';
-import { partsOf } from '@engram/kernel/internal/node';
+import { partsOf, Keyring } from '@engram/kernel/internal/node';
 import { systemHost, systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
 import {
   checkMetadata,
@@ -31,7 +31,6 @@ import { addressOf, familyOf, parseEndpoint, type Endpoint } from './endpoint.js
 import { GenerationFile } from './generation-file.js';
 import type { StallOptions } from './event-loop-stalls.js';
 import { HostResolver } from './host-resolver.js';
-import { Keyring } from './keyring.js';
 import { lookupWithin, machineLookup, type Lookup } from './lookup.js';
 import { NonceSource } from './nonce-source.js';
 import { bytesMetadata, type MetadataCodec } from './member-view.js';

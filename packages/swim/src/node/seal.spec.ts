@@ -1,8 +1,8 @@
 import { parseClusterId } from '@engram/kernel';
+import { generateKey, Keyring } from '@engram/kernel/internal/node';
 import { describe, expect, test } from 'vitest';
 import { sealedFrames } from './frame-guard.js';
 import { plainDatagrams, sealedDatagrams } from './datagram-guard.js';
-import { generateKey, Keyring } from './keyring.js';
 import { Seal, sealOverheadBytes } from './seal.js';
 
 const orders = parseClusterId('orders');

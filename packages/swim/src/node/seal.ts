@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { hash64, type ClusterId } from '@engram/kernel';
-import { findKey, keyIdBytes, usedKey, type Keyring, type RingKey } from './keyring.js';
+import { findKey, keyIdBytes, usedKey, type Keyring, type RingKey } from '@engram/kernel/internal/node';
 import { NonceSource, nonceBytes, type Nonce } from './nonce-source.js';
 
 /**

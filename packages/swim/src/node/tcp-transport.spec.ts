@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { parseClusterId } from '@engram/kernel';
+import { generateKey, Keyring } from '@engram/kernel/internal/node';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Address } from '../core/index.js';
 import { plainFrames, sealedFrames } from './frame-guard.js';
 import { framed } from './frame-reader.js';
-import { generateKey, Keyring } from './keyring.js';
 import { Seal } from './seal.js';
 import { TcpTransport, type TcpOptions } from './tcp-transport.js';
 

@@ -12,7 +12,7 @@ interface ChangeOptions extends RemoteOptions {
 export function keyringCommand(program: Command, cli: Cli): void {
   const keyring = program
     .command('keyring')
-    .description('rotate the keys with which nodes encrypt membership: add one, use it, remove the old one');
+    .description('rotate the keys with which nodes encrypt traffic: add one, use it, remove the old one');
   keyring
     .command('generate')
     .description('print a new key, for cluster.swim.keys')

@@ -1,51 +1,35 @@
 import { OptionsError } from '@engram/kernel';
+import { Keyring } from '@engram/kernel/internal/node';
 import { recogniseCopies } from '@engram/kernel/internal/realms';
 
 const keyBytes = 32;
 /** What SWIM holds at once. It installs the new keys before it removes the previous ones. */
 const keysMax = 16;
 
-/**
- * The keys of a cluster, replaceable while its nodes run. To rotate from `old` to `next`, finish each step on all nodes before
- * the following one: `replace(old, next)`, `replace(next, old)`, `replace(next)`.
- */
-export class ClusterKeyring {
+/** A `Keyring` that takes keys in base64 only, and refuses others with an `OptionsError`. */
+export class ClusterKeyring extends Keyring {
   static {
     recogniseCopies(this, 'ClusterKeyring');
   }
-
-  #keys: readonly string[];
-  readonly #users = new Set<() => void>();
 
   /**
    * @param keys 32 bytes in base64 each. The first one encrypts, and all are accepted.
    * @throws OptionsError
    */
   constructor(...keys: readonly [string, ...string[]]) {
-    this.#keys = checked(keys);
+    super(...checked(keys));
   }
 
   /** Uses exactly these keys from now on. @throws OptionsError, and the previous keys stay in use */
-  replace(...keys: readonly [string, ...string[]]): void {
-    if (new Set([...this.#keys, ...checked(keys)]).size > keysMax)
+  override replace(...keys: readonly [string, ...string[]]): void {
+    const present = this.secrets().map((secret) => secret.toString('base64'));
+    if (new Set([...present, ...checked(keys)]).size > keysMax)
       throw new OptionsError('keys', `must be at most ${keysMax}, together with those in use`);
-    this.#keys = keys;
-    for (const changed of this.#users) changed();
-  }
-
-  /** @internal */
-  secrets(): readonly [Buffer, ...Buffer[]] {
-    return this.#keys.map((key) => Buffer.from(key, 'base64')) as [Buffer, ...Buffer[]];
-  }
-
-  /** Returns a function that removes the listener. @internal */
-  onReplaced(listener: () => void): () => void {
-    this.#users.add(listener);
-    return () => void this.#users.delete(listener);
+    super.replace(...keys);
   }
 }
 
-function checked(keys: readonly string[]): readonly string[] {
+function checked<Keys extends readonly string[]>(keys: Keys): Keys {
   checkKeys(keys);
   if (keys.length === 0) throw new OptionsError('keys', 'must have at least one key');
   return keys;
@@ -59,4 +43,9 @@ export function checkKeys(keys: readonly string[]): void {
       ? `must be ${keyBytes} random bytes in base64 each, such as the output of: openssl rand -base64 ${keyBytes}`
       : undefined;
   if (problem !== undefined) throw new OptionsError('keys', problem);
+}
+
+/** Either may come from another copy of its package. A `Keyring` of 0.3.0 does not report its changes. */
+export function isKeyring(given: unknown): boolean {
+  return (given instanceof ClusterKeyring || given instanceof Keyring) && 'onReplaced' in given;
 }

@@ -1,6 +1,6 @@
 import { constants, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { Duplex } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import {
   connect,
   createSecureContext,
@@ -10,7 +10,6 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { EngramError, type NodeId } from '@engram/kernel';
-import type { ByteStream } from '@engram/rpc';
 import { peerTlsMark, refusePeer } from '@engram/rpc/internal/node';
 import type { NodeCertificateFiles } from '../cluster-node-options.js';
 import type { Host } from '../host.js';
@@ -24,6 +23,7 @@ import {
   type LoadedCertificate,
 } from './certificate-files.js';
 import { certifiedNode, nodeUri, type CertifiedNode } from './node-name.js';
+import { duplexOf } from './duplex.js';
 import { onFirstBytes } from './first-bytes.js';
 import { RefusalLog } from './refusal-log.js';
 import { serialOf } from './revocation-list.js';
@@ -266,21 +266,6 @@ const faults: Readonly<Record<string, string>> = {
 /** Sessions are never resumed, because a resumed one would not check the certificate again. */
 function contextOf({ cert, key, ca }: LoadedCertificate): SecureContextOptions {
   return { cert, key, ca, minVersion: 'TLSv1.3', secureOptions: constants.SSL_OP_NO_TICKET };
-}
-
-/** `node:tls` takes any duplex stream in place of a socket. */
-function duplexOf(connection: ByteStream): Duplex {
-  const duplex = new Duplex({
-    allowHalfOpen: false,
-    read: () => void connection.resume(),
-    write: (bytes: Buffer, _encoding, written) => void connection.write(bytes, () => written()),
-    final: (done) => (connection.end(), done()),
-    destroy: (error, done) => (connection.destroy(), done(error)),
-  });
-  connection.on('data', (bytes) => duplex.push(bytes) || connection.pause());
-  connection.on('error', (error) => duplex.destroy(error));
-  connection.on('close', () => duplex.push(null));
-  return duplex;
 }
 
 function chainOf(socket: TLSSocket): readonly X509Certificate[] {

@@ -135,7 +135,9 @@ export class PeerDialer {
   ): FrameStream {
     const { self, maxMessageBytes, connect = connectTcp } = this.#options;
     const connection = via === undefined ? connect(this.addressOf(peer)!, peer) : this.#tunnel(peer, via);
-    const handshakeMs = this.#timeouts.of(peer, stream?.handshakeMs ?? usualHandshakeMs);
+    // Through a relay, two TLS handshakes follow each other.
+    const handshakes = via !== undefined && self()!.keys?.encryption ? 2 : 1;
+    const handshakeMs = handshakes * this.#timeouts.of(peer, stream?.handshakeMs ?? usualHandshakeMs);
     const call = { channel, self: self()!, peer, stream: { frameBytesMax: maxMessageBytes, ...stream, handshakeMs } };
     const sinceMs = nowMs(this.#clock);
     let isOpen = false;

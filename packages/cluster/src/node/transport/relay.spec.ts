@@ -4,10 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseClusterId, parseNodeId } from '@engram/kernel';
 import { callPeer } from '@engram/rpc';
+import { Keyring } from '@engram/swim';
 import { expect, onTestFinished, test } from 'vitest';
 import { issue } from '../../../test/certificates.js';
 import { PeerNode } from '../../../test/peer-nodes.js';
 import { machineHost, type Host } from '../host.js';
+import { peerKeysOf } from '../tls/key-tls.js';
 import { nodeUri } from '../tls/node-name.js';
 import { PeerTls } from '../tls/peer-tls.js';
 import { Tunnel } from './relay.js';
@@ -31,7 +33,7 @@ function encrypted(node: string): Host {
 }
 
 /** Nodes on loopback. A direct call of `a` to `b` ends at a port that drops it. Only `c` relays. */
-async function threeNodes(hostOf: (node: string) => Host) {
+async function threeNodes(hostOf: (node: string) => Host, keyring?: Keyring) {
   const addresses = new Map<string, string>();
   const dropping = await listenTcp('127.0.0.1:0', (connection) => connection.destroy());
   onTestFinished(dropping.close);
@@ -51,6 +53,7 @@ async function threeNodes(hostOf: (node: string) => Host) {
     const node = new PeerNode(id, (peer) => addresses.get(peer), {
       connect: (address, peer) =>
         host.connect(id === 'a' && peer === 'b' ? `127.0.0.1:${dropping.port}` : address, peer),
+      keys: peerKeysOf({ keyring, tls: undefined }, host, console),
       relaying: id === 'b' ? undefined : relaying,
       timings: { sweepMs: 10 },
     });
@@ -64,26 +67,31 @@ async function threeNodes(hostOf: (node: string) => Host) {
 }
 
 test.each([
-  ['without TLS', machineHost, true],
-  ['with TLS, which the relay cannot read', encrypted, false],
-])('a node that cannot call another sends large frames through a third one, %s', async (_, hostOf, isReadable) => {
-  const { a, b, relayed, detour } = await threeNodes(hostOf);
-  a.links.openStream(b.id);
-  await a.until('failed');
-  await detour;
-  a.links.openStream(b.id);
-  const [[opened], [accepted]] = await Promise.all([a.until('opened'), b.until('accepted')]);
-  expect(accepted!.peer).toBe('a');
-  const large = randomBytes(2 * 1024 * 1024);
-  a.links.send(opened!.stream, large);
-  b.links.send(accepted!.stream, Buffer.from('a secret'));
-  b.links.send(accepted!.stream, large);
-  expect((await b.until('received'))[0]!.bytes.equals(large)).toBe(true);
-  expect((await a.until('received', 2))[1]!.bytes.equals(large)).toBe(true);
-  expect(Buffer.concat(relayed).includes('a secret')).toBe(isReadable);
-  a.links.closeStream(opened!.stream, 'done');
-  await b.until('closed');
-});
+  ['without TLS', machineHost, true, undefined],
+  ['with TLS, which the relay cannot read', encrypted, false, undefined],
+  ['with a key', machineHost, false, new Keyring(randomBytes(32))],
+  ['with a key and certificates', encrypted, false, new Keyring(randomBytes(32))],
+])(
+  'a node that cannot call another sends large frames through a third one, %s',
+  async (_, hostOf, isReadable, keyring) => {
+    const { a, b, relayed, detour } = await threeNodes(hostOf, keyring);
+    a.links.openStream(b.id);
+    await a.until('failed');
+    await detour;
+    a.links.openStream(b.id);
+    const [[opened], [accepted]] = await Promise.all([a.until('opened'), b.until('accepted')]);
+    expect(accepted!.peer).toBe('a');
+    const large = randomBytes(2 * 1024 * 1024);
+    a.links.send(opened!.stream, large);
+    b.links.send(accepted!.stream, Buffer.from('a secret'));
+    b.links.send(accepted!.stream, large);
+    expect((await b.until('received'))[0]!.bytes.equals(large)).toBe(true);
+    expect((await a.until('received', 2))[1]!.bytes.equals(large)).toBe(true);
+    expect(Buffer.concat(relayed).includes('a secret')).toBe(isReadable);
+    a.links.closeStream(opened!.stream, 'done');
+    await b.until('closed');
+  },
+);
 
 test.each([
   ['c', 'nobody', 0x80, 'does not know the target'],

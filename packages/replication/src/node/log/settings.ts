@@ -11,7 +11,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
-import { partsOf } from '@engram/kernel/internal/node';
+import { keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
 import { isPlainObject } from '@engram/kernel/internal/realms';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ReplicationOptions } from '../../core/index.js';
@@ -36,6 +36,8 @@ export interface DurableLogOptions {
   readonly primary?: string | undefined;
   /** 32 random bytes in base64, with which the replicas authenticate and encrypt. Any address beyond loopback needs it. */
   readonly key?: string | undefined;
+  /** In place of `key`, to rotate it while the log is open. */
+  readonly keyring?: Keyring | undefined;
   /** The `host:port` to listen on, such as `0.0.0.0:7950` in a container. @default this replica's address */
   readonly listen?: string | undefined;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
@@ -64,7 +66,16 @@ export interface LogSettings {
 type Membership = Pick<LogSettings, 'id' | 'founder' | 'replicas' | 'addresses' | 'listen'>;
 
 export function settingsOf(options: DurableLogOptions): LogSettings {
-  const known = { directory: true, replicas: true, id: true, primary: true, key: true, listen: true, host: true };
+  const known = {
+    directory: true,
+    replicas: true,
+    id: true,
+    primary: true,
+    key: true,
+    keyring: true,
+    listen: true,
+    host: true,
+  };
   checkOptions('openLog', options, known);
   const { directory } = options;
   if (typeof directory !== 'string' || directory === '')
@@ -73,7 +84,8 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     options.host,
   );
   const membership = options.replicas === undefined ? alone(options) : replicated(options);
-  const key = keyOf(options.key, membership);
+  const keyring = keyringOf(options);
+  if (!keyring) checkIsLocal(membership);
   const heartbeatMs = options.replicas === undefined ? 1_000 : 200;
   return {
     ...membership,
@@ -81,13 +93,13 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     clock: backgroundClock,
     random: newRandom(),
     files: files ?? nodeFileSystem,
-    sockets: listen && connect ? { listen, connect } : machineSockets(key),
+    sockets: listen && connect ? { listen, connect } : machineSockets(keyring),
     tuning: { shipping: { heartbeatMs, reconnectMaxMs: 500, batchEntries: 1_024 }, tailBytes: 4 * 1024 * 1024 },
   };
 }
 
 function alone(options: DurableLogOptions): Membership {
-  for (const name of ['id', 'primary', 'key', 'listen'] as const)
+  for (const name of ['id', 'primary', 'key', 'keyring', 'listen'] as const)
     if (options[name] !== undefined) throw new OptionsError(name, 'needs the option replicas');
   const id = 'alone' as NodeId;
   return { id, founder: id, replicas: new ReplicaSet([id]), addresses: new Map(), listen: undefined };
@@ -122,14 +134,8 @@ function hostOf(option: string, address: unknown): string {
   throw new OptionsError(option, `must be host:port with a port from 1 on, not ${describeValue(address)}`);
 }
 
-function keyOf(key: unknown, { addresses, listen }: Membership): Buffer | undefined {
+function checkIsLocal({ addresses, listen }: Membership): void {
   const advice = '`openssl rand -base64 32` makes one';
-  if (key === undefined) {
-    const exposed = [...addresses.values(), listen].find((one) => one && !isLoopback(parseAddress(one)!.host));
-    if (exposed) throw new OptionsError('key', `is needed, because ${exposed} is beyond loopback; ${advice}`);
-    return undefined;
-  }
-  const bytes = typeof key === 'string' ? Buffer.from(key, 'base64') : undefined;
-  if (bytes?.length !== 32) throw new OptionsError('key', `must be 32 random bytes in base64; ${advice}`);
-  return bytes;
+  const exposed = [...addresses.values(), listen].find((one) => one && !isLoopback(parseAddress(one)!.host));
+  if (exposed) throw new OptionsError('key', `is needed, because ${exposed} is beyond loopback; ${advice}`);
 }

@@ -1,6 +1,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
-import { EngramError, parseAddress } from '@engram/kernel';
+import { connect as connectTls, createServer as createTlsServer, getCiphers } from 'node:tls';
+import { EngramError, OptionsError, parseAddress } from '@engram/kernel';
+import { findKey, hasPskSuite, pskSuite, usedKey, type Keyring } from '@engram/kernel/internal/node';
 import { systemCode } from '../file-system.js';
 
 /** The part of a `net.Socket` that the log uses. */
@@ -18,23 +19,26 @@ export interface Sockets {
   connect(address: string, node: string): LogSocket;
 }
 
-/** This suite has forward secrecy and no certificates. Under TLS 1.3, a server could present a certificate in place of the key. */
-const suite = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
 const connectionsMax = 256;
 const handshakeTimeout = 5_000;
 
 /** TCP, or with a key TLS in which both ends prove that they have it. */
-export function machineSockets(psk: Buffer | undefined): Sockets {
+export function machineSockets(keyring: Keyring | undefined): Sockets {
+  if (keyring && !hasPskSuite(getCiphers()))
+    throw new OptionsError('key', 'needs TLS with pre-shared keys, which this runtime lacks; use Node.js or Bun');
   return {
     connect(address) {
       const to = parseAddress(address)!;
-      if (!psk) return connect({ ...to, noDelay: true });
-      const pskCallback = (): { psk: Buffer; identity: string } => ({ psk, identity: 'engram-log' });
-      return connectTls({ ...to, ...suite, pskCallback, checkServerIdentity: () => undefined }).setNoDelay();
+      if (!keyring) return connect({ ...to, noDelay: true });
+      const { id, key } = usedKey(keyring);
+      const pskCallback = (): { psk: Buffer; identity: string } => ({ psk: key.export(), identity: id });
+      return connectTls({ ...to, ...pskSuite, pskCallback, checkServerIdentity: () => undefined }).setNoDelay();
     },
     listen(address, accept) {
-      if (!psk) return listen(createServer({ noDelay: true }, accept), address);
-      const server = createTlsServer({ ...suite, noDelay: true, handshakeTimeout, pskCallback: () => psk }, accept);
+      if (!keyring) return listen(createServer({ noDelay: true }, accept), address);
+      // Replicas of 0.3.0 do not name their key.
+      const pskCallback = (_: unknown, id: string): Buffer => (findKey(keyring, id) ?? usedKey(keyring)).key.export();
+      const server = createTlsServer({ ...pskSuite, noDelay: true, handshakeTimeout, pskCallback }, accept);
       server.on('tlsClientError', (_error, socket) => socket.destroy());
       return listen(server, address);
     },

@@ -1,6 +1,6 @@
 import { createHash, createSecretKey, randomBytes, type KeyObject } from 'node:crypto';
-import { EngramError } from '@engram/kernel';
-import { isBytes, recogniseCopies } from '@engram/kernel/internal/realms';
+import { EngramError, OptionsError } from '../index.js';
+import { isBytes, recogniseCopies } from '../realms.js';
 
 /** 32 bytes, or the same in base64 as `generateKey` returns it. */
 export type KeyMaterial = Uint8Array | string;
@@ -40,7 +40,8 @@ export const findKey = (ring: Keyring, id: KeyId): RingKey | undefined =>
 /**
  * The keys that a node accepts, and the one that it uses for sending. To rotate the key of a running cluster, go
  * over all nodes three times: `install` the new key everywhere, `use` it everywhere, `remove` the old one
- * everywhere. All nodes understand each other throughout. Changes take effect with the next packet.
+ * everywhere. All nodes understand each other throughout. Changes take effect with the next packet or connection.
+ * Membership, shared maps, logs and cluster nodes can share one keyring.
  *
  * Keys never appear in messages, in JSON or in the output of `inspect`.
  */
@@ -52,6 +53,7 @@ export class Keyring {
   }
 
   readonly #keys = new Map<KeyId, RingKey>();
+  readonly #listeners = new Set<() => void>();
   #used: RingKey;
 
   /**
@@ -65,7 +67,9 @@ export class Keyring {
 
   /** Accepts packets with this key from now on, and returns its id. Installing a key again has no effect. */
   install(material: KeyMaterial): KeyId {
-    return this.#add(material).id;
+    const { id } = this.#add(material);
+    this.#changed();
+    return id;
   }
 
   /**
@@ -74,6 +78,7 @@ export class Keyring {
    */
   use(id: KeyId): void {
     this.#used = this.#installed(id);
+    this.#changed();
   }
 
   /**
@@ -86,6 +91,7 @@ export class Keyring {
         hint: 'Use another key first, on every node, then remove this one.',
       });
     this.#keys.delete(id);
+    this.#changed();
   }
 
   /**
@@ -93,9 +99,14 @@ export class Keyring {
    * @throws EngramError `invalid_argument` for an invalid key. The keys that were accepted stay so then.
    */
   replace(first: KeyMaterial, ...others: readonly KeyMaterial[]): void {
-    const ids = [first, ...others].map((material) => this.install(material));
-    this.use(ids[0]!);
-    for (const id of this.ids) if (!ids.includes(id)) this.remove(id);
+    let kept = this.ids;
+    try {
+      kept = [first, ...others].map((material) => this.#add(material).id);
+    } finally {
+      for (const id of this.ids) if (!kept.includes(id)) this.#keys.delete(id);
+    }
+    this.#used = this.#installed(kept[0]!);
+    this.#changed();
   }
 
   /** Ids of all keys, starting with the one in use. */
@@ -116,6 +127,21 @@ export class Keyring {
   /** Contains only the ids, so that logging a keyring reveals no key. */
   toJSON(): { readonly ids: readonly KeyId[] } {
     return { ids: this.ids };
+  }
+
+  /** The keys, in the order of `ids`. @internal */
+  secrets(): readonly [Buffer, ...Buffer[]] {
+    return this.ids.map((id) => this.#installed(id).key.export()) as [Buffer, ...Buffer[]];
+  }
+
+  /** Calls the listener after each change. Returns a function that removes it. @internal */
+  onReplaced(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener();
   }
 
   #add(material: KeyMaterial): RingKey {
@@ -147,6 +173,25 @@ export class Keyring {
       hint: `Install it first. Installed: ${this.ids.join(', ')}.`,
     });
   }
+}
+
+/** The keyring for the options `key` and `keyring`. @throws OptionsError, which never quotes a value */
+export function keyringOf({
+  key,
+  keyring,
+}: {
+  readonly key?: unknown;
+  readonly keyring?: unknown;
+}): Keyring | undefined {
+  if (keyring !== undefined) {
+    if (!(keyring instanceof Keyring)) throw new OptionsError('keyring', 'must be a Keyring; write new Keyring(key)');
+    if (key !== undefined) throw new OptionsError('keyring', 'cannot be combined with key');
+    return keyring;
+  }
+  if (key === undefined) return undefined;
+  const bytes = typeof key === 'string' ? Buffer.from(key, 'base64') : key;
+  if (isBytes(bytes) && bytes.length === keyBytes) return new Keyring(bytes);
+  throw new OptionsError('key', 'must be 32 random bytes in base64; `openssl rand -base64 32` makes one');
 }
 
 /** The error message must not contain the key. */

@@ -49,3 +49,14 @@ test('keys appear neither in JSON nor in the output of inspect', () => {
   const shown = [JSON.stringify({ ring }), inspect(ring, { depth: 9, showHidden: true })].join();
   for (const secret of [first, hex, hex.slice(0, 16)]) expect(shown).not.toContain(secret);
 });
+
+test('a replacement is one change, and one that fails is none', () => {
+  const ring = new Keyring(first);
+  const keys = (): string[] => ring.secrets().map((secret) => secret.toString('base64'));
+  const seen: string[][] = [];
+  ring.onReplaced(() => void seen.push(keys()));
+  expect(() => ring.replace(second, 'short')).toThrow('32 bytes');
+  expect(keys()).toEqual([first]);
+  ring.replace(second, first);
+  expect(seen).toEqual([[second, first]]);
+});

@@ -1,0 +1,114 @@
+import type { Socket } from 'node:net';
+import { generateKey, Keyring } from '@engram/swim';
+import { PeerKeys } from '@engram/rpc';
+import { expect, onTestFinished, test } from 'vitest';
+import { PeerNode } from '../../../test/peer-nodes.js';
+import { machineHost } from '../host.js';
+import { connectTcp, listenTcp } from '../transport/tcp.js';
+import { peerKeysOf } from './key-tls.js';
+
+const [key, next] = [generateKey(), generateKey()];
+const keysOf = (keyring = new Keyring(key), warnings: string[] = []): PeerKeys =>
+  peerKeysOf({ keyring, tls: undefined }, machineHost(), { warn: (_, message) => void warnings.push(message) })!;
+/** Without an offer, the handshake is that of 0.3.0. */
+const earlierKeys = (): PeerKeys => new PeerKeys(new Keyring(key).secrets());
+
+/** `a` calls `b` through a proxy that records the bytes, and may change them. */
+async function call(caller: PeerKeys, called: PeerKeys, change = (text: string, _by: string) => text) {
+  let captured = '';
+  const sockets: Socket[] = [];
+  const b = new PeerNode('b', () => undefined, { keys: called, timings: { handshakeMs: 60_000 } });
+  await b.listen();
+  const copy = (from: Socket, to: Socket, by: string): void => {
+    sockets.push(from);
+    from.on('error', () => undefined).on('close', () => to.end());
+    from.on('data', (bytes) => {
+      captured += bytes.toString('latin1');
+      to.write(change(bytes.toString('latin1'), by), 'latin1');
+    });
+  };
+  const proxy = await listenTcp('127.0.0.1:0', (near) => {
+    const far = connectTcp(`127.0.0.1:${b.port}`);
+    copy(near as Socket, far, 'a');
+    copy(far, near as Socket, 'b');
+  });
+  const a = new PeerNode('a', () => `127.0.0.1:${proxy.port}`, { keys: caller, timings: { handshakeMs: 60_000 } });
+  onTestFinished(async () => void (await Promise.all([proxy.close(), a.close(), b.close()])));
+  a.links.openStream(b.id);
+  async function isReadable(): Promise<boolean> {
+    await a.until('opened');
+    for (const node of [a, b]) node.links.send(1, Buffer.from('a secret'));
+    for (const node of [a, b]) expect(String((await node.until('received'))[0]!.bytes)).toBe('a secret');
+    return captured.includes('a secret');
+  }
+  return { a, b, sockets, isReadable };
+}
+
+test.each([
+  ['one key', [key], [key]],
+  ['a key that only the caller has installed', [key, next], [key]],
+  ['different keys in use', [key, next], [next, key]],
+  ['a key that only the caller has removed', [next], [next, key]],
+] as const)('nodes encrypt with %s', async (_, caller, called) => {
+  const { a, isReadable } = await call(keysOf(new Keyring(...caller)), keysOf(new Keyring(...called)));
+  expect(await isReadable()).toBe(false);
+  a.links.closeStream(1, 'done');
+  await expect.poll(() => a.links.stats().connections, { timeout: 30_000 }).toBe(0);
+});
+
+test('a node with another key is refused with the reason', async () => {
+  const { a } = await call(keysOf(), keysOf(new Keyring(next)));
+  await a.until('failed');
+  expect(a.logged[0]!.reason).toContain('does not prove that it holds a key');
+});
+
+test.each(['a', 'b'])('an earlier release as %s gets one warning, and plain text until its upgrade', async (old) => {
+  const warnings: string[] = [];
+  const keys = keysOf(undefined, warnings);
+  const meet = (other: PeerKeys) => (old === 'a' ? call(other, keys) : call(keys, other));
+  const plain = [await meet(earlierKeys()), await meet(earlierKeys())];
+  for (const { isReadable } of plain) expect(await isReadable()).toBe(true);
+  expect(warnings).toEqual([expect.stringContaining(`traffic with ${old} is not encrypted`)]);
+  expect(await (await meet(keysOf())).isReadable()).toBe(false);
+  for (const { a } of plain) await a.until('closed');
+});
+
+test.each(['a', 'b', 'a, b'])('no stream opens if the offer of %s is removed on the way', async (nodes) => {
+  const { a, b } = await call(keysOf(), keysOf(), (text, by) =>
+    nodes.includes(by) ? text.replace('tls:', 'AAAA') : text,
+  );
+  await a.until('failed');
+  expect(b.events).toEqual([]);
+});
+
+test('plain bytes behind a greeting do not count as part of the encrypted stream', async () => {
+  const { isReadable } = await call(keysOf(), keysOf(), (text) => (text.includes('tls:') ? `${text}${text}\0` : text));
+  expect(await isReadable()).toBe(false);
+});
+
+test.each(['a', 'b'] as const)('a damaged record of %s ends the stream at both ends', async (sender) => {
+  const nodes = await call(keysOf(), keysOf(), (text) =>
+    text.length > 2_000 ? text.slice(0, -8) + 'x'.repeat(8) : text,
+  );
+  await nodes.a.until('opened');
+  nodes[sender].links.send(1, Buffer.alloc(2_000));
+  for (const node of [nodes.a, nodes.b]) {
+    await node.until('closed');
+    expect(node.of('received')).toEqual([]);
+  }
+});
+
+test.each(['destroy', 'resetAndDestroy', 'end'] as const)(
+  'a %s at any step of the handshake leaves nothing open',
+  async (cut) => {
+    for (let step = 1; step <= 8; step++) {
+      let chunks = 0;
+      const { a, b, sockets } = await call(keysOf(), keysOf(), (text) => {
+        if (++chunks === step) setImmediate(() => sockets.forEach((socket) => socket[cut]()));
+        return text;
+      });
+      const open = (): number => a.links.stats().connections + b.links.stats().acceptedCalls;
+      await expect.poll(open, { timeout: 30_000, interval: 5 }).toBe(0);
+    }
+  },
+);

@@ -1,0 +1,76 @@
+import { Socket } from 'node:net';
+import { connect, createSecureContext, getCiphers, TLSSocket } from 'node:tls';
+import { OptionsError, type Log, type NodeId } from '@engram/kernel';
+import { hasPskSuite, pskSuite } from '@engram/kernel/internal/node';
+import { PeerKeys, type ByteStream } from '@engram/rpc';
+import type { PeerEncryption } from '@engram/rpc/internal/node';
+import type { Host } from '../host.js';
+import type { MembershipSettings } from '../node-settings.js';
+import { duplexOf } from './duplex.js';
+
+/** Beyond this number of peers without encryption, they are reported again. */
+const warnedMax = 1_000;
+
+/** The keys of a node's connections, if it has any. @throws OptionsError on a runtime that cannot encrypt with them */
+export function peerKeysOf(
+  { keyring, tls }: Pick<MembershipSettings, 'keyring' | 'tls'>,
+  host: Host,
+  log: Pick<Log, 'warn'>,
+): PeerKeys | undefined {
+  if (!keyring) return undefined;
+  const keys = new PeerKeys(keyring.secrets(), host.nonce);
+  if (!host.hasRealSockets || (tls && !tls.isOptional)) return keys;
+  if (!hasPskSuite(getCiphers()))
+    throw new OptionsError('keys', 'need TLS with pre-shared keys, which this runtime lacks; use Node.js or Bun');
+  keys.encryption = new KeyTls(log);
+  return keys;
+}
+
+/** Encrypts the connections between nodes that have a key and no certificates. */
+class KeyTls implements PeerEncryption {
+  readonly #log: Pick<Log, 'warn'>;
+  /** The empty list spares the loading of root certificates. */
+  readonly #context = createSecureContext({ ...pskSuite, ca: [] });
+  readonly #plain = new Map<ByteStream, NodeId>();
+  readonly #warned = new Set<NodeId>();
+
+  constructor(log: Pick<Log, 'warn'>) {
+    this.#log = log;
+  }
+
+  isNeededFor(connection: ByteStream): boolean {
+    return !(connection instanceof TLSSocket);
+  }
+
+  start(connection: ByteStream, psk: Buffer, role: 'caller' | 'called'): ByteStream {
+    const raw = connection instanceof Socket ? connection : duplexOf(connection);
+    const common = { ...pskSuite, secureContext: this.#context };
+    const asServer = { ...common, isServer: true, pskCallback: () => psk };
+    const socket =
+      role === 'called'
+        ? new TLSSocket(raw, asServer)
+        : connect({
+            ...common,
+            socket: raw,
+            pskCallback: () => ({ psk, identity: 'engram-peer' }),
+            checkServerIdentity: () => undefined,
+          });
+    // Node leaves a socket open after a damaged record.
+    return socket.on('error', () => socket.destroy());
+  }
+
+  negotiated(peer: NodeId, connection: ByteStream, isEncrypted: boolean): void {
+    if (isEncrypted) {
+      this.#warned.delete(peer);
+      // Somebody on the path could keep a connection of the peer's earlier process alive.
+      for (const [plain, node] of this.#plain) if (node === peer) plain.destroy();
+      return;
+    }
+    this.#plain.set(connection, peer);
+    connection.on('close', () => void this.#plain.delete(connection));
+    if (this.#warned.has(peer)) return;
+    if (this.#warned.size >= warnedMax) this.#warned.clear();
+    this.#warned.add(peer);
+    this.#log.warn({ peer }, `traffic with ${peer} is not encrypted, because it runs 0.3.0 or earlier; upgrade it`);
+  }
+}

@@ -1,0 +1,74 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { openSharedMap } from '@engram/gossip';
+import { openLog } from '@engram/replication';
+import { createSwim, generateKey } from '@engram/swim';
+import { expect, onTestFinished, test } from 'vitest';
+import { ClusterKeyring, Keyring, startClusterNode } from '../src/index.js';
+import { listenTcp } from '../src/node/transport/tcp.js';
+
+const [old, next] = [generateKey(), generateKey()];
+const noState = { apply() {}, snapshot: () => [], merge() {} };
+
+async function setUp() {
+  const home = mkdtempSync(join(tmpdir(), 'engram-one-keyring-'));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  const servers = await Promise.all([1, 2].map(() => listenTcp('127.0.0.1:0', () => undefined)));
+  const [a, b] = servers.map(({ port, close }) => (close(), `127.0.0.1:${port}`));
+  const logOf = (id: string, keyring: Keyring) =>
+    closing(openLog({ directory: join(home, `log-${id}`), id, replicas: { a, b }, keyring }));
+  return { home, logOf };
+}
+
+async function closing<Opened extends { close(): Promise<void> }>(opening: Promise<Opened>): Promise<Opened> {
+  const opened = await opening;
+  onTestFinished(() => opened.close());
+  return opened;
+}
+
+test('one keyring rotates the key of membership, a map, a log and a cluster node while they work', async () => {
+  const { home, logOf } = await setUp();
+  const rings = [new Keyring(old), new ClusterKeyring(old)] as const;
+  const log = await logOf('a', rings[0]);
+  let follower = await logOf('b', rings[1]);
+  const start = async (id: string, keyring: Keyring, seed?: Record<string, { address: string }>) => {
+    const at = (name: string): string[] => (seed ? [seed[name]!.address] : []);
+    const options = { id, dataDirectory: join(home, id), expect: 2, policies: { partitions: 2 } };
+    return {
+      swim: await closing(createSwim({ cluster: 'c', name: id, bind: '127.0.0.1:0', seeds: at('swim'), keyring })),
+      map: await closing(openSharedMap(Math.max, { peers: at('map'), keyring })),
+      node: await closing(startClusterNode({ ...options, join: at('node'), keyring }, noState)),
+    };
+  };
+  const a = await start('a', rings[0]);
+  const b = await start('b', rings[1], a);
+  a.swim.handle(() => 'ok');
+  await Promise.all([a.swim.join(), b.swim.join(), a.node.ready(), b.node.ready()]);
+  let step = 0;
+  for (const change of [
+    (ring: Keyring) => ring.install(next),
+    (ring: Keyring) => ring.use(ring.ids[1]!),
+    (ring: Keyring) => ring.remove(ring.ids[1]!),
+  ])
+    for (const ring of rings) {
+      change(ring);
+      // Only a new connection shows whether the keys fit.
+      await follower.close();
+      follower = await logOf('b', rings[1]);
+      b.map.set('step', ++step);
+      await Promise.all([log.append('x'), b.swim.request('a', 'x'), b.node.append('k', Uint8Array.of(1))]);
+      await expect.poll(() => a.map.get('step'), { timeout: 30_000 }).toBe(step);
+    }
+  const c = await start('c', new Keyring(next), a);
+  await c.node.ready();
+});
+
+test.each([
+  [{ keyring: old }, 'must be a Keyring'],
+  [{ keyring: new Keyring(old), key: old }, 'cannot be combined with key'],
+])('a map and a log refuse a wrong keyring %#', async (options, reason) => {
+  const replicas = { a: '127.0.0.1:1', b: '127.0.0.1:2' };
+  await expect(openSharedMap(Math.max, options)).rejects.toThrow(reason);
+  await expect(openLog({ directory: 'unused', id: 'a', replicas, ...options })).rejects.toThrow(reason);
+});

@@ -1,0 +1,17 @@
+/** TLS in which both ends prove that they have a pre-shared key. */
+import { constants } from 'node:crypto';
+import type { SecureContextOptions } from 'node:tls';
+
+/**
+ * This suite has forward secrecy and no certificates. Under TLS 1.3, a server could present a certificate in place of the key.
+ * Sessions are never resumed, because a resumed one would outlive the removal of its key.
+ */
+export const pskSuite: SecureContextOptions = {
+  ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
+  minVersion: 'TLSv1.2',
+  maxVersion: 'TLSv1.2',
+  secureOptions: constants.SSL_OP_NO_TICKET,
+};
+
+/** Whether the result of `tls.getCiphers()` has the suite. That of Deno does not. */
+export const hasPskSuite = (ciphers: readonly string[]): boolean => ciphers.includes(pskSuite.ciphers!.toLowerCase());
