@@ -27,6 +27,8 @@ export class Orchestrator<Machine extends SimulatedMachine> {
   pods: readonly Pod<Machine>[];
   /** While it is set, no change begins, and the controller creates and deletes no pod. */
   isPaused = false;
+  /** A StatefulSet's `podManagementPolicy`, which its operator may change. */
+  isOrdered: boolean;
   readonly #simulation: Simulation;
   readonly #fleet: Fleet<Machine>;
   readonly #random: Random;
@@ -41,6 +43,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
   /** Takes over machines that are ready, and keeps their number up until `close`. */
   constructor(simulation: Simulation, plan: OrchestratorPlan, running: readonly Machine[], fleet: Fleet<Machine>) {
     this.plan = plan;
+    this.isOrdered = plan.isOrdered;
     this.#simulation = simulation;
     this.#fleet = fleet;
     this.#random = simulation.world.random('orchestrator');
@@ -65,6 +68,11 @@ export class Orchestrator<Machine extends SimulatedMachine> {
   /** Whether the wanted pods are ready, and no other is left. */
   get isSettled(): boolean {
     return this.#isRolledOut && this.pods.length === this.#wanted.replicas;
+  }
+
+  /** Whether a StatefulSet creates no further pod, because an earlier one is not ready. */
+  get withholdsPods(): boolean {
+    return this.isOrdered && this.plan.controller === 'stateful-set' && this.pods.length < this.#wanted.replicas;
   }
 
   /** The addresses of the other pods, ready or not. Without any, those of earlier pods, so that no second cluster forms. */
@@ -170,7 +178,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
     if (this.isPaused) return undefined;
     return this.plan.controller === 'deployment'
       ? decideForDeployment(this.pods, this.#wanted)
-      : decideForStatefulSet(this.pods, this.#wanted, this.plan.isOrdered);
+      : decideForStatefulSet(this.pods, this.#wanted, this.isOrdered);
   }
 
   #launch(ordinal: number): Machine {

@@ -15,6 +15,8 @@ const callEveryMs = 200;
 const watchEveryMs = 20;
 /** The longest that all pods may take to stop together. */
 const stopAllMsMax = 10_000;
+/** A restart this soon after a pod has joined looks like a step of a rollout. */
+const newcomerMs = 60_000;
 /** How long a crash or a SIGKILL explains failed calls and slow leaves. */
 const disturbsMs = 60_000;
 
@@ -65,6 +67,7 @@ class PodTrial {
   /** The replicas that must stay where they are, while pods restart alone. */
   #fixedReplicas: string | undefined;
   #movedAtMs = -Infinity;
+  #grownAtMs = -Infinity;
   #disturbedAtMs = -Infinity;
   #isServing = true;
 
@@ -213,6 +216,7 @@ class PodTrial {
     const isAtRest =
       isSettled &&
       this.#cluster.nowMs - this.#movedAtMs > 10_000 &&
+      this.#cluster.nowMs - this.#grownAtMs > newcomerMs &&
       this.#map!.roster.length === serving.length &&
       this.#map!.table.every(({ moving }) => !moving);
     // With two nodes, each majority depends on the one that restarts.
@@ -249,7 +253,14 @@ class PodTrial {
 
   #follow(machine: PodMachine): void {
     this.#processes.set(machine, {});
-    machine.onWarning = (message) => this.#timeline.update(`  ${machine.id} warns:`, message);
+    machine.onWarning = (message, details) => {
+      this.#timeline.update(`  ${machine.id} warns:`, message);
+      // No pod can get ready without a majority, so the operator does what the warning says.
+      const isDeadlocked = this.#setUp.plan.keepsDisks && this.#orchestrator.withholdsPods;
+      if (!isDeadlocked || !JSON.stringify(details).includes('podManagementPolicy')) return;
+      this.#orchestrator.isOrdered = false;
+      this.#count('StatefulSets changed to Parallel');
+    };
   }
 
   #watch(): void {
@@ -280,6 +291,9 @@ class PodTrial {
     }
     if (!this.#map || this.#map === known) return;
     this.#timeline.addMap(this.#map);
+    const disks = known?.roster.map(({ storageId }) => storageId);
+    if (disks && this.#map.roster.some(({ storageId }) => !disks.includes(storageId)))
+      this.#grownAtMs = this.#cluster.nowMs;
     const replicas = replicaSetsOf(this.#map);
     if (known && replicas !== replicaSetsOf(known)) this.#movedAtMs = this.#cluster.nowMs;
     if (replicas !== (this.#fixedReplicas ?? replicas))
