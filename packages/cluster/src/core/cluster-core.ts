@@ -407,6 +407,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   get leaves(): Pick<Leaves, 'outcome' | 'awaited'> {
     return this.#leaves;
   }
+  /** @deprecated Use `leaves`. @internal */
+  get isFindingStandIns(): boolean {
+    return this.#leaves.isPlanned && this.#leaves.outcome === undefined;
+  }
   /** Why this node cannot use the map in the external engine. Undefined if it can, and while the engine does not answer. */
   get externalProblem(): ExternalProblem | undefined {
     return this.#external?.problem;

@@ -41,7 +41,7 @@ export async function awaitTurnToLeave(
   log: Log,
 ): Promise<EngramError | undefined> {
   const { driver } = node;
-  driver.planLeave(plan);
+  driver.planLeave(plan.forgets, plan);
   while (driver.core !== undefined && !driver.isRemoved) {
     const interruption = node.isClosing ? 'it was closed' : node.failure;
     const kind = plan.permanent ? 'gave-up' : 'unaided';
