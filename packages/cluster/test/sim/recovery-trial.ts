@@ -82,7 +82,7 @@ async function play(world: RecoveryWorld, note: (fact: string) => void): Promise
       if (victim === spared || random.below(2) === 0) victim.restart();
       else lost.push(victim);
       await runUnderLoad(7_000);
-    } else await world.settle(calls[0]!, 90_000);
+    } else await world.settle(calls[0]!, 190_000);
     const survivors = world.running.filter(({ node }) => node?.driver.core);
     await world.recover(anyOf(survivors));
 

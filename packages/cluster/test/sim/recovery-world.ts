@@ -47,7 +47,7 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
   recover(node: Node, options?: RecoverOptions): Promise<RecoveryReport> {
     return this.settle(
       node.within((handle) => handle.recover(options)),
-      90_000,
+      190_000,
     );
   }
 

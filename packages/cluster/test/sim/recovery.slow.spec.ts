@@ -169,7 +169,7 @@ test('a survivor that knows no recovery is named, and nothing is changed', async
   await expect(world.recover(a)).rejects.toThrow(/n2 runs an earlier release/);
 });
 
-test.for([3, 7])('recoveries under load and crashes lose only what no survivor had: seed %i', async (seed) => {
+test.for([3, 7, 60])('recoveries under load and crashes lose only what no survivor had: seed %i', async (seed) => {
   expect((await runRecoveryTrial({ seed })).violations).toEqual([]);
 });
 

@@ -63,7 +63,10 @@ export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFact
   if (!survivors.some(({ card }) => card.id === facts.self))
     return { kind: 'refuse', reason: 'the cluster has gone on without this node' };
   const disks = new Set(survivors.map(({ card }) => voterKey(card)));
-  if (known && newest.every((state) => isQuorum(state, disks))) return stepWithVoters(survivors);
+  // Nodes ask only the voters that they know to be chosen, even if their successors have a majority.
+  const chosen = newestChosen(survivors);
+  const needed = chosen && chosen.version >= survivors[0]!.era ? [...newest, chosen] : newest;
+  if (known && needed.every((state) => isQuorum(state, disks))) return stepWithVoters(survivors);
   if (survivors.some(({ holdsLease }) => holdsLease))
     return { kind: 'wait', reason: 'voters that seem lost still grant leases' };
   if (!known && facts.uptimeMs < reconnectMs)

@@ -53,6 +53,14 @@ test('a change of voters that is half done needs both majorities', () => {
   expect(step(survey('a', { vote }), survey('b'), survey('d')).kind).toBe('none');
 });
 
+test('new voters do not count while no survivor knows that they were chosen', () => {
+  const known = {
+    chosen: state({}, { voters: cards('a') }),
+    vote: { ballot: ballotZero, state: state({}, { version: 11 }) },
+  };
+  expect(step(survey('b', known), survey('c', known)).kind).toBe('begin-era');
+});
+
 test('no era begins while a survivor holds a lease, or has yet to enter the last one', () => {
   expect(step(survey('a', { holdsLease: true })).kind).toBe('wait');
   expect(step(survey('a'), survey('d', { era: 9 })).kind).toBe('wait');

@@ -18,7 +18,7 @@ const pauseMs = 200;
 
 export async function recover(member: RecoveryMember, options: RecoverOptions = {}): Promise<RecoveryReport> {
   checkOptions('recover', options, { dryRun: true, timeoutMs: true });
-  const { dryRun = false, timeoutMs = 60_000 } = options;
+  const { dryRun = false, timeoutMs = 180_000 } = options;
   if (typeof dryRun !== 'boolean')
     throw new OptionsError('dryRun', `must be true or false, not ${describeValue(dryRun)}`);
   checkTimeout(timeoutMs);

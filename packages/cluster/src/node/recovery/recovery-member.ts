@@ -55,6 +55,7 @@ export class RecoveryMember {
     node.membership.era = this.#era;
     node.driver.links.admitOnly((peer) => this.#admits(peer));
     node.peers.observe({ onMembers: () => void this.#meetOtherEras() });
+    void this.#meetRoster();
     this.#answer(surveyMethod, () => encodeSurvey(this.#ownSurvey()));
     this.#answer(reserveMethod, (request) => {
       const [by, from, era] = JSON.parse(request.toString());
@@ -151,7 +152,17 @@ export class RecoveryMember {
     this.#isMeeting = false;
   }
 
-  async #meet({ name, generation }: Member): Promise<void> {
+  /** Lost voters that restart together have a majority, and membership may take long to find the recovered nodes. */
+  async #meetRoster(): Promise<void> {
+    const { node } = this.parts;
+    while (!node.driver.map() && !node.isClosing) await node.driver.mapChanged(meetEveryMs);
+    if (node.isClosing) return;
+    for (const { id: name } of node.driver.map()!.roster)
+      if (name !== node.id && !node.membership.met.has(name))
+        this.#meet({ name, generation: 0 }).catch(() => undefined);
+  }
+
+  async #meet({ name, generation }: Pick<Member, 'name' | 'generation'>): Promise<void> {
     const other = await this.survey(name);
     if (other.isExcluded) this.#excluded.set(name, generation);
     const verdict = meetEra(this.#ownSurvey(), other);

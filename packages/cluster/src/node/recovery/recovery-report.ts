@@ -4,7 +4,7 @@ import type { NodeId } from '@engram/kernel';
 export interface RecoverOptions {
   /** Only reports what a recovery would give up. @default false */
   readonly dryRun?: boolean;
-  /** In milliseconds. It includes the time until membership takes the lost nodes for dead. @default 60000 */
+  /** In milliseconds. It includes the time until membership takes the lost nodes for dead. @default 180000 */
   readonly timeoutMs?: number;
 }
 
