@@ -14,6 +14,7 @@ jobs:
         script:
           - runbooks
           - durability:model -- --minutes 30 --seed ${{ github.run_number }}000
+          - durability:model -- --minutes 30 --nodes 5 --seed ${{ github.run_number }}000
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     steps:
