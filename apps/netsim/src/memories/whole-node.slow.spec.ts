@@ -29,7 +29,11 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
 
   test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => expectToPass(await reportOf(seed)));
 
-  test('with every operation at once', async () => {
+  test('with every operation and every fault at once', async () =>
+    expectToPass((await runCluster(storm(1, { nodes: 3, habits: allHabits }))).report));
+
+  // Takeovers and lost disks weaken what is promised, and long faults keep operations from succeeding.
+  test('with every operation at once, under short faults', async () => {
     const faulty = ['takeovers', 'liar', 'lost-disk', 'full-disks', 'zones', 'broken-link', 'bad-disk'];
     const habits = allHabits.filter((habit) => !faulty.includes(habit));
     const { report } = await runCluster(storm(1, { nodes: 3, habits, faults: ['one-way', 'slow-disk', 'partition'] }));
