@@ -260,6 +260,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       hasLost: (node) => this.#replication?.hasLost(node) === true,
       canStore: (node) => !this.#signs.declines(node) && this.#room.lackOf(node) === undefined,
       holdsLease: (now) => this.#lease.isHeld(now),
+      hasTimedOut: (node) => this.#replication?.hasTimedOut(node) === true,
+      hasDiskTrouble: (map) => this.#room.cannotWrite(this.#id) || this.#hasLostVote || !this.#room.mayChange(map),
       areVotersSettled: () => this.#state?.previousVoters === undefined,
       hasUnsent: (now) => this.#hasWritesToPassOn(now),
       isInCharge: (map) => this.#duties.isInCharge(map),

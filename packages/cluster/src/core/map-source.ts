@@ -81,6 +81,12 @@ export class MapSource {
     const everyMs = this.#ports.isRemoved() ? removedMs : known ? strangerMs : 0;
     if (this.#askedOthersAt !== undefined && msBetween(this.#askedOthersAt, now) < everyMs) return;
     this.#askedOthersAt = now;
+    // The node that made this one a voter may have stopped before it told anybody that the change was chosen.
+    const voted = this.#ports.coordinator.vote?.state;
+    if (known && voted && voted.votersVersion > known.votersVersion && this.#ports.areVotersGone(now)) {
+      this.#ports.coordinator.heardRumour(voted);
+      this.askVoters(now);
+    }
     for (const id of this.#random.shuffle(this.#ports.others()).slice(0, askedAtOnce))
       this.#ports.send(id, { kind: 'map-request', epoch: known?.version ?? 0 });
   }

@@ -55,7 +55,7 @@ export async function awaitTurnToLeave(
     log.warn({ reason }, `this node leaves without a hand-over, so keep its data directory: ${reason}`);
     if (outcome.kind === 'unaided') return undefined;
     return new EngramError('unavailable', `This node has stopped before others took its place: ${reason}.`, {
-      hint: 'Start it again with its data directory. If that is gone and the others have lost their majority, call recover() on one of them.',
+      hint: 'Start it again with its data directory. Without it, the others may need a recovery.',
       details: { reason },
     });
   }

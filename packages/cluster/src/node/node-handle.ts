@@ -15,7 +15,7 @@ export abstract class NodeHandle implements RunningNodeHandle {
   protected readonly node: ReplicatingNode;
   /** Whether the map forgets nodes that have handed everything over. A purge must know every disk that had data. */
   protected readonly forgetsAbsentNodes: boolean = false;
-  #leaving: Promise<void> | undefined;
+  #leaving: { readonly plan: LeavePlan; readonly done: Promise<void> } | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(node: ReplicatingNode) {
@@ -98,7 +98,12 @@ export abstract class NodeHandle implements RunningNodeHandle {
 
   async leave(options?: LeaveOptions): Promise<void> {
     const plan = leavePlanOf(options, this.forgetsAbsentNodes);
-    return (this.#leaving ??= this.#leave(plan));
+    this.#leaving ??= { plan, done: this.#leave(plan) };
+    if (plan.permanent && !this.#leaving.plan.permanent)
+      throw new EngramError('precondition_failed', 'This node has begun a leave that is not permanent.', {
+        hint: 'Pass permanent: true to the first call of leave().',
+      });
+    return this.#leaving.done;
   }
 
   async #leave(plan: LeavePlan): Promise<void> {

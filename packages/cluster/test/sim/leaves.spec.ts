@@ -120,3 +120,40 @@ test('as many newcomers as form a cluster join the existing one, although it ans
   expect(await cluster.until(() => newcomers.every(({ isReady }) => isReady), 20_000)).toBe(true);
   for (const { node } of newcomers) expect(node.driver.map().clusterId).toBe(clusterId);
 });
+
+test.each([0, 1_000])('nodes that retire hand over to one that began its restart %i ms before', async (beforeMs) => {
+  const cluster = await formed(3);
+  const [restarting, ...retiring] = cluster.nodes;
+  cluster.sim.program.stop = (node) => node.leave({ permanent: node.id !== restarting.id });
+  restarting.stop();
+  await cluster.run(beforeMs);
+  for (const node of retiring) node.stop();
+  await cluster.until(() => !restarting.isAlive, 10_000);
+  await cluster.run(2_000);
+  restarting.restart();
+  expect(await cluster.until(() => retiring.every(({ isAlive }) => !isAlive), 10_000)).toBe(true);
+  await write(cluster, 'late');
+  expect(hasEarly(cluster)).toBe(true);
+});
+
+test('leaving nodes wait for the staying one while it is paused', async () => {
+  const cluster = await formed(3);
+  cluster.nodes[2].pause(9_000);
+  expect(await leave(cluster, cluster.nodes.slice(0, 2), 25_000)).toEqual([]);
+  await write(cluster, 'late');
+  expect(hasEarly(cluster)).toBe(true);
+});
+
+test.each(['diskIsFull', 'diskFails'])('a plain leave does not hang when %s and a peer is away', async (fault) => {
+  const cluster = await formed(3);
+  await leave(cluster, [cluster.nodes[0]], 1_000);
+  cluster.nodes[1][fault] = true;
+  await cluster.write(0, 'refused');
+  expect(await leave(cluster, [cluster.nodes[1]], 10_000)).toEqual([]);
+});
+
+test('a leave that has begun cannot become permanent', async () => {
+  const cluster = await formed(1);
+  const second = cluster.nodes[0].within((node) => Promise.all([node.leave(), node.leave({ permanent: true })]));
+  await expect(cluster.sim.settle(second)).rejects.toMatchObject({ code: 'precondition_failed' });
+});

@@ -4,11 +4,15 @@ import { isKeptOutside } from '../coordinator.js';
 import type { NodeDirectory } from '../node-directory.js';
 import { hasDeparted, markOf } from './leave-marks.js';
 
+const stallMsMax = 30_000;
+
 export interface AttendancePorts {
   readonly id: NodeId;
   readonly neighbours: NodeDirectory;
   /** Whether replication has lost its connection to the node. */
   hasLost(node: NodeId): boolean;
+  /** Whether that connection has timed out. One that the other side ended shows that its process is gone. */
+  hasTimedOut(node: NodeId): boolean;
   /** Whether a node can take a vote and replicas. */
   canStore(node: NodeId): boolean;
 }
@@ -43,6 +47,14 @@ export class Attendance {
       .filter((node) => node.state === 'active' && markOf(node) === undefined)
       .map(({ id }) => id)
       .filter((id) => neighbours.isAlive(id) && !(neighbours.isSuspect(id) && hasLost(id)) && canStore(id));
+  }
+
+  /** Whether a node that is not leaving has lately gone silent, and may only be paused or cut off. */
+  isOneStalled({ roster }: ClusterMap, now: Instant): boolean {
+    const { neighbours, hasTimedOut } = this.#ports;
+    return roster.some(
+      (node) => !markOf(node) && hasTimedOut(node.id) && !neighbours.isGoneFor(stallMsMax, node.id, now),
+    );
   }
 
   /** Whether the staying nodes are enough to keep as many replicas as there are, and up to three voters. */

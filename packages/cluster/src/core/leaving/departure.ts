@@ -1,5 +1,5 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
-import type { ClusterMap, MapContent } from '@engram/placement/core';
+import type { ClusterMap, MapContent, RosterNode } from '@engram/placement/core';
 import { withoutDecommissioned } from '../admin-commands.js';
 import type { NodeDirectory } from '../node-directory.js';
 import type { Attendance } from './attendance.js';
@@ -27,6 +27,8 @@ export interface DeparturePorts {
   readonly id: NodeId;
   readonly neighbours: NodeDirectory;
   holdsLease(now: Instant): boolean;
+  /** Whether a full or failed disk keeps this node from changing the map, or from holding a lease. */
+  hasDiskTrouble(map: ClusterMap): boolean;
   /** Whether the last change of the voters is complete. Until then, the previous ones are needed too. */
   areVotersSettled(): boolean;
   /** Whether this node has writes that it has yet to pass to their primaries. */
@@ -56,7 +58,7 @@ export type LeaveOutcome =
  * otherwise ──▶ waiting ──▶ handing-over ──▶ it has no vote and no replica ──▶ free
  * ```
  *
- * A node that leaves permanently, or has a successor, begins with `handing-over`.
+ * A node that has a successor begins with `handing-over`. One that leaves permanently does the same as `retiring`.
  */
 export class Departure {
   readonly #plan: LeavePlan;
@@ -87,12 +89,13 @@ export class Departure {
   /** Must be called regularly, and soon after each change of the map. */
   watch(map: ClusterMap | undefined, now: Instant): void {
     if (this.#outcome) return;
-    if (this.#isFree(map, now)) return void (this.#outcome = { kind: 'free' });
+    if (this.#isFree(map, now)) return void (this.#outcome = this.#freed(map));
     const { permanent, timeoutMs } = this.#plan;
-    const obstacle = map ? this.#obstacle(map) : 'this node does not know the map of its cluster';
-    const reason = obstacle ?? (this.#ports.holdsLease(now) ? undefined : 'the voters grant this node no lease');
+    const isHeard = map && this.#ports.holdsLease(now) && (this.#ownMark(map) !== undefined || this.#isLastHeir(map));
+    const obstacle = map ? this.#obstacle(map, isHeard === true) : 'this node does not know the map of its cluster';
+    const reason = obstacle ?? (isHeard ? undefined : 'the voters do not respond in time');
     if (reason === undefined) this.#unblockedAt = now;
-    const isUnaided = obstacle !== undefined && !permanent;
+    const isUnaided = obstacle !== undefined && !permanent && !(map && this.#attendance.isOneStalled(map, now));
     const isLate = msBetween(this.#since, now) >= timeoutMs;
     if (!isLate && msBetween(this.#unblockedAt, now) < (isUnaided ? pointlessMs : blockedMs)) return;
     const leavers = map?.roster.filter(markOf).map(({ id }) => id);
@@ -108,6 +111,7 @@ export class Departure {
     const { id: self, neighbours, holdsLease } = this.#ports;
     const leavers = map.roster.filter((node) => node.id !== self && markOf(node) && markOf(node) !== 'replaced');
     this.#hasCompany ||= leavers.some(({ id }) => neighbours.isAlive(id));
+    if (this.#isLastHeir(map)) return this.#ownMark(map) && withMark(map, [self], undefined);
     if (this.#isEverybodyLeaving(map)) {
       this.#proposed = 'away';
       return withMark(map, [self, ...leavers.map(({ id }) => id)], 'away');
@@ -115,8 +119,8 @@ export class Departure {
     const mark = this.#dueMark(map, now);
     this.#proposed = mark;
     if (mark !== this.#ownMark(map)) return withMark(map, [self], mark);
-    if (mark === 'handing-over' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
-    const replaces = mark === 'handing-over' || (this.#hasWaited(map, now) && this.#attendance.areEnoughStaying(map));
+    if (mark === 'retiring' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
+    const replaces = mark !== 'waiting' || (this.#hasWaited(map, now) && this.#attendance.areEnoughStaying(map));
     return replaces && holdsLease(now) && this.#hasHeir(map) ? this.#turnover.withAbsentReplaced(map, now) : undefined;
   }
 
@@ -126,16 +130,24 @@ export class Departure {
     if (!neighbours.isInRoster) return true;
     const mark = this.#proposed && this.#ownMark(map);
     if (mark === 'away' || (mark === 'replaced' && this.#proposed === 'away')) return true;
-    if (mark === 'handing-over' && this.#isEmpty(map, now)) return this.#plan.forgets || !this.#plan.permanent;
+    if ((mark === 'handing-over' || mark === 'retiring') && this.#isEmpty(map, now))
+      return this.#plan.forgets || !this.#plan.permanent;
     // Such a node need not wait for a change of the map, or cannot make one.
     return this.#isEverybodyLeaving(map) && (map.roster.length === 1 || !this.#attendance.haveVotersMajority(map));
+  }
+
+  #freed(map: ClusterMap | undefined): LeaveOutcome {
+    const { id, neighbours } = this.#ports;
+    if (!this.#plan.permanent || !map || !neighbours.isInRoster || !holdersIn(map).has(id)) return { kind: 'free' };
+    return { kind: 'unaided', reason: neighbours.lacksLeaveMarks ? 'a node runs an earlier release' : 'no node stays' };
   }
 
   #dueMark(map: ClusterMap, now: Instant): LeaveMark {
     const { id: self, neighbours } = this.#ports;
     // A controller of an earlier release would give a live node its vote and replicas back.
     if (neighbours.lacksLeaveMarks) return this.#canBeSpared(map) ? 'away' : 'waiting';
-    if (this.#plan.permanent || this.#proposed === 'handing-over') return 'handing-over';
+    if (this.#plan.permanent) return 'retiring';
+    if (this.#proposed === 'handing-over') return 'handing-over';
     const hasSuccessor = this.#turnover.hasNewcomer(now) && this.#attendance.areEnoughStaying(map, self);
     if (hasSuccessor || stillVacating(map).some((node) => !hasDeparted(node))) return 'handing-over';
     if (this.#canBeSpared(map)) return 'away';
@@ -159,11 +171,25 @@ export class Departure {
     return areVotersSettled() && !holdersIn(map).has(id) && !hasUnsent(now);
   }
 
-  /** A member that the roster lacks is about to register. One that has failed may return. */
-  #isEverybodyLeaving({ roster }: ClusterMap): boolean {
+  /** Whether this node, which may return, must first take what retiring nodes have, because no other node stays. */
+  #isLastHeir(map: ClusterMap): boolean {
     const { id: self, neighbours } = this.#ports;
+    const isRetiring = (node: RosterNode): boolean =>
+      node.id !== self && markOf(node) === 'retiring' && neighbours.isAlive(node.id);
+    return !this.#plan.permanent && !this.#hasHeir(map) && stillVacating(map).some(isRetiring);
+  }
+
+  /**
+   * A member that the roster lacks is about to register, and one that has failed may return. A retiring node also waits for
+   * those that have left to return.
+   */
+  #isEverybodyLeaving(map: ClusterMap): boolean {
+    const { id: self, neighbours } = this.#ports;
+    const holders = this.#plan.permanent && !neighbours.lacksLeaveMarks ? holdersIn(map) : undefined;
+    const goes = (node: RosterNode): boolean =>
+      markOf(node) ? markOf(node) === 'retiring' || !holders?.has(node.id) : neighbours.hasLeft(node.id);
     return (
-      roster.every((node) => node.id === self || markOf(node) || neighbours.hasLeft(node.id)) &&
+      map.roster.every((node) => node.id === self || goes(node)) &&
       neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))
     );
   }
@@ -173,10 +199,11 @@ export class Departure {
   }
 
   /** Why nothing that this node still has can be handed over. */
-  #obstacle(map: ClusterMap): string | undefined {
+  #obstacle(map: ClusterMap, isHeard: boolean): string | undefined {
     const attendance = this.#attendance;
     if (!attendance.haveVotersMajority(map)) return 'most voters are unreachable';
-    if (!this.#hasHeir(map)) return 'no node that stays is reachable and has room';
+    if (!isHeard && this.#ports.hasDiskTrouble(map)) return 'a disk is full or has failed';
+    if (!this.#hasHeir(map) && !this.#isLastHeir(map)) return 'no node that stays is reachable and has room';
     const groups = attendance.ownGroups(map);
     if (groups.length > 0 && !groups.some((group) => attendance.hasMajority(group)))
       return `most replicas of ${groups.length} partitions are unreachable`;

@@ -11,11 +11,11 @@ import { contentOf, replicasOf, type ClusterMap, type MapContent, type RosterNod
  * | mark | the node counts for majorities | its vote and replicas move |
  * |---|---|---|
  * | `waiting` | yes | no |
- * | `handing-over` | yes | yes |
+ * | `handing-over`, or `retiring` if it will not return | yes | yes |
  * | `away` | no | no |
  * | `replaced` | no | yes |
  */
-export type LeaveMark = 'waiting' | 'handing-over' | 'away' | 'replaced';
+export type LeaveMark = 'waiting' | 'handing-over' | 'retiring' | 'away' | 'replaced';
 
 export function markOf(node: RosterNode | undefined): LeaveMark | undefined {
   return node?.addresses['leave'] as LeaveMark | undefined;
@@ -23,7 +23,7 @@ export function markOf(node: RosterNode | undefined): LeaveMark | undefined {
 
 /** Whether the vote and the replicas of the node move to others. */
 export function isVacating(node: RosterNode | undefined): boolean {
-  return markOf(node) === 'handing-over' || markOf(node) === 'replaced';
+  return markOf(node) === 'handing-over' || markOf(node) === 'retiring' || markOf(node) === 'replaced';
 }
 
 /** Whether the node may stop at any moment, or has stopped. */
@@ -31,10 +31,11 @@ export function hasDeparted(node: RosterNode | undefined): boolean {
   return markOf(node) === 'away' || markOf(node) === 'replaced';
 }
 
-export function withMark(map: MapContent, nodes: readonly NodeId[], leave: LeaveMark): MapContent {
-  const roster = map.roster.map((node) =>
-    nodes.includes(node.id) ? { ...node, addresses: { ...node.addresses, leave } } : node,
-  );
+export function withMark(map: MapContent, nodes: readonly NodeId[], leave: LeaveMark | undefined): MapContent {
+  const roster = map.roster.map((node) => {
+    const { leave: _, ...addresses } = node.addresses;
+    return nodes.includes(node.id) ? { ...node, addresses: { ...addresses, ...(leave && { leave }) } } : node;
+  });
   return { ...contentOf(map), roster };
 }
 

@@ -106,6 +106,14 @@ export class Orchestrator<Machine extends SimulatedMachine> {
     await this.#until(() => this.isSettled, 'The last change');
   }
 
+  /** Scales a StatefulSet up so far that these machines have a pod. Returns whether any lacked one. */
+  bringBack(machines: readonly Machine[]): boolean {
+    const to = Math.max(...[...this.#machines].map(([ordinal, each]) => (machines.includes(each) ? ordinal + 1 : 0)));
+    if (to <= this.#wanted.replicas) return false;
+    this.#begin({ kind: 'scale', to });
+    return true;
+  }
+
   close(): void {
     this.#isClosed = true;
   }

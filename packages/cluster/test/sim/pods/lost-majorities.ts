@@ -4,8 +4,11 @@ import { replicasOf, type ClusterMap } from '@engram/placement';
 /** The end of a disk. */
 export interface Loss {
   readonly atMs: number;
-  /** `SIGKILL`: the grace period was short, or a crash held the leave up. Any other end after SIGTERM is a `leave`. */
-  readonly by: 'leave' | 'crash' | 'SIGKILL';
+  /**
+   * `SIGKILL`: the grace period was short, or a crash held the leave up. `full stop`: all members were stopping at once, so none
+   * could know which would return. Any other end after SIGTERM is a `leave`.
+   */
+  readonly by: 'leave' | 'crash' | 'SIGKILL' | 'full stop';
   /** When its process got SIGTERM. */
   readonly stoppedAtMs: number | undefined;
   /** The ready pods just before. */
@@ -44,6 +47,7 @@ function excuseFor(members: readonly string[], lost: readonly Loss[], isPermanen
   const isDecisive = (losses: readonly Loss[]): boolean => 2 * losses.length >= members.length;
   if (isDecisive(lost.filter(({ by }) => by === 'leave'))) return undefined;
   if (lost.some(({ by }) => by === 'SIGKILL')) return 'SIGKILL';
+  if (lost.some(({ by }) => by === 'full stop')) return 'full stop';
   const crash = lost.find(({ by }) => by === 'crash')!;
   if (isDecisive([crash])) return crash.serving.length < 3 ? 'crash among fewer than three' : undefined;
   // Two pods survive no crash, wherever the copies of a third went.

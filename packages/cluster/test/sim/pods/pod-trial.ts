@@ -249,18 +249,34 @@ class PodTrial {
       this.#readMaps();
       this.#judgeMajorities();
     }
+    if (event === 'SIGTERM' || event === 'crashes') this.#noticeFullStop();
   }
 
   #follow(machine: PodMachine): void {
     this.#processes.set(machine, {});
     machine.onWarning = (message, details) => {
       this.#timeline.update(`  ${machine.id} warns:`, message);
-      // No pod can get ready without a majority, so the operator does what the warning says.
-      const isDeadlocked = this.#setUp.plan.keepsDisks && this.#orchestrator.withholdsPods;
-      if (!isDeadlocked || !JSON.stringify(details).includes('podManagementPolicy')) return;
-      this.#orchestrator.isOrdered = false;
-      this.#count('StatefulSets changed to Parallel');
+      if (/podManagementPolicy|start or reconnect/.test(message + JSON.stringify(details))) this.#startOthers();
     };
+  }
+
+  /** Does what a warning says, where the disks of a majority exist and a StatefulSet does not start their pods. */
+  #startOthers(): void {
+    if (!this.#setUp.plan.keepsDisks) return;
+    const interrupted = [...this.#processes].filter(([{ isAlive }, { endedBy }]) => endedBy && !isAlive);
+    if (this.#orchestrator.bringBack(interrupted.map(([machine]) => machine)))
+      this.#count('StatefulSets scaled up again');
+    if (!this.#orchestrator.withholdsPods) return;
+    this.#orchestrator.isOrdered = false;
+    this.#count('StatefulSets changed to Parallel');
+  }
+
+  #noticeFullStop(): void {
+    const members = [...this.#processes].filter(
+      ([{ id, isAlive }]) => isAlive && this.#map!.roster.some((node) => node.id === id),
+    );
+    if (members.every(([, { stoppedAtMs }]) => stoppedAtMs !== undefined))
+      for (const [, process] of members) process.endedBy ??= 'full stop';
   }
 
   #watch(): void {

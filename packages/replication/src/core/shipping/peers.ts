@@ -14,6 +14,8 @@ export interface Peer {
   stream: number | undefined;
   /** True if its last stream has ended and no new one is open. */
   lost: boolean;
+  /** Whether that stream had been silent for long when it ended. */
+  timedOut?: boolean;
   /** The disk of the peer, known after `hello`. Until then nothing else is sent to it. */
   storage: string | undefined;
   connecting: boolean;
@@ -108,6 +110,7 @@ export class Peers {
         wanted: true,
         stream: undefined,
         lost: false,
+        timedOut: false,
         storage: undefined,
         connecting: false,
         retryAt: this.#dials(node) ? now : plusMs(now, options.peerTimeoutMs),
@@ -224,6 +227,7 @@ export class Peers {
     this.#byStream.delete(stream);
     peer.stream = undefined;
     peer.lost = true;
+    peer.timedOut = plusMs(peer.lastContactAt, 2 * this.#shared.options.heartbeatMs) <= now;
     peer.storage = undefined;
     if (peer.wanted) this.#retryLater(peer, now);
     else this.#peers.delete(peer.node);

@@ -407,6 +407,11 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return this.#peers.get(node)?.lost === true;
   }
 
+  /** True if that stream ended because the node was silent. @internal */
+  hasTimedOut(node: NodeId): boolean {
+    return this.hasLost(node) && this.#peers.get(node)?.timedOut === true;
+  }
+
   /** True if this node has applied the write of the token. `await-position` waits for it. */
   hasApplied(token: SessionToken): boolean {
     return this.#shared.replicas.get(token.partition)?.hasApplied(token) === true;
