@@ -18,7 +18,8 @@ export async function underPm2(programs: Programs): Promise<Orchestrator> {
   return {
     hosts: () => ['127.0.0.1'],
     async take() {
-      await programs.run('pm2', 'reload', 'blobs');
+      // Every second reload takes PM2's default of two workers at a time.
+      await programs.run('pm2', 'reload', 'blobs', ...(reloads % 2 === 0 ? ['--parallel', '1'] : []));
       await until('ready workers', areReady);
       reloads++;
       const workers = JSON.parse(await programs.run('pm2', 'jlist')) as { pm2_env: { restart_time: number } }[];
