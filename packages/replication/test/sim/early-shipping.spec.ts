@@ -40,7 +40,7 @@ test('followers store an entry during the sync of the primary, and it returns if
   await run(1_000);
 
   expect(await within(20, (log) => log.follow(2).next())).toMatchObject({
-    value: { position: 3, bytes: Buffer.from('early') },
+    value: { position: 2, bytes: Buffer.from('early') },
   });
 });
 

@@ -36,6 +36,13 @@ function replicaIn(world: SimWorld, id: string) {
       return replica.call(async () => (await links.ask(to, request)) ?? links.problems.get(to));
     },
     reopenAs: (other) => replica.call(() => log.close().then(() => openLog({ ...options, id: other }))),
+    /** Returns a copy of the disk, of the running or of the closed log. */
+    async copy(state) {
+      if (state === 'closed') await replica.call(() => log.close());
+      const files = replica.files.afterPowerCut(world.random('copy'));
+      if (state === 'closed') await (replica.kill(), replica.start());
+      return files;
+    },
     kill: () => node.kill('power'),
     async start(files = replica.files.afterPowerCut(world.random(`cut ${world.nowMs}`))) {
       replica.files = files;
@@ -211,4 +218,57 @@ test('an append without a quorum is indeterminate, and is not read from the disk
   a.kill();
   await a.start();
   expect([await a.read(1), await a.read(2)]).toEqual([['one'], 'pending']);
+});
+
+test.for(['running', 'closed'])('a primary with an older copy of its %s log moves no entry', async (state) => {
+  const { a, b, c } = await founded();
+  const copy = await a.copy(state);
+  expect(await a.append('two')).toBe(2);
+  a.kill();
+  await a.start(copy);
+  await a.append('three', 'all');
+  for (const each of [a, b, c]) {
+    expect(await each.read(3)).toEqual(['one', 'two', 'three']);
+    expect(await each.call((log) => log.follow(2).next())).toMatchObject({ value: { position: 2 } });
+  }
+});
+
+test('a primary that has lost entries says so, and has no vote until it has them again', async () => {
+  const { a, b, c } = await founded();
+  const copy = await a.copy('closed');
+  await a.append('two', 'all');
+  b.kill();
+  await a.append('three');
+  for (const each of [a, c]) each.kill();
+  await a.start(copy);
+  expect(await a.append('alone', 'local')).toBe('unavailable');
+  await b.start();
+  expect(a.status()).toMatchObject({ role: 'joining', problem: expect.stringContaining('lost entries that b got') });
+  expect(await b.promote()).toBe('unavailable');
+  await c.start();
+  await a.append('four');
+  expect([a.status().problem, await a.read(4)]).toEqual([undefined, ['one', 'two', 'three', 'four']]);
+});
+
+test('a restarted primary needs only a majority', async () => {
+  const { a, c } = await founded();
+  for (const each of [a, c]) each.kill();
+  await a.start();
+  expect(await a.append('two')).toBe(3);
+});
+
+test('a replica keeps the committed entries that a majority has lost, and says so', async () => {
+  const { a, b, c } = await founded();
+  const copy = await a.copy('closed');
+  b.kill();
+  await a.append('two');
+  await c.read(2);
+  await c.call((log) => log.close());
+  for (const each of [a, c]) each.kill();
+  await a.start(copy);
+  await b.start();
+  await a.append('other');
+  await c.start();
+  expect(c.status().problem).toContain('committed here from position 2 on');
+  expect(await c.read(2)).toEqual(['one', 'two']);
 });

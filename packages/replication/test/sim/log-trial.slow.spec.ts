@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { seeds } from '../../../../test-tier.js';
-import { runLogTrial } from './log-trial.js';
+import { runLogTrial, scheduleOlderDisks } from './log-trial.js';
 import { plantedBugs } from './planted-bugs.js';
 
 test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31))(
@@ -9,6 +9,10 @@ test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31))(
     expect((await runLogTrial(seed)).violations).toEqual([]);
   },
 );
+
+test.for(seeds(1, 2, 3, 4, 5))('all readers agree when disks go back in time: seed %i', async (seed) => {
+  expect((await runLogTrial(seed, scheduleOlderDisks)).violations).toEqual([]);
+});
 
 test('a seed replays', async () => {
   expect(await runLogTrial(4)).toEqual(await runLogTrial(4));

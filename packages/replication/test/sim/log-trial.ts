@@ -12,14 +12,14 @@ export interface LogTrial {
 }
 
 /** Runs one to five replicas under faults and promotions. Then it heals them, promotes one, and reads them all again. */
-export async function runLogTrial(seed: number): Promise<LogTrial> {
+export async function runLogTrial(seed: number, schedule = scheduleFaults): Promise<LogTrial> {
   const delay = seed % 2 === 0 ? 1 : { minMs: 1, medianMs: 8, p99Ms: 60, maxMs: 200 };
   const world = new SimWorld({ seed, link: { delay } });
   const model = new LogModel();
   const ids = [...'abcde'].slice(0, world.random('size').pick([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]));
   const replicas = Object.fromEntries(ids.map((id, at) => [id, `10.0.0.${at + 1}:7950`]));
   const machines = ids.map((id) => new ReplicaMachine(world, model, id, replicas));
-  scheduleFaults(world, model, machines);
+  schedule(world, model, machines);
   try {
     await runAsync(world, { untilMs: faultsMs, until: () => model.violations.length > 0 });
     if (model.violations.length === 0) await finish(world, model, machines);
@@ -98,6 +98,30 @@ function scheduleFaults(world: SimWorld, model: LogModel, machines: readonly Rep
       const primary = machines.find(({ log }) => log?.status().role === 'primary');
       random.pick(faults)(primary && random.chance(0.6) ? primary : random.pick(machines));
       if (!primary || random.chance(0.5)) later(random.pick([5, 500]), promote);
+    });
+}
+
+/** One disk at a time returns as an older copy, or without its last syncs. The others are there to show it. */
+export function scheduleOlderDisks(world: SimWorld, model: LogModel, machines: readonly ReplicaMachine[]): void {
+  if (machines.length === 1) return;
+  const random = world.random('older disks');
+  const primary = (): ReplicaMachine | undefined => machines.find(({ log }) => log?.status().role === 'primary');
+  const promote = (): void => random.pick(machines).call('promotions', (log) => log.promote());
+  for (const atMs of [2_000, 6_500])
+    world.at(atMs + random.below(300), () => {
+      if (machines.some(({ log }) => log?.status().primary === undefined)) return;
+      const one = (random.chance(0.8) && primary()) || random.pick(machines);
+      const restore = one.copyDisk(random);
+      const ageMs = random.pick([10, 100, 1_500, 1_500]);
+      primary()?.burst(ageMs);
+      if (ageMs > 1_000) random.pick([promote, () => (one.kill('process'), one.start()), () => undefined])();
+      world.at(world.nowMs + ageMs, () => {
+        restore();
+        model.count('older disks');
+        if (random.chance(0.5)) for (const each of machines) each.kill('power');
+        for (const each of machines) each.start();
+        world.at(world.nowMs + 1_000, () => primary() ?? promote());
+      });
     });
 }
 

@@ -29,6 +29,7 @@ export class ReplicaMachine {
   #savedCursor = 0;
   #trimmedAtLoss = 0;
   #written = 0;
+  #wasRestored = false;
 
   constructor(world: SimWorld, model: LogModel, id: string, replicas: Record<string, string>) {
     this.id = id;
@@ -50,6 +51,16 @@ export class ReplicaMachine {
     [this.files, this.#savedCursor, this.lacksData] = [new SimulatedFileSystem(), 0, true];
     this.#trimmedAtLoss = this.#model.trimmed;
     this.#model.diskLost(this.id);
+  }
+
+  /** Copies the disk. The returned function kills the process, and puts the copy back. */
+  copyDisk(random: Random): () => void {
+    const [files, cursor] = [this.files.afterPowerCut(random), this.#savedCursor];
+    return () => {
+      this.kill('disk');
+      [this.files, this.#savedCursor, this.#wasRestored] = [files, cursor, true];
+      files.isFull = false;
+    };
   }
 
   start(): void {
@@ -108,7 +119,8 @@ export class ReplicaMachine {
     this.#model.check(log.cursor('reader') >= this.#savedCursor, `the cursor of ${this.id} went back`);
     void this.#follow(log, random);
     while (this.isWriting) {
-      const { role, committed } = log.status();
+      const { role, committed, problem = '' } = log.status();
+      this.#model.check(this.#wasRestored || !problem.includes('older copy'), `${this.id} says that ${problem}`);
       if (role !== 'joining') this.lacksData = false;
       if (role === 'primary' || random.chance(0.02))
         for (let left = random.below(3); left >= 0; left--)

@@ -55,9 +55,14 @@ export class ReplicaSet {
     return termOf(epoch + 1) === termOf(epoch);
   }
 
-  /** Whether a promise is the fence that the primary of `epoch` has set against itself. */
+  /** Whether a promise is one that the primary of `epoch` has made itself, within its term. */
   isRenewal(epoch: number, promised: number): boolean {
-    return promised === epoch + 1 && this.canRenew(epoch);
+    return promised > epoch && termOf(promised) === termOf(epoch);
+  }
+
+  /** The first epoch of the following term, which belongs to another replica. */
+  afterTerm(epoch: number): number {
+    return epoch < firstSharedEpoch ? epoch + 1 : (termOf(epoch) + 1) * epochsPerTerm;
   }
 
   /** The epoch that begins the first term of this replica and kind above all that are promised. */

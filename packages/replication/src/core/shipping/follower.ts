@@ -385,6 +385,12 @@ export class Follower {
     // Entries that the same primary shipped after it sent this epoch history are part of its log too.
     const ahead = common === item.seq && copy.lineage.epoch === item.epoch;
     const aside = !ahead && common < copy.durable;
+    // A store takes reappended entries in any order, but the readers of a log rely on their positions.
+    copy.disputed = aside && !copy.hasStore && common < copy.confirmed ? common + 1 : undefined;
+    if (copy.disputed !== undefined) {
+      this.#refuse(stream, copy, item.epoch, 'not-attached');
+      return undefined;
+    }
     if (aside) {
       const from = { epoch: copy.lineage.epochAt(common + 1), seq: common + 1 };
       const to = copy.position;

@@ -87,6 +87,8 @@ export class PartitionReplica {
   hadDiverged = false;
   /** False if the log is all there is. A snapshot is then empty, and only skips the entries that the log has released. */
   hasStore = true;
+  /** The first committed entry that the latest primary lacks. Without a store, the replica then does not follow it. */
+  disputed: number | undefined;
   /** The last entry of the append in flight that followers may have already, or 0. */
   shippedEarly = 0;
   /** The epoch that the record promises while this primary ships early, and the first record that does. See `EarlyShipping`. */

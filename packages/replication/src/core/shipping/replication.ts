@@ -397,9 +397,10 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return acked + (snapshot?.partition === partition ? snapshot.chunks : 0);
   }
 
-  /** The open stream to a node. @internal */
+  /** The stream to a node, once its handshake is complete. @internal */
   streamTo(node: NodeId): number | undefined {
-    return this.#peers.get(node)?.stream;
+    const peer = this.#peers.get(node);
+    return peer?.storage === undefined ? undefined : peer.stream;
   }
 
   /** True if the last stream to the node has ended and no new one is open. */

@@ -141,7 +141,7 @@ export class LogHandle implements DurableLog {
   status(): DurableLogStatus {
     const { id: self, replicas, clock } = this.#settings;
     const { isVoter, committed, replica, wal } = this.#storage;
-    const { core, problem, changes } = this.#driver;
+    const { core, problem, loss, changes } = this.#driver;
     const primary = changes.ended ? undefined : this.#driver.primary;
     const known = changes.ended ? undefined : core?.status(clock.now()).peers;
     const peers = replicas.ids
@@ -158,7 +158,7 @@ export class LogHandle implements DurableLog {
       first: this.#first,
       committed: positionOf(committed),
       last: positionOf(replica.durable),
-      problem: problem ?? wal.status().reason,
+      problem: problem ?? wal.status().reason ?? disputeOf(replica.disputed) ?? loss,
       peers,
     };
   }
@@ -184,6 +184,10 @@ export class LogHandle implements DurableLog {
     const { appends, changes } = driver;
     const isFounded = (): boolean => !this.#promotions.isFounding;
     if (!isFounded()) await changes.until(isFounded, foundingWaitMs);
+    if (driver.isResuming && !(await changes.until(() => !driver.isResuming, foundingWaitMs))) {
+      appends.refuseGathered(this.#unconfirmed());
+      return changes.notify();
+    }
     const isPrimary = driver.primary === this.#settings.id;
     if (isPrimary && this.#storage.replica.reign)
       return driver.dispatch({ kind: 'appends', appends: appends.takeGathered() });
@@ -232,12 +236,26 @@ export class LogHandle implements DurableLog {
     if (this.#driver.changes.ended) throw this.#driver.changes.ended;
   }
 
+  #unconfirmed(): EngramError {
+    const { state, reason } = this.#storage.wal.status();
+    if (state === 'full') return new EngramError('disk_full', reason!);
+    const why = [this.#driver.loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up';
+    return new EngramError('unavailable', `a majority has yet to confirm the log of this restarted primary: ${why}`, {
+      hint: 'Start the other replicas.',
+    });
+  }
+
   #needsAll(what: string): EngramError {
     const why = this.#links.describeProblems().join('; ') || 'not all of them have reached each other';
     return new EngramError('unavailable', `${what} needs all replicas: ${why}`, {
       hint: 'Start every replica. One whose disk is lost starts with an empty directory.',
     });
   }
+}
+
+function disputeOf(seq: number | undefined): string | undefined {
+  if (seq === undefined) return undefined;
+  return `the primary lacks the entries that were committed here from position ${positionOf(seq)} on, because a replica ran on an older copy of its directory; save them with follow(), then start this replica with an empty directory`;
 }
 
 /** A copy after a zero byte, so that no entry looks like one of the protocol. */

@@ -1,6 +1,7 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { comparePositions, type Position } from '../../core/index.js';
 import { highestPromise, type ReplicaReport } from '../../core/log/replica-set.js';
+import { resumptionOf } from '../../core/log/resumption.js';
 import { messageOf } from './errors.js';
 import type { LogStorage } from './log-storage.js';
 import type { ReplicaLinks, Request } from './replica-links.js';
@@ -10,6 +11,8 @@ import type { ShippingDriver } from './shipping-driver.js';
 /** How long a promotion goes on without progress. */
 const patienceMs = 5_000;
 const pauseMsMax = 500;
+/** How long a restarted primary that has heard from a majority waits for the rest. With all, it skips no position. */
+const graceMs = 200;
 
 /**
  * Joins a log, and makes this replica its primary, by the rules of `ReplicaSet`.
@@ -47,6 +50,7 @@ export class Promotions {
       if (!hasJoined) await this.#pause(tries);
     }
     if (!changes.ended) this.#driver.start();
+    if (this.#driver.isResuming) await this.#resume();
     for (let tries = 0; this.isFounding && !changes.ended; tries++) {
       const reports = await this.#survey();
       if (reports.some(({ position }) => position.seq > 0)) break;
@@ -89,6 +93,59 @@ export class Promotions {
     return this.#driver.problem === undefined;
   }
 
+  /** Takes up the role that this replica had before its restart. A call of `promote` takes over from it. */
+  async #resume(): Promise<void> {
+    const { id, replicas } = this.#settings;
+    const driver = this.#driver;
+    const { replica, wal } = this.#storage;
+    const { promisedEpoch } = replica;
+    const others = new Map<NodeId, ReplicaReport>();
+    let isAsking = true;
+    const ask = async (other: NodeId): Promise<void> => {
+      for (let tries = 0; isAsking; tries++) {
+        const report = await this.#links.ask(other, { kind: 'report' });
+        if (report?.logId) return (others.set(other, report), driver.changes.notify());
+        await this.#pause(Math.min(tries, 3));
+      }
+    };
+    for (const other of replicas.ids) if (other !== id) void ask(other);
+    const next = () => resumptionOf(replicas, driver.report(), [...others.values()]);
+    const isOver = (): boolean => !!driver.changes.ended || replica.promisedEpoch !== promisedEpoch;
+    await driver.changes.until(() => isOver() || next().kind !== 'wait');
+    await driver.changes.until(() => isOver() || others.size === replicas.ids.length - 1, graceMs);
+    isAsking = false;
+    if (!isOver()) {
+      driver.checkForLoss([...others.values()]);
+      const step = next();
+      if (step.kind === 'follow') driver.promise(step.epoch);
+      // A full disk cannot open an epoch.
+      else if (step.kind === 'lead') driver.assign(wal.status().state === 'full' ? promisedEpoch : step.epoch);
+      else await this.#reclaim();
+    }
+    driver.isResuming = false;
+  }
+
+  /** Promotes this replica, unless another one is promoted first. */
+  async #reclaim(): Promise<void> {
+    const { id, replicas } = this.#settings;
+    const driver = this.#driver;
+    const { replica, wal } = this.#storage;
+    const isOver = (): boolean =>
+      !!driver.changes.ended || (!!replica.reign && !replicas.isInterim(replica.reign.epoch));
+    for (let tries = 0; !isOver(); tries++) {
+      const reports = await this.#survey();
+      const epoch = highestPromise(reports);
+      const isRival = (promised: number): boolean => replicas.ownerOf(promised) !== id && !replicas.isInterim(promised);
+      if (isRival(epoch)) return epoch > replica.promisedEpoch ? driver.promise(epoch) : undefined;
+      const primary = reports.find(({ isPrimary, promised }) => isPrimary && promised === epoch);
+      if (replicas.canElect(reports) && wal.status().state !== 'full' && !this.#promotion) {
+        const hasCaughtUp = !primary || (await this.#reach(primary.position));
+        if (hasCaughtUp && !isOver() && replica.promisedEpoch <= epoch) await this.#elect(reports, false);
+      }
+      if (!isOver()) await this.#pause(tries);
+    }
+  }
+
   async #promote(): Promise<void> {
     const { id, replicas, clock } = this.#settings;
     const { changes } = this.#driver;
@@ -102,7 +159,7 @@ export class Promotions {
       if (this.#driver.core && replicas.canElect(reports)) {
         const epoch = highestPromise(reports);
         const primary = reports.find(({ isPrimary, promised }) => isPrimary && promised === epoch);
-        if (primary?.id === id && this.#driver.primary === id) {
+        if (primary?.id === id && !replicas.isInterim(epoch) && this.#driver.primary === id) {
           if (await this.#commitEpoch(epoch)) return;
         } else if (!primary || (await this.#reach(primary.position))) {
           if (await this.#elect(reports, false)) return;
@@ -119,7 +176,9 @@ export class Promotions {
 
   /** The reports of the replicas that have joined. */
   async #survey(): Promise<ReplicaReport[]> {
-    return (await this.#links.askEach({ kind: 'report' })).filter(({ logId }) => logId);
+    const reports = (await this.#links.askEach({ kind: 'report' })).filter(({ logId }) => logId);
+    this.#driver.checkForLoss(reports);
+    return reports.map((one) => (one.id === this.#settings.id && this.#driver.loss ? this.#driver.report() : one));
   }
 
   /** Fences the replicas that have reported. Resolves to whether this one has become the primary. */

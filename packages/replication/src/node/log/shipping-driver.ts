@@ -2,6 +2,7 @@ import { Driver, EngramError, parseClusterId, type Instant, type NodeId } from '
 import { ReplicationCore, type ReplicationEffect } from '../../core/index.js';
 import { LogShipping, type ShippingEvent } from '../../core/log/log-shipping.js';
 import { storageId, type ReplicaReport } from '../../core/log/replica-set.js';
+import { witnessOfLoss } from '../../core/log/resumption.js';
 import { checksum } from '../log-directory.js';
 import { Appends } from './appends.js';
 import { Changes } from './changes.js';
@@ -24,6 +25,10 @@ export class ShippingDriver {
   core: ReplicationCore | undefined;
   /** Why the state could not be saved, or the entries for a follower could not be read. */
   problem: string | undefined;
+  /** Whether this replica was the primary before its restart, and the others have yet to confirm its log. */
+  isResuming = false;
+  /** How this replica is known to have lost entries, until it has caught up. */
+  loss: string | undefined;
   readonly #settings: LogSettings;
   readonly #storage: LogStorage;
   readonly #links: ReplicaLinks;
@@ -54,8 +59,18 @@ export class ShippingDriver {
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
     this.dispatch({ kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant });
     const { epoch } = replica.lineage;
-    if (this.#mustRenew) this.assign(epoch + 1);
-    else if (epoch === replica.promisedEpoch && replicas.ownerOf(epoch) === id) this.assign(epoch);
+    if (!this.#mustRenew && (epoch !== replica.promisedEpoch || replicas.ownerOf(epoch) !== id)) return;
+    if (replicas.ids.length === 1) this.assign(replica.promisedEpoch);
+    else this.isResuming = !replicas.isInterim(epoch);
+  }
+
+  /** Gives up the vote of this replica, as if its directory were empty, if the reports prove that it has lost entries. */
+  checkForLoss(reports: readonly ReplicaReport[]): void {
+    const witness = witnessOfLoss(this.#settings.replicas, this.report(), reports);
+    if (!witness) return;
+    this.loss = `this directory has lost entries that ${witness.id} got from it, as an older copy would; it is being refilled`;
+    this.#storage.isVoter = false;
+    void this.#save();
   }
 
   /** Whether this replica is the primary, and its log ends in an epoch that it cannot take up again. */
@@ -68,9 +83,9 @@ export class ShippingDriver {
   /** The replica that accepts appends, if it is this one or is connected. */
   get primary(): NodeId | undefined {
     const { id, replicas } = this.#settings;
-    if (this.#mustRenew) return id;
-    const { reign, following } = this.#storage.replica;
-    const epoch = (reign ?? following)?.epoch;
+    if (this.isResuming) return this.#storage.isVoter ? id : undefined;
+    const { reign, following, promisedEpoch } = this.#storage.replica;
+    const epoch = this.#mustRenew ? promisedEpoch : (reign ?? following)?.epoch;
     return epoch === undefined || replicas.isInterim(epoch) ? undefined : replicas.ownerOf(epoch);
   }
 
@@ -90,7 +105,7 @@ export class ShippingDriver {
   async fence(epoch: number): Promise<ReplicaReport> {
     const { replica, isVoter } = this.#storage;
     this.#lastGrant = undefined;
-    this.#promise(epoch);
+    this.promise(epoch);
     const grant = (): EffectOf<'replica-fenced'> | undefined =>
       this.#lastGrant?.epoch === epoch ? this.#lastGrant : undefined;
     await this.changes.until(() => grant() !== undefined || replica.promisedEpoch !== epoch, fenceTimeoutMs);
@@ -137,7 +152,7 @@ export class ShippingDriver {
     this.appends.failAll(new EngramError('log_failed', message, { cause, hint, details: { indeterminate: true } }));
   }
 
-  #promise(epoch: number): void {
+  promise(epoch: number): void {
     this.dispatch({ kind: 'fence-replicas', partition: 0, epoch, nodes: [this.#settings.id] });
   }
 
@@ -156,6 +171,7 @@ export class ShippingDriver {
       this.#catchUp = { epoch: following.epoch, seq: primarySeq };
     if (!(reign?.open || (following && durable >= this.#catchUp!.seq))) return;
     this.#storage.isVoter = true;
+    this.loss = undefined;
     void this.#save();
   }
 
@@ -189,8 +205,12 @@ export class ShippingDriver {
       case 'replica-fenced':
         if (effect.granted) this.#lastGrant = effect;
         return;
-      case 'fenced-by-epoch':
-        return this.#promise(effect.promised);
+      case 'fenced-by-epoch': {
+        const { replicas } = this.#settings;
+        const { epoch, promised } = effect;
+        // This primary has forgotten a later epoch of its own term, and must not open that again.
+        return this.promise(replicas.isRenewal(epoch, promised) ? replicas.afterTerm(epoch) : promised);
+      }
       case 'review-entries': {
         const entries = effect.operations.map((operation) => ({ operation }));
         return this.dispatch({ kind: 'entries-reviewed', id: effect.id, entries });
