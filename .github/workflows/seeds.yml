@@ -33,6 +33,25 @@ jobs:
       - run: npm run sweep -w @engram/cluster -- --recovery --seeds "$SEEDS"
         if: ${{ !cancelled() }}
 
+  older-disks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      SEEDS: ${{ github.run_number }}000..${{ github.run_number }}299
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run netsim -- sweep memories-older-disk --seeds "$SEEDS"
+      - run: npm run sweep -w @engram/cluster -- --account --older-disks --seeds "$SEEDS"
+        if: ${{ !cancelled() }}
+      - run: npm run sweep -w @engram/replication -- "$SEEDS" --older-disks
+        if: ${{ !cancelled() }}
+
   pods:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

@@ -60,6 +60,8 @@ export function faultInWords(fault: ClusterFault): string {
       return `the disk of ${fault.node} hangs for ${fault.forMs / 1_000} s`;
     case 'full-disk':
       return `the disk of ${fault.node} is full for ${fault.forMs / 1_000} s`;
+    case 'older-disk':
+      return `the disk of ${fault.node} is copied, and the node restarts from that copy ${fault.forMs / 1_000} s later`;
     case 'join':
       return `${fault.node}, a new node, joins`;
   }

@@ -65,6 +65,15 @@ export class Machine extends SimulatedMachine<EngramProcess> {
     super.restart(disk);
   }
 
+  override copyDisk(): () => void {
+    const restoreFiles = super.copyDisk();
+    const tables = Object.assign(new SimulatedTables(), structuredClone(this.tables));
+    return () => {
+      restoreFiles();
+      [this.tables, this.hasLostDisk] = [tables, true];
+    };
+  }
+
   protected boot(env: SimEnv): EngramProcess {
     this.disk.sizeBytes = this.diskBytes;
     this.disk.otherBytes = () => this.tables.fileBytes + this.foreignBytes;

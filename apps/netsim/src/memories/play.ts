@@ -130,7 +130,7 @@ export class MemoryRun {
         .finally(allOf(...ends));
     const hasEnded = await attempt(
       () => this.#live(),
-      new DriverContract((what) => this.#violation('driver-contract', what)).watch(),
+      new DriverContract((what) => this.#contractBroken(what)).watch(),
       plant(),
       this.#settings.habits.includes('liar')
         ? plantLiar(random.pick(this.#plan.names), random, this.#count)
@@ -138,6 +138,14 @@ export class MemoryRun {
     );
     if (hasEnded) await attempt(() => this.#restore(), plant());
     return this.#result();
+  }
+
+  #contractBroken(what: string): void {
+    const hasOlderDisk = this.#nemesis.caused.some(
+      (fault) => fault.kind === 'older-disk' && what.startsWith(`${fault.node} `),
+    );
+    if (hasOlderDisk && what.endsWith('a vote was forgotten')) this.#count('lost-vote');
+    else this.#violation('driver-contract', what);
   }
 
   async #live(): Promise<void> {

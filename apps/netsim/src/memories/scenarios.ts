@@ -1,4 +1,4 @@
-import { randomFaults, type ClusterFault, type FaultKind } from '@engram/cluster/internal/simulation';
+import { olderDisk, randomFaults, type ClusterFault, type FaultKind } from '@engram/cluster/internal/simulation';
 import type { Random } from '@engram/kernel';
 import type { ClusterScenario } from '../clusters/scenario.js';
 import { allHabits, type Habit } from '../model/habits.js';
@@ -181,6 +181,20 @@ export const memoriesLinearizable: ClusterScenario = {
   },
 };
 
+const memoriesOlderDisk: ClusterScenario = {
+  name: 'memories-older-disk',
+  summary: 'One node returns with an older copy of its disk, mostly after an outage of all nodes.',
+  afterwardsMs: 4_000,
+  memories: (random) => ({
+    nodes: random.pick([3, 3, 5]),
+    partitions: 5,
+    clients: 16,
+    pauseMsMax: 300,
+    habits: ['repeats', 'contests', 'forgets', 'reads'],
+  }),
+  schedule: (nodes, random) => olderDisk(random, nodes, faultsFromMs),
+};
+
 /** All scenarios that run whole nodes. */
 export const memoryScenarios: readonly ClusterScenario[] = [
   withMemories(cleanSplit, 'The cluster splits in two and heals; twice, with different halves.'),
@@ -190,4 +204,5 @@ export const memoryScenarios: readonly ClusterScenario[] = [
   withMemories(congestion, 'The network becomes slow, narrow and lossy in three steps, and one node dies meanwhile.'),
   memoriesStorm,
   memoriesLinearizable,
+  memoriesOlderDisk,
 ];

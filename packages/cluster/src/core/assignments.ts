@@ -37,6 +37,8 @@ export function storagesOf({ roster }: ClusterMap): ReadonlyMap<NodeId, string> 
 interface AssignmentPorts {
   storages(): ReadonlyMap<NodeId, string>;
   hasReplica(partition: number): boolean;
+  /** Whether the followers have yet to confirm the log of this restarted primary. */
+  isUnconfirmed(partition: number): boolean;
   haveLeasesExpired(deposed: NonNullable<PartitionPlacement['previousPrimaries']>, now: Instant): boolean;
   assign(entries: readonly PartitionAssignment[], now: Instant): void;
 }
@@ -45,7 +47,7 @@ interface AssignmentPorts {
 export class Assignments {
   readonly #self: NodeId;
   readonly #ports: AssignmentPorts;
-  /** Partitions that the map assigns to this primary, while leases of earlier primaries may still be valid. */
+  /** Partitions that the map assigns to this primary, while leases of earlier primaries may still be valid or its log is unconfirmed. */
   readonly #heldBack = new Set<number>();
 
   constructor(self: NodeId, ports: AssignmentPorts) {
@@ -71,7 +73,7 @@ export class Assignments {
       )
         continue;
       if (earlier === placement && !storagesChanged) continue;
-      if (this.#mustHoldBack(placement, now)) this.#heldBack.add(partition);
+      if (this.#mustHoldBack(map, partition, now)) this.#heldBack.add(partition);
       else changed.push(partition);
     }
     this.#assign(map, changed, now);
@@ -80,11 +82,13 @@ export class Assignments {
   /** Passes on the assignments that earlier leases no longer forbid. */
   activateHeldBack(map: ClusterMap, now: Instant): void {
     if (this.#heldBack.size === 0) return;
-    const free = [...this.#heldBack].filter((at) => !this.#mustHoldBack(map.table[at] as PartitionPlacement, now));
+    const free = [...this.#heldBack].filter((at) => !this.#mustHoldBack(map, at, now));
     this.#assign(map, free, now);
   }
 
-  #mustHoldBack({ primary, previousPrimaries: deposed }: PartitionPlacement, now: Instant): boolean {
+  #mustHoldBack(map: ClusterMap, partition: number, now: Instant): boolean {
+    if (this.#ports.isUnconfirmed(partition)) return true;
+    const { primary, previousPrimaries: deposed } = map.table[partition] as PartitionPlacement;
     return primary === this.#self && deposed !== undefined && !this.#ports.haveLeasesExpired(deposed, now);
   }
 

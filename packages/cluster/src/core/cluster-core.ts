@@ -65,6 +65,7 @@ import { Leaves } from './leaving/leaves.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
 import { MoveTargets, type StalledTarget } from './move-targets.js';
+import { queryEpoch, RestartCheck } from './restart-check.js';
 import { RoomDirectory } from './room-directory.js';
 import { Turns } from './turns/turns.js';
 
@@ -114,6 +115,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #disk: DiskWatch;
   readonly #leaves: Leaves;
   readonly #assignments: Assignments;
+  readonly #restart: RestartCheck;
   readonly #fencedEpochs = new FencedEpochs();
   readonly #failovers: Failovers;
   readonly #reconciler: ReplicaReconciler;
@@ -186,7 +188,22 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       mapOutdated: (version, now) => this.#source.outdatedBy(version, now),
       validUntil: (validUntil, now) => this.#replicate({ kind: 'lease', validUntil }, now),
     });
+    this.#restart = new RestartCheck({
+      id: this.#id,
+      outbox: this.#outbox,
+      replica: (partition) => this.partition(partition),
+      streamTo: (node) => this.#replication?.streamTo(node),
+      ask: (node, partition) =>
+        this.#replicate({ kind: 'fence-replicas', partition, epoch: queryEpoch, nodes: [node] }, this.#now),
+      isGivenUp: (node) =>
+        this.#neighbours.hasOtherDisk(node, this.#now) ||
+        (this.#neighbours.isLeavingForGood(node) && !this.#neighbours.mayReturn(node, this.#options.lostMs, this.#now)),
+      hasFailed: (node) => this.#neighbours.isLost(node, this.#now),
+      canLead: (node) => !this.#room.cannotWrite(node) && !this.#signs.declines(node),
+      hasRoomForEpoch: (map) => !this.#room.cannotWrite(this.#id) && this.#room.mayChange(map),
+    });
     this.#assignments = new Assignments(this.#id, {
+      isUnconfirmed: (partition) => this.#restart.holds(partition),
       storages: () => this.#neighbours.storages,
       hasReplica: (partition) => this.#replication?.partition(partition) !== undefined,
       haveLeasesExpired: (deposed, now) => this.#lease.haveExpired(deposed, now),
@@ -504,6 +521,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#now = now;
     const effects = this.#outbox.open();
     this.#absorb(event, now);
+    if (this.#map && this.#restart.advance(this.#map, this.#lease.isHeld(now), now)) this.#ticks.dueAt(now);
     if (!isRoutine(event, effects)) this.#ticks.stir(now);
     if (now >= this.#ticks.next) {
       const before = effects.length;
@@ -657,6 +675,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       const bootstraps = this.#founds && this.#coordinator.mayFound;
       return bootstraps ? this.#bootstrapMap(this.#clusterId, now) : this.#source.askForMap(now);
     }
+    const afterRestart = this.#restart.review(this.#map, now);
     this.#assignments.activateHeldBack(this.#map, now);
     this.#steppingDown.setDiskUnfit(this.#disk.watch(this.#map, lateMs, now), now);
     if (this.#steppingDown.isLeaving || this.#steppingDown.isHandingOver)
@@ -682,7 +701,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const mine =
       (this.#leaves.isPlanned ? undefined : withNodeRegistered(this.#map, this.#card)) ??
       this.#leaves.next(this.#map, now) ??
-      (mayTend ? this.#changeAsPrimary(this.#map, now) : undefined) ??
+      (mayTend ? (afterRestart ?? this.#changeAsPrimary(this.#map, now)) : undefined) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#writer.change(mine, undefined, now);
     if (this.#lease.awaitsVoters) return this.#duties.addFirstVoters(this.#map, now);
@@ -794,6 +813,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#outbox.push({ kind: 'map-changed', map, changes });
     for (const node of this.#targets.learned(map, changes, now))
       this.#outbox.report('warn', 'moves to a node made no progress and were abandoned', { node });
+    if (!this.#start.fresh) this.#restart.mapChanged(map, this.#neighbours.isInRoster);
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#assignments.mapChanged(this.#map, before, now);
@@ -868,7 +888,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     now: Instant,
   ): void {
     // A disk that the map does not name has none of the earlier promises.
-    if (!granted || !this.#map || this.#neighbours.storages.get(node) !== storage) return;
+    if (!this.#map || this.#neighbours.storages.get(node) !== storage) return;
+    if (epoch === queryEpoch && this.#restart.answered(node, partition, position)) this.#ticks.dueAt(now);
+    if (!granted || epoch === queryEpoch) return;
     this.#failovers.fenced(partition, epoch, node, position, now);
     if (this.#reconciler.fenced(this.#map, partition, epoch, node, position)) this.#ticks.dueAt(now);
   }

@@ -11,6 +11,8 @@ export type ClusterFault = (
       | { readonly kind: 'slow-disk'; readonly syncMs: number; readonly forMs: number }
       | { readonly kind: 'hung-disk'; readonly forMs: number }
       | { readonly kind: 'full-disk'; readonly forMs: number }
+      /** After this time, the node restarts with its disk as it is now. */
+      | { readonly kind: 'older-disk'; readonly forMs: number }
       | { readonly kind: 'join' }
     ))
 ) & {
@@ -107,5 +109,27 @@ export function randomFaults(random: Random, options: RandomFaultsOptions): Clus
     const atMs = fromMs + random.below(untilMs - fromMs);
     schedule.push(...down(atMs, random.pick(nodes), atMs + 1, 'lost'));
   }
+  return schedule.sort((a, b) => a.atMs - b.atMs);
+}
+
+/**
+ * One disk goes back by its last syncs or by seconds, mostly in an outage of all nodes. The others return with it, since only
+ * they can show what it has lost.
+ */
+export function olderDisk(random: Random, nodes: readonly string[], fromMs: number): ClusterFault[] {
+  const backAtMs = fromMs + 4_500 + random.below(500);
+  const forMs = random.pick([30, 300, 2_000, 4_500]);
+  const node = random.pick(nodes);
+  const down = (each: string, atMs: number, downMs: number): ClusterFault[] => [
+    { atMs, kind: 'kill', node: each, how: 'power', of: 'power-cut' },
+    { atMs: atMs + downMs, kind: 'restart', node: each },
+  ];
+  const others = nodes.filter((each) => each !== node);
+  const schedule: ClusterFault[] = [
+    // The oldest copies also lack the votes and promises of this failover.
+    ...down(random.pick(others), fromMs + 500, 1_200),
+    { atMs: backAtMs - forMs, kind: 'older-disk', node, forMs },
+    ...(random.chance(0.75) ? others.flatMap((each) => down(each, backAtMs, 1 + random.below(300))) : []),
+  ];
   return schedule.sort((a, b) => a.atMs - b.atMs);
 }

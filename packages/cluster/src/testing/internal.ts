@@ -1,6 +1,6 @@
 /** What the simulations of this repository share. Not a public entry point: it may change in any release. */
 export { answerBeforeSync, ignoreLease, patchFiles } from './driver-bugs.js';
-export { faultKinds, randomFaults, type ClusterFault, type FaultKind } from './fault-schedule.js';
+export { faultKinds, olderDisk, randomFaults, type ClusterFault, type FaultKind } from './fault-schedule.js';
 export { Ledger } from './ledger.js';
 export { Nemesis } from './nemesis.js';
 export { checkOrchestratorOptions } from './orchestrator/check-options.js';

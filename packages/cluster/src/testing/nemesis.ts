@@ -23,7 +23,9 @@ export class Nemesis {
   }
 
   get hasLostDisk(): boolean {
-    return this.caused.some((fault) => fault.kind === 'restart' && fault.storage === 'lost');
+    return this.caused.some(
+      (fault) => fault.kind === 'older-disk' || (fault.kind === 'restart' && fault.storage === 'lost'),
+    );
   }
 
   /** Performs each fault at its time, or that much later. */
@@ -88,6 +90,13 @@ export class Nemesis {
         this.#usualSyncMs.set(id, usualMs);
         machine.diskSyncMs = fault.syncMs;
         return this.#after(fault.forMs, () => (machine.diskSyncMs = usualMs));
+      }
+      case 'older-disk': {
+        const restore = machine.copyDisk();
+        return this.#after(fault.forMs, () => {
+          restore();
+          if (!this.#downSinceMs.has(id)) machine.restart();
+        });
       }
       case 'hung-disk':
         return machine.hangDisk(fault.forMs);

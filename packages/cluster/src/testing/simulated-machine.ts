@@ -90,6 +90,15 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
     this.#node.restart({ storage: disk === 'empty' ? 'lost' : 'kept' });
   }
 
+  /** Takes a snapshot of the disk. The returned function kills the process, and puts the snapshot back. @internal */
+  copyDisk(): () => void {
+    const copy = this.#files.afterPowerCut(this.#random);
+    return () => {
+      this.kill('power');
+      this.#files = copy;
+    };
+  }
+
   stop(): void {
     this.#node.stop();
   }

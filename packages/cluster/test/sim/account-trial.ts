@@ -2,7 +2,7 @@
  * Four nodes withdraw from an account of 30 under `lock`, with slow disks, kills, pauses and cuts. One of them has no
  * replica. The account must never pay more than it had, and no read may miss an earlier write or read.
  */
-import { randomFaults } from '../../src/testing/fault-schedule.js';
+import { olderDisk, randomFaults } from '../../src/testing/fault-schedule.js';
 import { Nemesis } from '../../src/testing/nemesis.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
 import type { SweptRun } from '../../src/testing/sweep.js';
@@ -16,9 +16,12 @@ type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | '
 export async function runAccountTrial({
   seed,
   transcript = 0,
+  hasOlderDisk = false,
 }: {
   seed: number;
   transcript?: number;
+  /** Whether a disk goes back in time, in place of the other faults. */
+  hasOlderDisk?: boolean;
 }): Promise<Report> {
   const violations: string[] = [];
   const facts = { paid: 0, reads: 0, 'reads without a replica': 0, 'calls failed': 0, faults: 0 };
@@ -63,7 +66,7 @@ export async function runAccountTrial({
       } catch {
         facts['calls failed'] += 1;
       }
-      await cluster.sleep(random.below(400));
+      await cluster.sleep(random.below(hasOlderDisk ? 2_000 : 400));
     }
   }
 
@@ -79,7 +82,9 @@ export async function runAccountTrial({
   );
   nemesis.supervise();
   nemesis.schedule(
-    randomFaults(random, { nodes, kinds, fromMs, untilMs: fromMs + faultsMs, everyMs: 900, lastsMsMax: 2_000 }),
+    hasOlderDisk
+      ? olderDisk(random, nodes, fromMs)
+      : randomFaults(random, { nodes, kinds, fromMs, untilMs: fromMs + faultsMs, everyMs: 900, lastsMsMax: 2_000 }),
   );
   isOpen = true;
   for (const machine of cluster.nodes) void withdraw(machine);

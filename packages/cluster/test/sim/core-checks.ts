@@ -131,6 +131,9 @@ export class CoreChecks {
         const version = decoded.kind === 'decoded' ? (decoded.message.accepted?.state.version ?? 0) : 0;
         return void this.#asked.set(diskOf(core), { version, by: core });
       }
+      case 'report':
+        if (effect.what.includes('older copy')) this.#cluster.violation(`${core.card.id} says that ${effect.what}`);
+        return;
       case 'replication':
         return this.#replicated(core, effect.effect, now);
       default:

@@ -128,7 +128,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a primary that ships during its sync resumes its epoch after a crash',
     seed: 1,
-    shows: /share the position/,
+    shows: /share the position|has lost entries that it had synced/,
     plant: forgetCrashFence,
     settings: { nodes: 3, syncMs: 30, isOperated: false },
     faults: ['n1', 'n2', 'n3', 'n1', 'n2', 'n3'].flatMap((node, index): ClusterFault[] => [

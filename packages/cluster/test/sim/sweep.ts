@@ -4,7 +4,7 @@
  * call `lead` and `lock` in place of `append`. `--turn-cores`: bare cores take turns, which is faster. `--account`: the nodes
  * withdraw from one account under `lock`. `--pods`: an orchestrator replaces and scales the nodes; `--timeline` prints what
  * happens, `--story NAME` plays one of `pods/stories.ts`, and `--only REGEXP` skips the seeds whose plan does not match.
- * `--recovery`: majorities are lost, and survivors call `recover`.
+ * `--recovery`: majorities are lost, and survivors call `recover`. `--account --older-disks`: a disk goes back in time.
  */
 import { parseArgs } from 'node:util';
 import { Sweep } from '../../src/testing/sweep.js';
@@ -24,6 +24,7 @@ const { values } = parseArgs({
     turns: { type: 'boolean', default: false },
     'turn-cores': { type: 'boolean', default: false },
     account: { type: 'boolean', default: false },
+    'older-disks': { type: 'boolean', default: false },
     recovery: { type: 'boolean', default: false },
     pods: { type: 'boolean', default: false },
     story: { type: 'string' },
@@ -47,14 +48,20 @@ const scenario = values.account
         : values.recovery
           ? 'recovery-trial'
           : 'cluster-trial';
-const flags = (['external', 'turns', 'turn-cores', 'account', 'recovery'] as const)
+const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery'] as const)
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');
 const sweep = new Sweep([scenario], console.log, values.verbose);
 for (let seed = from; seed <= to; seed++) {
   const options = { seed, transcript: Number(values.transcript), isExternal: values.external };
   const again = `npm run sweep -w @engram/cluster -- --seeds ${seed} --transcript 400${flags}`;
-  if (values.account) sweep.add({ ...(await runAccountTrial(options)), scenario, seed, again });
+  if (values.account)
+    sweep.add({
+      ...(await runAccountTrial({ ...options, hasOlderDisk: values['older-disks'] })),
+      scenario,
+      seed,
+      again,
+    });
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
   else if (values.recovery) sweep.add({ ...(await runRecoveryTrial(options)), scenario, seed, again });
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });

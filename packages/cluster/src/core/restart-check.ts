@@ -1,0 +1,199 @@
+import { plusMs, type Instant, type NodeId } from '@engram/kernel';
+import {
+  contentOf,
+  followersBehind,
+  type ClusterMap,
+  type MapContent,
+  type PartitionPlacement,
+} from '@engram/placement/core';
+import { comparePositions, type Position } from '@engram/replication/core';
+import type { Outbox } from './outbox.js';
+
+/** A fence for the first epoch excludes no primary, and replicas of every release answer it with their position. */
+export const queryEpoch = 1;
+const askAgainMs = 1_000;
+/** How long the remaining followers are awaited, unless they are known to have failed. After an outage, they start at about the same time. */
+const graceMs = 1_000;
+
+interface RestartCheckPorts {
+  readonly id: NodeId;
+  readonly outbox: Pick<Outbox, 'report'>;
+  replica(partition: number): { readonly position: Position; readonly promised: number } | undefined;
+  streamTo(node: NodeId): number | undefined;
+  /** Answered by `answered`. */
+  ask(node: NodeId, partition: number): void;
+  /** Whether the replicas of a node will never return. */
+  isGivenUp(node: NodeId): boolean;
+  hasFailed(node: NodeId): boolean;
+  canLead(node: NodeId): boolean;
+  hasRoomForEpoch(map: ClusterMap): boolean;
+}
+
+interface Check {
+  readonly positions: Map<NodeId, Position>;
+  /** The last epoch in which an earlier process may have written, or which this one has proposed to hand over. */
+  usedEpoch: number;
+  hasNamedSuccessor: boolean;
+}
+
+type Verdict = 'wait' | 'lead' | 'renew' | { readonly successor: NodeId };
+
+/**
+ * A node may have started from an older copy of its disk. So it takes up the primary roles of its earlier process only after it
+ * has compared its logs with those of the followers.
+ *
+ * | the followers | the primary |
+ * |---|---|
+ * | all have answered, and none is ahead | resumes its epoch |
+ * | enough have answered, and none is ahead | opens a new epoch, because another may have entries under its next numbers |
+ * | one is ahead | names the most advanced one as its successor, and catches up as a follower |
+ *
+ * That handover needs no fence, since the only writer of the epoch has not begun to write.
+ */
+export class RestartCheck {
+  readonly #ports: RestartCheckPorts;
+  readonly #checks = new Map<number, Check>();
+  /** By partition, the epoch that was confirmed before the first lease. */
+  readonly #confirmed = new Map<number, number>();
+  /** By follower, the stream on which it was asked, and the partitions for which it has yet to answer. */
+  readonly #asked = new Map<NodeId, { readonly stream: number | undefined; readonly open: Set<number> }>();
+  #askAt: Instant | undefined;
+  /** A lease is granted only under the newest map. Later roles are given to this process, for the logs that it has. */
+  #leasedAt: Instant | undefined;
+  #hasLostEntries = false;
+
+  constructor(ports: RestartCheckPorts) {
+    this.#ports = ports;
+  }
+
+  holds(partition: number): boolean {
+    return this.#checks.has(partition);
+  }
+
+  /** @param isInRoster whether the map names the disk of this node */
+  mapChanged({ table }: ClusterMap, isInRoster: boolean): void {
+    const isStarting = this.#leasedAt === undefined;
+    if (!isStarting && this.#checks.size === 0) return;
+    this.#askAt = undefined;
+    for (const [partition, { primary, followers, epoch }] of table.entries()) {
+      if (!isInRoster || primary !== this.#ports.id || followers.length === 0) this.#checks.delete(partition);
+      else if (isStarting && (this.#checks.get(partition)?.usedEpoch ?? this.#confirmed.get(partition)) !== epoch)
+        this.#checks.set(partition, { positions: new Map(), usedEpoch: epoch, hasNamedSuccessor: false });
+    }
+  }
+
+  /** Must be called after each event. Returns true if `review` is due. */
+  advance(map: ClusterMap, holdsLease: boolean, now: Instant): boolean {
+    const isFirstLease = holdsLease && this.#leasedAt === undefined;
+    if (isFirstLease) this.#leasedAt = now;
+    if (this.#checks.size === 0) return false;
+    for (const [node, { stream }] of this.#asked) {
+      if (stream === this.#ports.streamTo(node)) continue;
+      for (const { positions } of this.#checks.values()) positions.delete(node);
+      this.#askAt = undefined;
+    }
+    const hasNews = this.#askAt === undefined;
+    if (now >= (this.#askAt ?? now)) this.#ask(map, now);
+    return isFirstLease || hasNews;
+  }
+
+  /** Returns true if `review` is due. */
+  answered(node: NodeId, partition: number, position: Position): boolean {
+    this.#checks.get(partition)?.positions.set(node, position);
+    const open = this.#asked.get(node)?.open;
+    return open?.delete(partition) === true && open.size === 0;
+  }
+
+  /** Ends the checks that have passed. Returns the change of the map that the others need. */
+  review(map: ClusterMap, now: Instant): MapContent | undefined {
+    if (this.#leasedAt !== undefined && !this.#hasLostEntries) this.#lookForLoss(map);
+    let table: PartitionPlacement[] | undefined;
+    for (const [partition, check] of this.#checks) {
+      const placement = map.table[partition]!;
+      const verdict = this.#judge(map, partition, check, now);
+      if (verdict === 'wait') continue;
+      if (verdict === 'lead') {
+        this.#checks.delete(partition);
+        this.#confirmed.set(partition, placement.epoch);
+        continue;
+      }
+      const epoch = Math.max(placement.epoch, this.#own(partition).promised) + 1;
+      table ??= [...map.table];
+      if (verdict === 'renew') table[partition] = { ...placement, epoch };
+      else {
+        const primary = verdict.successor;
+        [check.usedEpoch, check.hasNamedSuccessor] = [placement.epoch, true];
+        table[partition] = { ...placement, epoch, primary, followers: followersBehind(primary, placement) };
+      }
+    }
+    return table && { ...contentOf(map), table };
+  }
+
+  #ask({ table }: ClusterMap, now: Instant): void {
+    this.#askAt = plusMs(now, askAgainMs);
+    this.#asked.clear();
+    for (const [partition, { positions }] of this.#checks)
+      for (const node of table[partition]!.followers) {
+        const asked = this.#asked.get(node) ?? { stream: this.#ports.streamTo(node), open: new Set() };
+        this.#asked.set(node, asked);
+        if (positions.has(node)) continue;
+        asked.open.add(partition);
+        // Without a stream, one request is enough to have it opened.
+        if (asked.stream !== undefined || asked.open.size === 1) this.#ports.ask(node, partition);
+      }
+  }
+
+  #judge(map: ClusterMap, partition: number, check: Check, now: Instant): Verdict {
+    const { followers, epoch } = map.table[partition]!;
+    const own = this.#own(partition).position;
+    const answers = followers.flatMap((node) => {
+      const position = check.positions.get(node);
+      return position ? [{ node, position }] : [];
+    });
+    const ahead = answers.filter(({ position }) => comparePositions(position, own) > 0);
+    if (answers.length === followers.length && ahead.length === 0 && !check.hasNamedSuccessor) return 'lead';
+    if (this.#leasedAt === undefined) return 'wait';
+    const { isGivenUp, hasFailed, canLead, hasRoomForEpoch } = this.#ports;
+    const missing = followers.filter((node) => !check.positions.has(node) && !isGivenUp(node));
+    if (missing.length > 0) {
+      if (!missing.every(hasFailed) && now < plusMs(this.#leasedAt, graceMs)) return 'wait';
+      if (answers.length < this.#answersNeeded(map, partition)) return 'wait';
+    }
+    const [best] = ahead
+      // An epoch that the map does not know is from a recovery that was undone.
+      .filter(({ node, position }) => position.epoch <= epoch && (this.#hasLostEntries || canLead(node)))
+      .sort((a, b) => comparePositions(b.position, a.position) || Number(canLead(b.node)) - Number(canLead(a.node)));
+    if (best) return { successor: best.node };
+    if (epoch > check.usedEpoch) return 'lead';
+    return own.epoch === epoch && !check.hasNamedSuccessor && !hasRoomForEpoch(map) ? 'lead' : 'renew';
+  }
+
+  /** Half of the replicas include one of every quorum. This one counts among them, unless it is known to have lost entries. */
+  #answersNeeded({ table, policies }: ClusterMap, partition: number): number {
+    const { followers, provisional } = table[partition]!;
+    const half = Math.ceil((followers.length + 1) / 2);
+    if (this.#hasLostEntries) return half;
+    return provisional || policies.partitionPolicy === 'available' ? 0 : half - 1;
+  }
+
+  /** A primary syncs an entry before it ships it, unless it has stored a fence against its epoch. */
+  #lookForLoss({ table }: ClusterMap): void {
+    for (const [partition, { positions }] of this.#checks) {
+      const { epoch } = table[partition]!;
+      const { position: own, promised } = this.#own(partition);
+      for (const [follower, position] of positions) {
+        if (position.epoch !== epoch || promised > epoch || comparePositions(position, own) <= 0) continue;
+        this.#hasLostEntries = true;
+        return this.#ports.outbox.report(
+          'warn',
+          'the disk of this node has lost entries that it had synced, as an older copy would: its followers take over and refill it',
+          { partition, follower, entry: own.seq, followerEntry: position.seq },
+        );
+      }
+    }
+  }
+
+  #own(partition: number): { readonly position: Position; readonly promised: number } {
+    return this.#ports.replica(partition) ?? { position: { epoch: 0, seq: 0 }, promised: 0 };
+  }
+}
