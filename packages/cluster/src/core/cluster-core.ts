@@ -279,6 +279,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       holdsLease: (now) => this.#lease.isHeld(now),
       hasTimedOut: (node) => this.#replication?.hasTimedOut(node) === true,
       hasDiskTrouble: (map) => this.#room.cannotWrite(this.#id) || this.#hasLostVote || !this.#room.mayChange(map),
+      ping: (node) => this.#outbox.send(node, { kind: 'map-request', epoch: 0 }),
       areVotersSettled: () => this.#state?.previousVoters === undefined,
       hasUnsent: (now) => this.#hasWritesToPassOn(now),
       isInCharge: (map) => this.#duties.isInCharge(map),
@@ -958,6 +959,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (!message) return this.#refused.add(from, controlProblem(bytes), now);
     if (this.#clusterId === undefined) return;
     this.#neighbours.heardFrom(from);
+    if (this.#leaves.heardFrom(from, now)) this.#ticks.dueAt(now);
     if (!isRoutineMessage(message, this.#map?.version)) this.#ticks.stir(now);
     switch (message.kind) {
       case 'register':

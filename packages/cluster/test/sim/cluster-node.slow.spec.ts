@@ -217,7 +217,8 @@ describe('a node that is told to stop', () => {
     const { version } = cluster.agreed;
     cluster.node(victim).stop();
     expect(await writableWithout(cluster, victim)).toBeLessThan(500);
-    expect(cluster.agreed.version - version).toBe(1);
+    // The other change is its mark.
+    expect(cluster.agreed.version - version).toBe(2);
   });
 });
 

@@ -61,8 +61,7 @@ test('of two nodes that restart together, one waits until the other is back', as
 test.each(['left', 'crashed'])('a newcomer is ready once it has replaced a node that has %s', async (how) => {
   const cluster = await formed(3);
   if (how === 'left') await leave(cluster, [cluster.node('n1')], 1_000);
-  else cluster.node('n1').kill();
-  await cluster.run(1_000);
+  else cluster.node('n1').kill('power');
   const newcomer = cluster.join();
   expect(await cluster.until(() => newcomer.isReady, 8_000)).toBe(true);
   expect(groupsOf(cluster)).toEqual(['n2,n3,n4', 'n2,n3,n4', 'n2,n3,n4']);
@@ -156,4 +155,13 @@ test('a leave that has begun cannot become permanent', async () => {
   const cluster = await formed(1);
   const second = cluster.nodes[0].within((node) => Promise.all([node.leave(), node.leave({ permanent: true })]));
   await expect(cluster.sim.settle(second)).rejects.toMatchObject({ code: 'precondition_failed' });
+});
+
+test('a leave does not count on a node that has crashed a moment before', async () => {
+  const cluster = await formed(3);
+  cluster.nodes[0].kill('power');
+  await cluster.run(30);
+  expect(await leave(cluster, [cluster.nodes[1]], 15_000)).toEqual([]);
+  await write(cluster, 'late');
+  expect(hasEarly(cluster)).toBe(true);
 });

@@ -3,6 +3,7 @@ import { replicasOf, type ClusterMap } from '@engram/placement/core';
 import { isKeptOutside } from '../coordinator.js';
 import type { NodeDirectory } from '../node-directory.js';
 import { hasDeparted, markOf } from './leave-marks.js';
+import { RollCall } from './roll-call.js';
 
 const stallMsMax = 30_000;
 
@@ -13,22 +14,34 @@ export interface AttendancePorts {
   hasLost(node: NodeId): boolean;
   /** Whether that connection has timed out. One that the other side ended shows that its process is gone. */
   hasTimedOut(node: NodeId): boolean;
+  /** Sends a message that a node of any release answers. */
+  ping(node: NodeId): void;
   /** Whether a node can take a vote and replicas. */
   canStore(node: NodeId): boolean;
 }
 
 /** Which nodes of a map are there and which stay, as this node sees it, and what that means for the majorities. */
 export class Attendance {
+  readonly rollCall: RollCall;
   readonly #ports: AttendancePorts;
 
   constructor(ports: AttendancePorts) {
     this.#ports = ports;
+    this.rollCall = new RollCall(ports.id, ports.ping);
   }
 
   /** False at the first doubt: a connection ends before membership has spread the news. */
   isPresent(node: NodeId): boolean {
     const { id, neighbours, hasLost } = this.#ports;
     return node === id || (neighbours.isCountedOn(node) && !neighbours.isSuspect(node) && !hasLost(node));
+  }
+
+  /** Asks the nodes that seem present, and have sent nothing for this long. */
+  callSilent(ms: number, now: Instant): void {
+    this.rollCall.call(
+      this.rollCall.silentFor(ms, now).filter((id) => this.isPresent(id)),
+      now,
+    );
   }
 
   /** The nodes that have left or very likely failed, and are not being replaced. */

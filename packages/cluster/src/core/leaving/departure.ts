@@ -14,6 +14,10 @@ import {
 } from './leave-marks.js';
 import type { Turnover } from './turnover.js';
 
+/** How long a node that seems dispensable waits for signs of life, before it marks itself as waiting. */
+const rollCallMs = 200;
+/** How long a sign of life counts. */
+const heardMs = 1_500;
 /** How long a node waits before it moves anything, because all nodes may be stopping. */
 const graceMs = 1_000;
 /** The same where an absent node is likely to be back soon, or to get a successor. */
@@ -79,6 +83,7 @@ export class Departure {
     this.#turnover = turnover;
     this.#ports = ports;
     this.#since = this.#unblockedAt = now;
+    attendance.rollCall.restart();
   }
 
   /** Undefined while the node must go on working. */
@@ -91,11 +96,15 @@ export class Departure {
     if (this.#outcome) return;
     if (this.#isFree(map, now)) return void (this.#outcome = this.#freed(map));
     const { permanent, timeoutMs } = this.#plan;
+    if (!permanent && this.#proposed !== 'handing-over') this.#attendance.callSilent(heardMs / 3, now);
     const isHeard = map && this.#ports.holdsLease(now) && (this.#ownMark(map) !== undefined || this.#isLastHeir(map));
     const obstacle = map ? this.#obstacle(map, isHeard === true) : 'this node does not know the map of its cluster';
     const reason = obstacle ?? (isHeard ? undefined : 'the voters do not respond in time');
     if (reason === undefined) this.#unblockedAt = now;
-    const isUnaided = obstacle !== undefined && !permanent && !(map && this.#attendance.isOneStalled(map, now));
+    const isUnaided =
+      obstacle !== undefined &&
+      (!permanent || (map !== undefined && this.#haveVotersLeft(map))) &&
+      !(map && this.#attendance.isOneStalled(map, now));
     const isLate = msBetween(this.#since, now) >= timeoutMs;
     if (!isLate && msBetween(this.#unblockedAt, now) < (isUnaided ? pointlessMs : blockedMs)) return;
     const leavers = map?.roster.filter(markOf).map(({ id }) => id);
@@ -117,6 +126,7 @@ export class Departure {
       return withMark(map, [self, ...leavers.map(({ id }) => id)], 'away');
     }
     const mark = this.#dueMark(map, now);
+    if (mark === 'waiting' && msBetween(this.#since, now) < rollCallMs && this.#canBeSpared(map)) return undefined;
     this.#proposed = mark;
     if (mark !== this.#ownMark(map)) return withMark(map, [self], mark);
     if (mark === 'retiring' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
@@ -144,13 +154,14 @@ export class Departure {
 
   #dueMark(map: ClusterMap, now: Instant): LeaveMark {
     const { id: self, neighbours } = this.#ports;
+    const canBeSpared = this.#canBeSpared(map, this.#attendance.rollCall.silentFor(heardMs, now));
     // A controller of an earlier release would give a live node its vote and replicas back.
-    if (neighbours.lacksLeaveMarks) return this.#canBeSpared(map) ? 'away' : 'waiting';
+    if (neighbours.lacksLeaveMarks) return canBeSpared ? 'away' : 'waiting';
     if (this.#plan.permanent) return 'retiring';
     if (this.#proposed === 'handing-over') return 'handing-over';
     const hasSuccessor = this.#turnover.hasNewcomer(now) && this.#attendance.areEnoughStaying(map, self);
     if (hasSuccessor || stillVacating(map).some((node) => !hasDeparted(node))) return 'handing-over';
-    if (this.#canBeSpared(map)) return 'away';
+    if (canBeSpared) return 'away';
     return this.#hasWaited(map, now) ? 'handing-over' : 'waiting';
   }
 
@@ -192,6 +203,14 @@ export class Departure {
       map.roster.every((node) => node.id === self || goes(node)) &&
       neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))
     );
+  }
+
+  /** Most voters leave together only if all nodes do. This one has missed that change of the map. */
+  #haveVotersLeft({ roster, voters }: ClusterMap): boolean {
+    const left = roster.filter(
+      (node) => (markOf(node) && !this.#attendance.isPresent(node.id)) || this.#ports.neighbours.hasLeft(node.id),
+    );
+    return 2 * voters.filter((voter) => left.some(({ id }) => id === voter.id)).length >= voters.length;
   }
 
   #hasHeir(map: ClusterMap): boolean {

@@ -1,4 +1,4 @@
-import type { Instant } from '@engram/kernel';
+import type { Instant, NodeId } from '@engram/kernel';
 import { contentOf, replicasOf, type ClusterMap, type MapContent } from '@engram/placement/core';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
@@ -47,11 +47,18 @@ export class Leaves {
 
   mapChanged(map: ClusterMap, before: ClusterMap | undefined, now: Instant): void {
     this.#turnover.mapChanged(map, before, now);
+    this.#attendance.rollCall.mapChanged(map);
+  }
+
+  /** Must be called for each control message. Returns whether a planned leave has waited for it. */
+  heardFrom(node: NodeId, now: Instant): boolean {
+    return this.#attendance.rollCall.heardFrom(node, now) && this.isPlanned;
   }
 
   /** Must be called with each tick. */
   watch(map: ClusterMap | undefined, now: Instant): void {
-    this.#departure?.watch(map, now);
+    if (this.#departure) this.#departure.watch(map, now);
+    else if (map && this.#replaces(map, now)) this.#attendance.callSilent(Infinity, now);
   }
 
   /** The next change of the map, if one is due. */
@@ -70,7 +77,10 @@ export class Leaves {
     const canReplace = this.#attendance.areEnoughStaying(map);
     const vacating = stillVacating(map).filter(({ id }) => canReplace || neighbours.isCountedOn(id));
     const holders = this.#replaces(map, now) ? holdersIn(map) : undefined;
-    const going = map.roster.filter((node) => holders?.has(node.id) && !this.#attendance.isPresent(node.id));
+    const silent = this.#attendance.rollCall.silentFor(Infinity, now);
+    const going = map.roster.filter(
+      ({ id }) => holders?.has(id) && (silent.includes(id) || !this.#attendance.isPresent(id)),
+    );
     const names = new Set([...vacating, ...going].map(({ id }) => id));
     return names.size > 0 ? `the vote and replicas of ${[...names].join(', ')} to move` : undefined;
   }
