@@ -61,6 +61,7 @@ import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
 import { DiskWatch, type DiskCondition } from './disk-watch.js';
+import { TableBatches } from './leaving/table-batches.js';
 import { Leaves } from './leaving/leaves.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
@@ -113,6 +114,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #hasUnsent: (() => boolean) | undefined;
   readonly #steppingDown: SteppingDown;
   readonly #disk: DiskWatch;
+  readonly #batches: TableBatches;
   readonly #leaves: Leaves;
   readonly #assignments: Assignments;
   readonly #restart: RestartCheck;
@@ -308,7 +310,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       cannotWrite: (node) => this.#room.cannotWrite(node),
       hasLost: (node) => this.#replication?.hasLost(node) === true,
     });
+    this.#batches = new TableBatches({
+      id: this.#id,
+      collector: (map) => (this.#neighbours.lacksLeaveMarks ? undefined : this.#duties.controllerOf(map)),
+      isAlive: (node) => this.#neighbours.isAlive(node),
+      send: (to, value) => this.#outbox.send(to, { kind: 'table-steps', state: { ...this.#state!, value } }),
+    });
     this.#duties = new ControllerDuties(this.#options, {
+      batches: this.#batches,
       id: this.#id,
       neighbours: this.#neighbours,
       signs: this.#signs,
@@ -692,6 +701,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const unwritable = this.#toAbdicate(this.#map);
     if (unwritable.size > 0) this.#failovers.abdicate(this.#id, unwritable, this.#map, now);
     if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
+    if (this.#leaves.drainsUntil) this.#reconciler.handAllOver(this.#map, this.#leaves.drainsUntil, now);
     if (!this.#writer.isReady(now)) return;
     const asked = this.#turns.awaitsRenewals(now) ? undefined : this.#commands.next(this.#map);
     if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
@@ -705,6 +715,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       (mayTend ? (afterRestart ?? this.#changeAsPrimary(this.#map, now)) : undefined) ??
       this.#leaveRoster(this.#map, now);
     if (mine) return this.#writer.change(mine, undefined, now);
+    if (this.#duties.proposeBatch(this.#map, now)) return;
     if (this.#lease.awaitsVoters) return this.#duties.addFirstVoters(this.#map, now);
     // Without a lease this node is unreachable or its log has failed. The other nodes then maintain the map.
     if (!this.#lease.isHeld(now)) return;
@@ -746,7 +757,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   #changeAsPrimary(map: ClusterMap, now: Instant): MapContent | undefined {
     return (
       this.#fencedEpochs.reopen(map, this.#id, (partition) => this.#reconciler.isHandingOver(partition)) ??
-      this.#reconciler.reconcile(map, now)
+      this.#batches.submit(map, this.#reconciler.reconcile(map, now), now)
     );
   }
 
@@ -811,6 +822,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     }
     this.#coordinator.learned(state, now);
     const changes = before ? mapChanges(before, map) : [];
+    this.#batches.mapChanged(map, before, changes);
     this.#outbox.push({ kind: 'map-changed', map, changes });
     for (const node of this.#targets.learned(map, changes, now))
       this.#outbox.report('warn', 'moves to a node made no progress and were abandoned', { node });
@@ -972,6 +984,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         return;
       case 'map':
         return this.#source.heardOfMap(from, message.state, now);
+      case 'table-steps':
+        this.#batches.received(from, message.state.version, message.state.value);
+        return this.#ticks.dueAt(now);
       case 'hand-over':
         if (this.#map) this.#reconciler.handOver(this.#map, message.partition, message.to, now);
         return;

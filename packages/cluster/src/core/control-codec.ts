@@ -26,6 +26,8 @@ export type ControlMessage =
   | { readonly kind: 'map-request'; readonly epoch: number }
   /** A chosen map. */
   | { readonly kind: 'map'; readonly state: RegisterState<MapContent> }
+  /** To the controller: the version that a primary knows, with the table that it wants next. Never sent beside a release before 0.4. */
+  | { readonly kind: 'table-steps'; readonly state: RegisterState<MapContent> }
   /** To a primary: hand over to this replica, or to the most advanced one. */
   | { readonly kind: 'hand-over'; readonly partition: number; readonly to: NodeId | undefined }
   /** To the controller: plan moves now. */
@@ -42,6 +44,7 @@ const channels = {
   'hand-over': 6,
   'plan-moves': 7,
   unheard: 8,
+  'table-steps': 9,
 } as const;
 /** Leases and requests are small. The register and maps have the size limit of the register. */
 const smallBytesMax = 65_536;
@@ -56,8 +59,9 @@ export function encodeControl(message: ControlMessage): Uint8Array {
     case 'register':
       return tagged(channels.register, encodeRegisterMessage(message.message, cachedMapCodec));
     case 'map':
+    case 'table-steps':
       return tagged(
-        channels.map,
+        channels[message.kind],
         encodeAcceptorState(
           { promised: ballotZero, accepted: { ballot: ballotZero, state: message.state } },
           cachedMapCodec,
@@ -87,10 +91,11 @@ export function decodeControl(bytes: Uint8Array): ControlMessage | undefined {
       const decoded = decodeRegisterMessage(body, cachedMapCodec);
       return decoded.kind === 'decoded' ? { kind: 'register', message: decoded.message } : undefined;
     }
-    case channels.map: {
+    case channels.map:
+    case channels['table-steps']: {
       const decoded = decodeAcceptorState(body, cachedMapCodec);
       const state = decoded.kind === 'decoded' ? decoded.message.accepted?.state : undefined;
-      return state && { kind: 'map', state };
+      return state && { kind: bytes[0] === channels.map ? 'map' : 'table-steps', state };
     }
     case channels['lease-request']: {
       const request = leaseRequestOf(parsed(body));

@@ -1,11 +1,12 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
-import { contentOf, type ClusterMap, type Voter } from '@engram/placement/core';
+import { contentOf, type ClusterMap, type MapContent, type Voter } from '@engram/placement/core';
 import { withoutDecommissioned } from './admin-commands.js';
 import type { ClusterCoreOptions } from './cluster-options.js';
 import { controllerOf, failedPrimaries, nextMoves, nextVoters, type TargetStanding } from './controller.js';
 import type { Failovers } from './failovers.js';
 import type { FailureSigns } from './failure-signs.js';
 import { stillVacating } from './leaving/leave-marks.js';
+import type { TableBatches } from './leaving/table-batches.js';
 import type { MapWriter } from './map-writer.js';
 import type { MoveTargets } from './move-targets.js';
 import type { NodeDirectory } from './node-directory.js';
@@ -29,6 +30,7 @@ interface DutyPorts {
   readonly targets: Pick<MoveTargets, 'standingOf'>;
   readonly failovers: Pick<Failovers, 'startFor'>;
   readonly writer: Pick<MapWriter, 'change'>;
+  readonly batches: Pick<TableBatches, 'next' | 'chosen'>;
   hasSlowDisk(node: NodeId): boolean;
   handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId, now: Instant): void;
 }
@@ -72,15 +74,40 @@ export class ControllerDuties {
       const failing = failedPrimaries(map, (id) => signs.has(id));
       return failovers.startFor(failing, map, now);
     }
-    const isLost = (id: NodeId): boolean => neighbours.isGoneFor(this.#options.lostMs, id, now);
+    const isLost = (id: NodeId): boolean => this.#isLost(id, now);
     const voters = this.#nextVoters(map, isLost);
-    if (voters) return writer.change(contentOf(map), voters, now);
+    if (voters) return writer.change(this.#withUrgentMoves(map, contentOf(map), now), voters, now);
     const failed = failedPrimaries(map, (id) => signs.has(id) || neighbours.isLost(id, now));
     failovers.startFor(failed, map, now);
     // A live node removes itself, once no write exists only on it. One that went away in the meantime may only be restarting.
     const removal = withoutDecommissioned(map, (id) => !neighbours.mayReturn(id, this.#options.lostMs, now));
     if (removal) return writer.change(removal, undefined, now);
     this.#planMoves(map, isLost, now);
+  }
+
+  /** Proposes the steps that primaries have sent, with the next voters. Returns whether there were any. */
+  proposeBatch(map: ClusterMap, now: Instant): boolean {
+    const { id: self, batches, writer } = this.#ports;
+    const content = batches.next(map, now);
+    if (!content) return false;
+    const voters = this.controllerOf(map) === self ? this.#nextVoters(map, (id) => this.#isLost(id, now)) : undefined;
+    writer.change(this.#withUrgentMoves(map, content, now), voters, now, ({ kind }, at) => {
+      if (kind === 'completed') batches.chosen(now, at);
+    });
+    return true;
+  }
+
+  #isLost(id: NodeId, now: Instant): boolean {
+    return this.#ports.neighbours.isGoneFor(this.#options.lostMs, id, now);
+  }
+
+  /** Adds the moves away from vacating nodes that can begin after a change, which saves another one. */
+  #withUrgentMoves(map: ClusterMap, content: MapContent, now: Instant): MapContent {
+    const next = { ...map, ...content };
+    if (stillVacating(next).length === 0) return content;
+    const strategy = map.policies.strategy ?? this.#options.founding.strategy;
+    const limits = { leaversOnly: true, standingOf: (id: NodeId) => this.#standingOf(id, now) };
+    return nextMoves(next, (id) => this.#canStore(id), strategy, limits).content ?? content;
   }
 
   /** Makes moves due, as if membership had been stable for long. */
@@ -99,13 +126,10 @@ export class ControllerDuties {
   }
 
   #planMoves(map: ClusterMap, isLost: (node: NodeId) => boolean, now: Instant): void {
-    const { neighbours, targets, writer } = this.#ports;
+    const { neighbours, writer } = this.#ports;
     const { stabilizationMs, founding } = this.#options;
     const isThere = (id: NodeId): boolean => this.#canStore(id);
-    const standingOf = (id: NodeId): TargetStanding | undefined => {
-      const standing = targets.standingOf(id, now);
-      return (standing ?? 'doubtful') === 'doubtful' && this.#ports.hasSlowDisk(id) ? 'repairs-only' : standing;
-    };
+    const standingOf = (id: NodeId): TargetStanding | undefined => this.#standingOf(id, now);
     // While a node is being decommissioned, moves do not wait for stable membership.
     const isHurried = stillVacating(map).length > 0;
     const mayBalance =
@@ -123,6 +147,7 @@ export class ControllerDuties {
     if (this.#inPlace?.map === map && this.#inPlace.seen === seen) return;
     const { content, handOvers } = nextMoves(map, isThere, map.policies.strategy ?? founding.strategy, {
       missingOnly: !mayBalance,
+      leaversOnly: isHurried,
       isLost,
       standingOf,
     });
@@ -133,6 +158,11 @@ export class ControllerDuties {
     for (const { partition, from, to } of handOvers.filter((handOver) => handOver.from === first))
       this.#ports.handOver(map, partition, from, to, now);
     if (content) writer.change(content, undefined, now);
+  }
+
+  #standingOf(id: NodeId, now: Instant): TargetStanding | undefined {
+    const standing = this.#ports.targets.standingOf(id, now);
+    return (standing ?? 'doubtful') === 'doubtful' && this.#ports.hasSlowDisk(id) ? 'repairs-only' : standing;
   }
 
   /** A node that waits for the first three voters asks for no lease, and so seems cut off. It must be chosen all the same. */

@@ -172,6 +172,8 @@ export interface MoveLimits {
   readonly handOvers?: number;
   /** Creates only missing replicas, and moves nothing for balance. @default false */
   readonly missingOnly?: boolean;
+  /** Leaves primaries where they are, for those of leaving nodes hand over by themselves. @default false @internal */
+  readonly leaversOnly?: boolean;
   /** Nodes that have been unreachable for long. Their replicas are created on other nodes. @default none */
   readonly isLost?: (node: NodeId) => boolean;
   /** Undefined for a node that takes any replica. @default undefined for all */
@@ -228,6 +230,13 @@ export function nextMoves(
     !moving && replicas.length <= map.policies.followersWanted;
   for (const { partition, from: plannedFrom, to } of preview.replicas) {
     const placement = table[partition] as PartitionPlacement;
+    // A new epoch would end the handover that such a primary has begun.
+    if (
+      limits.leaversOnly &&
+      leaving.has(placement.primary) &&
+      placement.followers.some((id) => isActive(id) && isAlive(id))
+    )
+      continue;
     // Of several replicas that go, an absent one is replaced first, and the primary last.
     const going = plannedFrom === undefined ? [] : placement.followers.filter((id) => leaving.has(id));
     const from =
@@ -259,7 +268,7 @@ export function nextMoves(
     if (kind !== 'balance') free.repair--;
     if (kind === 'soundRepair') free.soundRepair--;
   }
-  for (const { partition, from, to } of missingOnly ? [] : preview.primaries) {
+  for (const { partition, from, to } of missingOnly || limits.leaversOnly ? [] : preview.primaries) {
     const placement = table[partition] as PartitionPlacement;
     if (handOvers.length >= handOversMax) break;
     if (

@@ -68,6 +68,7 @@ const askAgainMs = 150;
 const partingMs = 2_000;
 /** How long a provisional primary waits for the diverged entries of replicas that do not report the end of them. */
 const unreportedMs = 30_000;
+const busyMapMs = 4_000;
 const confirmRetryMs = 1_500;
 /** Pause before the next automatic handover of the same partition. A partition accepts no writes during a handover. */
 const handoverPauseMs = 1_500;
@@ -497,7 +498,9 @@ export class ReplicaReconciler {
       if (isPast(partition, epoch)) this.#confirmed.delete(partition);
     this.#moves.dropStale(isPast);
     for (const [partition, { epoch, until }] of this.#handovers) {
-      if (!isPast(partition, epoch - 1) && now < until) continue;
+      // While nodes vacate, the map is busy. To give up a decided handover would take another change of it.
+      const waitsForMap = this.#decided.has(partition) && map.roster.some(isVacating);
+      if (!isPast(partition, epoch - 1) && now < plusMs(until, waitsForMap ? busyMapMs : 0)) continue;
       if (!isPast(partition, epoch - 1)) this.#timeout.expired(partition, epoch, now);
       this.#handovers.delete(partition);
       this.#decided.delete(partition);

@@ -2,7 +2,7 @@ import type { Instant, NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap } from '@engram/placement/core';
 import { isKeptOutside } from '../coordinator.js';
 import type { NodeDirectory } from '../node-directory.js';
-import { hasDeparted, markOf } from './leave-marks.js';
+import { hasDeparted, isVacating, markOf } from './leave-marks.js';
 import { RollCall } from './roll-call.js';
 
 const stallMsMax = 30_000;
@@ -49,7 +49,7 @@ export class Attendance {
     const { id: self, neighbours, hasLost } = this.#ports;
     const hasFailed = (id: NodeId): boolean => neighbours.isLost(id, now) || (neighbours.isSuspect(id) && hasLost(id));
     return roster
-      .filter((node) => node.id !== self && markOf(node) !== 'replaced' && (hasDeparted(node) || hasFailed(node.id)))
+      .filter((node) => node.id !== self && !isVacating(node) && (hasDeparted(node) || hasFailed(node.id)))
       .map(({ id }) => id);
   }
 

@@ -1,4 +1,4 @@
-import { msBetween, type Instant, type NodeId } from '@engram/kernel';
+import { msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap, MapContent, RosterNode } from '@engram/placement/core';
 import { withoutDecommissioned } from '../admin-commands.js';
 import type { NodeDirectory } from '../node-directory.js';
@@ -22,6 +22,8 @@ const heardMs = 1_500;
 const graceMs = 1_000;
 /** The same where an absent node is likely to be back soon, or to get a successor. */
 const patienceMs = 5_000;
+/** How long a node that has its turn hands over primary roles. Other leaves may keep the map busy. */
+const drainMs = 10_000;
 /** How long a node that may return waits while no hand-over is possible. */
 const pointlessMs = 3_000;
 /** How long any node does. It is below the 30 s that Kubernetes grants, so that the failure is still reported. */
@@ -75,6 +77,7 @@ export class Departure {
   #proposed: LeaveMark | undefined;
   /** Whether another live node has been leaving at the same time, which is how an orchestrator stops them. */
   #hasCompany = false;
+  #drainsUntil: Instant | undefined;
   #outcome: LeaveOutcome | undefined;
 
   constructor(plan: LeavePlan, attendance: Attendance, turnover: Turnover, ports: DeparturePorts, now: Instant) {
@@ -91,10 +94,22 @@ export class Departure {
     return this.#outcome;
   }
 
+  get drainsUntil(): Instant | undefined {
+    return this.#outcome ? undefined : this.#drainsUntil;
+  }
+
   /** Must be called regularly, and soon after each change of the map. */
   watch(map: ClusterMap | undefined, now: Instant): void {
     if (this.#outcome) return;
-    if (this.#isFree(map, now)) return void (this.#outcome = this.#freed(map));
+    if (this.#drainsUntil || this.#isFree(map, now)) {
+      const drains =
+        map &&
+        !this.#ports.hasDiskTrouble(map) &&
+        this.#canPassOnPrimaries(map) &&
+        now < (this.#drainsUntil ??= plusMs(now, drainMs));
+      if (!drains) this.#outcome = this.#freed(map);
+      return;
+    }
     const { permanent, timeoutMs } = this.#plan;
     if (!permanent && this.#proposed !== 'handing-over') this.#attendance.callSilent(heardMs / 3, now);
     const isHeard = map && this.#ports.holdsLease(now) && (this.#ownMark(map) !== undefined || this.#isLastHeir(map));
@@ -116,7 +131,7 @@ export class Departure {
 
   /** The next change of the map, if one is due. */
   next(map: ClusterMap, now: Instant): MapContent | undefined {
-    if (this.#outcome) return undefined;
+    if (this.#outcome || this.#drainsUntil) return undefined;
     const { id: self, neighbours, holdsLease } = this.#ports;
     const leavers = map.roster.filter((node) => node.id !== self && markOf(node) && markOf(node) !== 'replaced');
     this.#hasCompany ||= leavers.some(({ id }) => neighbours.isAlive(id));
@@ -144,6 +159,16 @@ export class Departure {
       return this.#plan.forgets || !this.#plan.permanent;
     // Such a node need not wait for a change of the map, or cannot make one.
     return this.#isEverybodyLeaving(map) && (map.roster.length === 1 || !this.#attendance.haveVotersMajority(map));
+  }
+
+  /** Whether this node is still a primary although a staying node could be. The last hand-over of a stop has only seconds. */
+  #canPassOnPrimaries(map: ClusterMap): boolean {
+    const staying = this.#attendance.staying(map).filter((id) => this.#attendance.isPresent(id));
+    const led = map.table.filter(({ primary }) => primary === this.#ports.id);
+    return (
+      this.#attendance.haveVotersMajority(map) &&
+      led.some(({ followers }) => followers.some((id) => staying.includes(id)))
+    );
   }
 
   #freed(map: ClusterMap | undefined): LeaveOutcome {

@@ -41,6 +41,11 @@ export class Leaves {
     return this.#departure?.outcome;
   }
 
+  /** Set while this node has its turn, and hands over its primary roles. */
+  get drainsUntil(): Instant | undefined {
+    return this.#departure?.drainsUntil;
+  }
+
   plan(plan: LeavePlan, now: Instant): void {
     this.#departure ??= new Departure(plan, this.#attendance, this.#turnover, this.#ports, now);
   }
@@ -95,6 +100,8 @@ export class Leaves {
   #tidied(map: ClusterMap): MapContent | undefined {
     if (this.#absentNodes !== 'forget' || !map.roster.some(isVacating) || !this.#ports.isInCharge(map))
       return undefined;
+    // Each change of the map delays the nodes that are still handing over.
+    if (stillVacating(map).some(({ id }) => this.#ports.neighbours.isCountedOn(id))) return undefined;
     const holders = holdersIn(map);
     const roster = map.roster.filter(
       (node) =>

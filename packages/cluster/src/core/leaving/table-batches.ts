@@ -1,0 +1,92 @@
+import { msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { contentOf, type ClusterMap, type MapChange, type MapContent } from '@engram/placement/core';
+import { isVacating } from './leave-marks.js';
+
+/** How often a primary repeats its steps while the map stays the same. */
+const repeatMs = 150;
+/** How long a primary waits for the controller, before it changes the map itself. */
+const patienceMs = 4_000;
+/** The controller pauses for as long as its last batch took, so that steps gather, and locks and leases get through. */
+const pauseMsMax = 300;
+
+export interface TableBatchPorts {
+  readonly id: NodeId;
+  /** The controller, if all live nodes run a release with batches. */
+  collector(map: ClusterMap): NodeId | undefined;
+  isAlive(node: NodeId): boolean;
+  send(to: NodeId, content: MapContent): void;
+}
+
+/**
+ * While nodes leave, all primaries change their partitions at once. Their proposals would refuse each other, and each new map
+ * costs every node a read and a lease. So they send their steps to the controller, which makes one change of many.
+ *
+ * A step is as safe as the primary's own compare-and-set: it counts only while its partition has the epoch, and the nodes have
+ * the disks and marks, that the primary saw.
+ */
+export class TableBatches {
+  readonly #ports: TableBatchPorts;
+  /** By primary, the version of the map that it knew, and the table that it wants next. */
+  readonly #received = new Map<NodeId, { readonly version: number; readonly table: MapContent['table'] }>();
+  /** Steps from earlier versions are void. */
+  #validFrom = 0;
+  #pausedUntil: Instant | undefined;
+  #sent: { readonly version: number; readonly at: Instant } | undefined;
+  /** Since when no step of this node has been taken. */
+  #waitsSince: Instant | undefined;
+
+  constructor(ports: TableBatchPorts) {
+    this.#ports = ports;
+  }
+
+  mapChanged(map: ClusterMap, before: ClusterMap | undefined, changes: readonly MapChange[]): void {
+    const voids = ({ kind }: MapChange): boolean =>
+      kind === 'node-changed' || kind === 'node-removed' || kind === 'policies-changed';
+    if (before === undefined || changes.some(voids)) this.#validFrom = map.version;
+    if (this.#waitsSince === undefined) return;
+    if (before?.table.some(({ primary, epoch }, at) => primary === this.#ports.id && map.table[at]?.epoch !== epoch))
+      this.#waitsSince = undefined;
+  }
+
+  /** Passes the steps of this primary on. Returns them if it must propose them itself. */
+  submit(map: ClusterMap, steps: MapContent | undefined, now: Instant): MapContent | undefined {
+    const { id: self, collector, isAlive, send } = this.#ports;
+    const to = steps && map.roster.some((node) => isVacating(node) && isAlive(node.id)) ? collector(map) : undefined;
+    if (steps === undefined || to === undefined) {
+      this.#waitsSince = undefined;
+      return steps;
+    }
+    if (msBetween((this.#waitsSince ??= now), now) > patienceMs) return steps;
+    if (to === self) this.received(self, map.version, steps);
+    else if (this.#sent?.version !== map.version || msBetween(this.#sent.at, now) >= repeatMs) {
+      this.#sent = { version: map.version, at: now };
+      send(to, steps);
+    }
+    return undefined;
+  }
+
+  received(from: NodeId, version: number, { table }: MapContent): void {
+    if (this.#ports.isAlive(from)) this.#received.set(from, { version, table });
+  }
+
+  /** The map with all valid steps. Undefined if there are none, and during a pause. */
+  next(map: ClusterMap, now: Instant): MapContent | undefined {
+    if (this.#received.size === 0 || now < (this.#pausedUntil ?? now)) return undefined;
+    const served = new Set<NodeId>();
+    const table = map.table.map((placement, partition) => {
+      const steps = this.#received.get(placement.primary);
+      const step =
+        steps && steps.version >= this.#validFrom && steps.version <= map.version ? steps.table[partition] : undefined;
+      if (step?.epoch !== placement.epoch + 1) return placement;
+      served.add(placement.primary);
+      return step;
+    });
+    for (const node of this.#received.keys()) if (!served.has(node)) this.#received.delete(node);
+    return served.size > 0 ? { ...contentOf(map), table } : undefined;
+  }
+
+  /** A batch that was proposed at `proposedAt` has been chosen. */
+  chosen(proposedAt: Instant, now: Instant): void {
+    this.#pausedUntil = plusMs(now, Math.min(msBetween(proposedAt, now), pauseMsMax));
+  }
+}
