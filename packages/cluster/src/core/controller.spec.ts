@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { checkMap, type ClusterMap } from '@engram/placement/core';
 import { cardOf, mapOf, node, placed, rosterNode, voter } from '../../test/maps.js';
 import { withNodeRegistered, nextMoves, nextVoters, failedPrimaries, controllerOf, voterCount } from './controller.js';
+import { withMark } from './leaving/leave-marks.js';
 
 const everybody = (): boolean => true;
 const without =
@@ -41,6 +42,14 @@ describe('voters', () => {
     expect(nextVoters({ ...map, roster }, without('d'))).toBeUndefined();
     expect(nextVoters({ ...map, roster }, without('b', 'd'))).toBeUndefined();
     expect(nextVoters({ ...map, roster }, everybody)).toEqual(['a', 'b', 'c', 'd'].map((name) => voter(name)));
+  });
+
+  test('lose a replaced one before its successor is added, which would need all others to agree', () => {
+    const map = mapOf(['a', 'b', 'c', 'd'], [abc]);
+    expect(nextVoters({ ...map, ...withMark(map, [node('a')], 'replaced') }, without('a'))).toEqual([
+      voter('b'),
+      voter('c'),
+    ]);
   });
 
   test('are then added one at a time, the lowest live node first', () => {

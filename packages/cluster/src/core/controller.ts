@@ -19,7 +19,7 @@ import type { NodeInfo } from './cluster-messages.js';
 import { isRemoved } from './admin-commands.js';
 import { caretakersOf, isKeptOutside } from './coordinator.js';
 import { addOldFields, withCurrentFields } from './deprecated-fields.js';
-import { withVacatingDecommissioned } from './leaving/leave-marks.js';
+import { isVacating, withVacatingDecommissioned } from './leaving/leave-marks.js';
 import { areThreeSafer, betterVoter, leastCrowded, mostCrowded } from './voter-spread.js';
 
 /**
@@ -72,7 +72,8 @@ export function nextVoters(
   // the new one included. Without a replacement it keeps its vote: with fewer voters, the next failure could cost
   // the majority.
   // One of three that is being decommissioned may only be restarting, and two voters would not survive a lost disk.
-  const isGivenUp = (voter: Voter): boolean => isLost(voter.id) || (!stays(voter) && voters.length > 3);
+  const isGivenUp = (voter: Voter): boolean =>
+    isLost(voter.id) || isVacating(nodes.get(voter.id)) || (!stays(voter) && voters.length > 3);
   const gone = voters.find((voter) => isAway(voter.id) && isGivenUp(voter) && canGo(voter));
   if (gone && newcomers.length > 0) return without(gone);
   // If two of five voters are lost, three voters are better than five. If two of three are lost, only one would

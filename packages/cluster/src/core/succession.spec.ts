@@ -30,6 +30,7 @@ test('a new primary gets its assignment only when the leases of its predecessors
   const assignments = new Assignments(node('b'), {
     storages: () => storagesOf(next),
     hasReplica: () => true,
+    isUnconfirmed: () => false,
     haveLeasesExpired: (_, now) => now >= at(700),
     assign: (entries) => epochs.push(...entries.map(({ epoch }) => epoch)),
   });

@@ -47,8 +47,11 @@ export class Attendance {
   /** The nodes that have left or very likely failed, and are not being replaced. */
   absent({ roster }: ClusterMap, now: Instant): readonly NodeId[] {
     const { id: self, neighbours, hasLost } = this.#ports;
+    // Such a node is its own successor.
+    const hasNewDisk = (id: NodeId): boolean => neighbours.generationOf(id) !== undefined && !neighbours.isAlive(id);
     const hasFailed = (id: NodeId): boolean => neighbours.isLost(id, now) || (neighbours.isSuspect(id) && hasLost(id));
     return roster
+      .filter(({ id }) => !hasNewDisk(id))
       .filter((node) => node.id !== self && !isVacating(node) && (hasDeparted(node) || hasFailed(node.id)))
       .map(({ id }) => id);
   }
