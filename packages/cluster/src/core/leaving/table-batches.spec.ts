@@ -39,7 +39,7 @@ test('a primary proposes its steps itself if no node leaves, or the controller d
   const sent = [];
   const batches = batchesOf('b', sent);
   expect(batches.submit(calm, steps, 0)).toBe(steps);
-  expect([0, 10, 200, 5_000].map((ms) => batches.submit(map, steps, plusMs(0, ms)))).toEqual([
+  expect([0, 200, 1_200, 5_000].map((ms) => batches.submit(map, steps, plusMs(0, ms)))).toEqual([
     undefined,
     undefined,
     undefined,

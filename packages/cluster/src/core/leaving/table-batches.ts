@@ -2,8 +2,10 @@ import { msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { contentOf, type ClusterMap, type MapChange, type MapContent } from '@engram/placement/core';
 import { isVacating } from './leave-marks.js';
 
-/** How often a primary repeats its steps while the map stays the same. */
-const repeatMs = 150;
+/** How long further steps gather while the last ones wait. The controller has to decode the messages of all primaries. */
+const gatherMs = 150;
+/** How often a primary repeats the same steps, in case they were lost. */
+const repeatMs = 1_000;
 /** How long a primary waits for the controller, before it changes the map itself. */
 const patienceMs = 4_000;
 /** The controller pauses for as long as its last batch took, so that steps gather, and locks and leases get through. */
@@ -31,7 +33,7 @@ export class TableBatches {
   /** Steps from earlier versions are void. */
   #validFrom = 0;
   #pausedUntil: Instant | undefined;
-  #sent: { readonly version: number; readonly at: Instant } | undefined;
+  #sent: { readonly to: NodeId; readonly epochs: string; readonly at: Instant } | undefined;
   /** Since when no step of this node has been taken. */
   #waitsSince: Instant | undefined;
 
@@ -42,10 +44,10 @@ export class TableBatches {
   mapChanged(map: ClusterMap, before: ClusterMap | undefined, changes: readonly MapChange[]): void {
     const voids = ({ kind }: MapChange): boolean =>
       kind === 'node-changed' || kind === 'node-removed' || kind === 'policies-changed';
-    if (before === undefined || changes.some(voids)) this.#validFrom = map.version;
+    if (before === undefined || changes.some(voids)) [this.#validFrom, this.#sent] = [map.version, undefined];
     if (this.#waitsSince === undefined) return;
     if (before?.table.some(({ primary, epoch }, at) => primary === this.#ports.id && map.table[at]?.epoch !== epoch))
-      this.#waitsSince = undefined;
+      this.#waitsSince = this.#sent = undefined;
   }
 
   /** Passes the steps of this primary on. Returns them if it must propose them itself. */
@@ -57,9 +59,11 @@ export class TableBatches {
       return steps;
     }
     if (msBetween((this.#waitsSince ??= now), now) > patienceMs) return steps;
+    const epochs = steps.table.map(({ epoch }, at) => (epoch === map.table[at]?.epoch ? 0 : epoch)).join();
+    const sent = this.#sent;
     if (to === self) this.received(self, map.version, steps);
-    else if (this.#sent?.version !== map.version || msBetween(this.#sent.at, now) >= repeatMs) {
-      this.#sent = { version: map.version, at: now };
+    else if (sent?.to !== to || msBetween(sent.at, now) >= (sent.epochs === epochs ? repeatMs : gatherMs)) {
+      this.#sent = { to, epochs, at: now };
       send(to, steps);
     }
     return undefined;
@@ -81,7 +85,9 @@ export class TableBatches {
       served.add(placement.primary);
       return step;
     });
-    for (const node of this.#received.keys()) if (!served.has(node)) this.#received.delete(node);
+    // The next map is likely on its way.
+    for (const [node, { version }] of this.#received)
+      if (!served.has(node) && version !== map.version + 1) this.#received.delete(node);
     return served.size > 0 ? { ...contentOf(map), table } : undefined;
   }
 
