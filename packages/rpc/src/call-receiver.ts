@@ -3,7 +3,7 @@ import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { wallClockMs as machineWallClockMs } from '@engram/kernel/node';
 import type { ServedCall } from './call-context.js';
 import { decodeMessage, encodeMessage } from './codec.js';
-import { errorToDetail, statusToError, type FailureContext } from './error-detail.js';
+import { errorToDetail, asEngramError, type FailureContext } from './error-detail.js';
 import type { FrameListener, FrameStream } from './frame-stream.js';
 import { ForwardedAnswers, ForwardedCalls, type ForwardedAnswer, type ForwardedCall } from './gen/engram/v1/peer.js';
 import type { CallHandler } from './grpc-service.js';
@@ -106,7 +106,7 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
       try {
         ({ calls, cancelled, sentAtMs } = callsIn(payload, callsMax));
       } catch (error) {
-        return stream.fail(statusToError(error));
+        return stream.fail(asEngramError(error));
       }
       const lateMs = Number.isFinite(sentAtMs) ? delay.of(sentAtMs!, nowMs(stream.clock)) : 0;
       for (const id of cancelled) atWork.get(id)?.cancel();

@@ -1,6 +1,6 @@
 import { assert, EngramError, msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { decodeMessage, encodeMessage } from './codec.js';
-import { detailToError, statusToError } from './error-detail.js';
+import { detailToError, asEngramError } from './error-detail.js';
 import type { CloseReason, FrameListener, FrameStream } from './frame-stream.js';
 import { ForwardedAnswers, ForwardedCalls, type ForwardedCall } from './gen/engram/v1/peer.js';
 import { FrameBatcher } from './frame-batcher.js';
@@ -192,7 +192,7 @@ export class CallSender {
     try {
       message = decodeMessage(ForwardedAnswers, payload, 'answers of another node');
     } catch (error) {
-      return this.#stream.fail(statusToError(error));
+      return this.#stream.fail(asEngramError(error));
     }
     for (const { id, result, metadata } of message.answers) {
       // The call may have ended before its answer arrives. The answer is then ignored.

@@ -1,7 +1,8 @@
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { errorDetailKey, errorToDetail, errorToStatus, statusToError } from './error-detail.js';
+import { errorDetailKey, errorToStatus, statusToError } from './call-status.js';
+import { errorToDetail } from './error-detail.js';
 import { errorStatus } from './error-status.js';
 import { ErrorDetail } from './gen/engram/v1/error.js';
 

@@ -1,7 +1,7 @@
 import { after, assert, beatMs, EngramError, inStep, OptionsError, type Clock } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import { defaultMessageBytesMax } from './codec.js';
-import { detailToError, statusToError } from './error-detail.js';
+import { detailToError, asEngramError } from './error-detail.js';
 import { toFrame, type FrameSocket, type Signal } from './frame-socket.js';
 import { afterRunning } from './running-time.js';
 import { SendQueue } from './send-queue.js';
@@ -322,7 +322,7 @@ export class FrameStream {
     try {
       this.#greeted?.(signal);
     } catch (error) {
-      this.fail(statusToError(error));
+      this.fail(asEngramError(error));
     }
   }
 

@@ -2,7 +2,7 @@ import { EngramError } from '@engram/kernel';
 import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { afterEach, expect, test } from 'vitest';
 import { startLoopback, type Loopback } from '../test/loopback.js';
-import { statusToError } from './error-detail.js';
+import { statusToError } from './call-status.js';
 import { GetResponse, StoreStreamRequest, type StoreStreamResponse } from './gen/engram/v1/memory.js';
 import { toGrpcService, type FinishedCall } from './grpc-service.js';
 

@@ -133,14 +133,8 @@ export type { PeerIdentity } from './peer-identity.js';
 // Errors on the wire.
 export { codeOfStatus, errorStatus, type WireStatus } from './error-status.js';
 export { errorDomain, richStatusKey } from './rich-status.js';
-export {
-  detailToError,
-  errorDetailKey,
-  errorToDetail,
-  errorToStatus,
-  statusToError,
-  type FailureContext,
-} from './error-detail.js';
+export { errorDetailKey, errorToStatus, statusToError } from './call-status.js';
+export { detailToError, errorToDetail, type FailureContext } from './error-detail.js';
 
 // Names of earlier releases.
 export * from './deprecated.js';

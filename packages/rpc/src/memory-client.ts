@@ -10,7 +10,7 @@ import {
 import { CallWindow } from './call-window.js';
 import { decodeMessage, defaultMessageBytesMax, encodePartial, type PartialCodec } from './codec.js';
 import { methodPath, type MethodDefinition } from './definition.js';
-import { statusToError, writeStatusToError } from './error-detail.js';
+import { statusToError, writeStatusToError } from './call-status.js';
 import {
   ForgetMatchingRequest,
   MemoryDefinition,

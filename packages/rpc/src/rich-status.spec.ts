@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { errorToStatus } from './error-detail.js';
+import { errorToStatus } from './call-status.js';
 import { errorStatus } from './error-status.js';
 import { richStatusKey } from './rich-status.js';
 

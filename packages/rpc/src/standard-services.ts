@@ -11,7 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import { decodeMessage, encodeMessage } from './codec.js';
 import { methodPath, type ServiceContract } from './definition.js';
-import { errorToStatus } from './error-detail.js';
+import { errorToStatus } from './call-status.js';
 import { MemoryDefinition } from './gen/engram/v1/memory.js';
 import {
   HealthCheckRequest,

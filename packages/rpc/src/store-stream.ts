@@ -1,7 +1,7 @@
 import { assert, checkOptions, EngramError, OptionsError } from '@engram/kernel';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { decodeMessage, encodePartial } from './codec.js';
-import { writeStatusToError } from './error-detail.js';
+import { writeStatusToError } from './call-status.js';
 import { writeWithBackpressure } from './backpressure.js';
 import { StoreStreamRequest, StoreStreamResponse, type DeepPartial } from './gen/engram/v1/memory.js';
 import type { AckLevel, MemoryDraft } from './gen/engram/v1/types.js';

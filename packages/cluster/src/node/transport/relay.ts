@@ -9,7 +9,7 @@
 import { EventEmitter } from 'node:events';
 import { after, EngramError, isNodeId, utf8Encode, type Clock, type NodeId } from '@engram/kernel';
 import type { ByteStream, FrameListener, FrameStream } from '@engram/rpc';
-import { isPeerConnection } from '@engram/rpc/internal/node';
+import { isPeerConnection } from '@engram/rpc/internal/peers';
 
 /** Below the smallest limit of a message between nodes. */
 const pieceBytes = 32 * 1024;
