@@ -192,9 +192,13 @@ describe.skipIf(etcdMissing !== undefined)(
         }
         const upstream = new AbortController();
         response.on('close', () => upstream.abort());
-        const answer = await fetch(`http://${etcd.address}${path}`, { method: 'POST', body, signal: upstream.signal });
-        response.writeHead(answer.status);
         try {
+          const answer = await fetch(`http://${etcd.address}${path}`, {
+            method: 'POST',
+            body,
+            signal: upstream.signal,
+          });
+          response.writeHead(answer.status);
           for await (const part of answer.body ?? []) response.write(part);
         } catch {
           // Closed by the source.
