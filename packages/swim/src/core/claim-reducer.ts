@@ -40,6 +40,7 @@ export interface JudgementParts {
   readonly suspicions: Suspicions;
   readonly pulls: MetadataPulls;
   readonly prober: Prober;
+  readonly probeNext: (id: NodeId) => void;
   readonly newcomers: Newcomers;
   /** Called when a member is removed from the table. Its address may still be worth contacting. */
   readonly onForgotten: (record: MemberRecord) => void;
@@ -311,9 +312,9 @@ export class ClaimReducer {
    * Lets about twice as many members as the confirmations need probe the suspect next. More would flood the suspect.
    */
   #probeInTurnOrAtOnce(id: NodeId, { confirmationsWanted }: SuspicionTerms): void {
-    const { context, prober, roster } = this.#parts;
+    const { context, probeNext, roster } = this.#parts;
     const share = (2 * (confirmationsWanted + 1)) / Math.max(1, roster.table.reachable.size);
-    if (context.random.chance(Math.min(1, share))) prober.rounds.prioritize(id);
+    if (context.random.chance(Math.min(1, share))) probeNext(id);
   }
 
   #terms(): SuspicionTerms {
@@ -327,9 +328,9 @@ export class ClaimReducer {
    * just healed. The member is informed at once, so that it can refute, and is probed next.
    */
   #disputeDeath(claim: Claim, known: MemberRecord, now: Instant): void {
-    const { prober, writer } = this.#parts;
+    const { probeNext, writer } = this.#parts;
     if (this.#accused.size < accusedMax) this.#accused.set(claim.id, claim);
-    prober.rounds.prioritize(claim.id);
+    probeNext(claim.id);
     if (this.#directAccusationsLeft <= 0) return;
     this.#directAccusationsLeft--;
     writer.send(known.member.address, this.claimAgainst(claim.id, now));

@@ -33,6 +33,7 @@ describe('a stale full sync', () => {
     'does not revive a member that is %s, and the peer receives the newer state',
     (state) => {
       const bench = CoreHarness.joined(['b', 'c']);
+      bench.runWellMs(3_000);
       bench.datagram(identity('c'), claim('b', state, { by: state === 'dead' ? id('c') : undefined }));
       bench.frame(-1, identity('c'), claim('b'), { kind: 'sync-wants', ids: [] });
       expect(bench.states().b).toBe(state);

@@ -110,7 +110,9 @@ export class FullSync {
   }
 
   /** Includes this node's own claim again, because the claims in the request may have made it refute. */
-  serveWants(stream: StreamId, ids: readonly NodeId[], now: Instant): void {
+  serveWants(stream: StreamId, peer: NodeId, wanted: readonly NodeId[], now: Instant): void {
+    // A member may have become a rumour since the digest listed it. The peer would keep that tombstone for days.
+    const ids = wanted.filter((id) => id === peer || !this.#parts.roster.get(id)?.isRumour);
     this.#parts.writer.sendFrame(stream, [
       ...this.#entriesFor(ids, now),
       this.#ownClaim(now),

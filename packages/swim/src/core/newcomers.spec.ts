@@ -95,6 +95,11 @@ describe('a member that never answered and is dead', () => {
     expect(bench.states()).toEqual({ a: 'alive', b: 'alive' });
   });
 
+  test('is not passed on to a peer that found it in an earlier digest', () => {
+    const answer = buried().frame(-1, identity('b'), { kind: 'sync-wants', ids: [identity('ghost').id] });
+    expect(JSON.stringify(readable(answer))).not.toContain('ghost');
+  });
+
   test('is kept like any other when a full sync with a member that knew it lists it', () => {
     const bench = buried();
     bench.frame(-1, identity('b'), claim('ghost', 'dead'), { kind: 'sync-wants', ids: [] });

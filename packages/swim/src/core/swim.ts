@@ -32,6 +32,7 @@ import { resolveSwimOptions, type ResolvedSwimOptions, type SwimOptions } from '
 import { LocalMember } from './local-member.js';
 import { PacketWriter } from './packet-writer.js';
 import { Prober } from './prober.js';
+import { RefusalCheck } from './refusal-check.js';
 import { Relays } from './relays.js';
 import { VersionedMembers } from './versioned-members.js';
 import type { SwimStats } from './stats.js';
@@ -70,7 +71,7 @@ const datagramAcceptedBytesMax = 8_192;
  *     versioned-members  the view itself                       gossip-queue   gossip, sent or piggybacked
  *     packet-writer      creates packets                       open-streams   streams for the parts below
  *     full-sync, metadata-pulls, user-messages, id-conflict-check
- *     joining, leaving, reconnect-targets, cluster-identity, stall-guard
+ *     joining, leaving, reconnect-targets, cluster-identity, stall-guard, refusal-check
  */
 export class SwimCore implements Core<SwimEvent, SwimEffect> {
   readonly #context: SwimContext;
@@ -82,6 +83,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   readonly #writer: PacketWriter;
   readonly #streams: OpenStreams;
   readonly #prober: Prober;
+  readonly #refusals: RefusalCheck;
   readonly #relays: Relays;
   readonly #newcomers: Newcomers;
   readonly #suspicions = new Suspicions();
@@ -130,6 +132,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#prober = new Prober(context, this.#roster, this.#writer, this.#streams, random.fork('probes'), (id, now) =>
       this.#judgement.claimAgainst(id, now),
     );
+    this.#refusals = new RefusalCheck(context, this.#roster, this.#writer, this.#streams, random.fork('refusals'));
     this.#judgement = new ClaimReducer({
       context,
       roster: this.#roster,
@@ -138,8 +141,10 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       suspicions: this.#suspicions,
       pulls: this.#pulls,
       prober: this.#prober,
+      probeNext: (id) => this.#probeNext(id),
       newcomers: this.#newcomers,
-      onForgotten: ({ member: { state, address }, isRumour = false }) => {
+      onForgotten: ({ member: { id, state, address }, isRumour = false }) => {
+        this.#refusals.forget(id);
         if (state === 'dead') this.#contacts.remember(address, isRumour);
       },
     });
@@ -196,6 +201,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#noticeStall(now);
     this.#absorb(event, now);
     this.#noticeIsolation();
+    this.#refusals.plan(now);
     this.#lastHandled = now;
     return this.#context.takeEffects();
   }
@@ -207,6 +213,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     return earliest(
       this.#prober.askAt,
       this.#prober.periodEndAt,
+      this.#refusals.nextDeadline,
       this.#syncAt,
       this.#contactAt,
       this.#news.gossipAt,
@@ -249,7 +256,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'forget':
         return this.#forgetOnDemand(event.request, event.id, now);
       case 'doubt':
-        return this.#prober.rounds.prioritize(event.id);
+        return this.#probeNext(event.id);
       case 'set-cluster-id':
         return this.#cluster.setOnDemand(event.request, event.clusterId, now);
       case 'loop-stalled':
@@ -269,6 +276,8 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     if (!this.#context.isActive) return this.#inquireOn(now);
     this.#prober.sendIndirectProbes(now);
     if (this.#prober.periodEndAt <= now) this.#nextPeriod(now);
+    const refusing = this.#refusals.due(now);
+    if (refusing) this.#judgement.suspectUnanswered(refusing.id, refusing.since, now);
     for (const id of this.#suspicions.due(now)) this.#judgement.declareDead(id, now);
     this.#relays.due(now);
     for (const stream of this.#streams.due(now)) this.#streamLate(stream, now);
@@ -284,6 +293,11 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     const unanswered = this.#prober.endPeriod(now);
     if (unanswered) this.#judgement.suspectUnanswered(unanswered.id, unanswered.since, now);
     this.#prober.beginPeriod(now);
+  }
+
+  #probeNext(id: NodeId): void {
+    this.#prober.rounds.prioritize(id);
+    this.#refusals.prioritize(id);
   }
 
   #gossip(now: Instant): void {
@@ -523,6 +537,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   ): void {
     if (this.#relays.acked(seq, sender)) return;
     if (this.#leaving) return this.#goodbyeHeard(this.#leaving, seq, sender.id);
+    this.#refusals.acked(seq);
     const newcomer = this.#newcomers.answered(seq, sender.id, now);
     if (newcomer) this.#judgement.welcome(newcomer, now);
     const isAnswer = newcomer !== undefined || this.#prober.isAbout(seq, sender.id);
@@ -608,7 +623,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         case 'sync-buckets':
           return this.#sync.serveBuckets(stream, packet, message.fingerprints, now);
         case 'sync-wants':
-          return this.#sync.serveWants(stream, message.ids, now);
+          return this.#sync.serveWants(stream, packet.from.id, message.ids, now);
         case 'metadata-pull':
           return this.#pulls.serve(stream, message);
         default:
@@ -711,6 +726,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'namesake-metadata':
         return this.#inquiry.over(conversation, reason);
       case 'probe':
+        this.#refusals.streamFailed(conversation.seq, reason, now);
         return this.#prober.streamFailed(conversation.seq);
       // Metadata is pulled again later.
       case 'metadata':
