@@ -6,6 +6,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     deltas: { file: 'gossip/deltas.ts', measures: 'one change of a large shared value, beside Yjs' },
     gossip: { file: 'gossip/main.ts', measures: 'the time until ten shared maps have a change' },
     keys: { file: 'keys/main.ts', measures: 'what encryption by keys costs of the write rate' },
+    kills: { file: 'kills.ts', measures: 'the time until two servers know that the third was killed' },
     locks: { file: 'locks/main.ts', measures: 'locks, beside etcd' },
     locomo: { file: 'locomo/main.ts', measures: 'the quality of recall in conversations' },
     log: { file: 'log/main.ts', measures: 'replicated appends, beside NATS JetStream' },

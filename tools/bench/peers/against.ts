@@ -12,11 +12,14 @@ import { proseCorpus } from '../recall-cost/workload.js';
 import { WriteSeries } from '../write-series.js';
 import { CONNECTIONS } from './write-loads.js';
 import { engramSystem } from './engram-system.js';
+import { compareFailovers } from './failovers.js';
 import { PeerCluster } from './peer-cluster.js';
 
 const usage = `npm run bench -- against CHECKOUT [--nodes 3] [--rounds 8] [--warm-up 10] [--seconds 3] [--callers 64] [--sync-ms 5]
   compares writes; CHECKOUT must be built
   --sync-ms adds this time to each sync of the logs, on Linux
+npm run bench -- against CHECKOUT --failover [--rounds 12]
+  compares the longest pause of writes after kill -9 of a primary
 npm run bench -- against CHECKOUT [--recall] [--start] [--memories 100000] [--rounds 3] [--text FILE]
   --recall  compares the index instead, from source: CPU time of several kinds of cues, and bytes
   --start   compares built nodes instead: CPU time to store the memories, and to start with them
@@ -31,6 +34,7 @@ const { values, positionals } = parseArgs({
     seconds: { type: 'string', default: '3' },
     callers: { type: 'string', default: `${CONNECTIONS}` },
     'sync-ms': { type: 'string' },
+    failover: { type: 'boolean', default: false },
     recall: { type: 'boolean', default: false },
     start: { type: 'boolean', default: false },
     memories: { type: 'string', default: '100000' },
@@ -40,7 +44,7 @@ const { values, positionals } = parseArgs({
 });
 const [checkout] = positionals;
 const ofLargeSpace = values.recall || values.start;
-const rounds = Number(values.rounds ?? (ofLargeSpace ? 3 : 8));
+const rounds = Number(values.rounds ?? (ofLargeSpace ? 3 : values.failover ? 12 : 8));
 const memories = Number(values.memories);
 const connections = Number(values.callers);
 const complaint =
@@ -54,7 +58,8 @@ const complaint =
 if (complaint !== undefined) {
   console.error(complaint);
   process.exitCode = 2;
-} else await (ofLargeSpace ? compareLargeSpace : compare)(resolve(checkout!));
+} else if (values.failover) await compareFailovers(resolve(checkout!), rounds);
+else await (ofLargeSpace ? compareLargeSpace : compare)(resolve(checkout!));
 
 async function compareLargeSpace(other: string): Promise<void> {
   const generated = createCorpus(memories, '1');
