@@ -12,6 +12,7 @@ import { hasHandedOver, hasTrimmedEntries, trimmedOfferId } from './provisional-
 
 /** A pass through the diverged entries of one partition. */
 interface OfferCursor {
+  /** Of the read that serves the pass, and then of its offer. */
   id: number;
   state: 'reading' | 'offered';
   at: Lsn;
@@ -27,12 +28,15 @@ interface OfferCursor {
  * Offers diverged entries to the current primary, which may be this node, until it has them. A replica forgets a
  * diverged entry when the entry returns in the primary's log. A node that no longer holds the partition forgets it
  * when the primary reports that a quorum has it.
+ *
+ * All passes share one read of the log at a time, because hundreds of partitions can diverge at once.
  */
 export class DivergedEntryOffers {
   readonly #shared: ReplicationContext;
   readonly #peers: Peers;
   readonly #leader: PrimaryRole;
   readonly #walks = new Map<number, OfferCursor>();
+  #readId: number | undefined;
 
   constructor(shared: ReplicationContext, peers: Peers, leader: PrimaryRole) {
     this.#shared = shared;
@@ -52,9 +56,10 @@ export class DivergedEntryOffers {
       copy.hadDiverged = true;
       if (hasTrimmedEntries(copy)) this.#offerNothing(copy, trimmedOfferId);
       const walk = this.#walks.get(copy.partition);
-      if (walk !== undefined && walk.until > now) continue;
-      if (this.#offerTarget(copy) !== undefined) this.#read(copy, copy.diverged.lsn!, now);
+      if (walk !== undefined && (walk.state === 'reading' || walk.until > now)) continue;
+      if (this.#offerTarget(copy) !== undefined) this.#queue(copy, copy.diverged.lsn!, now);
     }
+    this.#readNext();
   }
 
   /** An empty offer tells a provisional primary whether its log has everything of this replica. */
@@ -64,24 +69,20 @@ export class DivergedEntryOffers {
     this.#peers.send(this.#peers.get(entry.primary), offer);
   }
 
-  /** Yields the replica whose pass waits for this read. */
-  *reading(id: number): Generator<PartitionReplica> {
-    for (const [partition, walk] of this.#walks)
-      if (walk.id === id && walk.state === 'reading') yield this.#shared.replicas.get(partition)!;
+  logRead(id: number, entries: readonly LoggedEntry[], next: Lsn, end: boolean, now: Instant): void {
+    if (id !== this.#readId) return;
+    for (const [partition, walk] of [...this.#walks]) {
+      if (walk.id !== id || (next <= walk.at && !end)) continue;
+      const own = entries.filter(({ lsn, entry }) => entry.partition === partition && lsn >= walk.at);
+      walk.at = next;
+      walk.end = end;
+      this.#offer(this.#shared.replicas.get(partition)!, walk, own, now);
+    }
+    this.#readId = undefined;
+    this.#readNext();
   }
 
-  logRead(
-    copy: PartitionReplica,
-    id: number,
-    entries: readonly LoggedEntry[],
-    next: Lsn,
-    end: boolean,
-    now: Instant,
-  ): void {
-    const walk = this.#walks.get(copy.partition);
-    if (walk?.id !== id || walk.state !== 'reading') return;
-    walk.at = next;
-    walk.end = end;
+  #offer(copy: PartitionReplica, walk: OfferCursor, entries: readonly LoggedEntry[], now: Instant): void {
     const found = this.#found(copy, entries);
     const offerTarget = this.#offerTarget(copy);
     if (offerTarget === undefined) return void this.#walks.delete(copy.partition);
@@ -98,13 +99,15 @@ export class DivergedEntryOffers {
       kind: 'offer',
       partition: copy.partition,
       epoch: walk.epoch,
-      id,
+      id: walk.id,
       entries: found.map((entry) => ({ ...toWire(this.#shared, entry), seq: entry.seq })),
     });
   }
 
-  logReadFailed(copy: PartitionReplica, id: number): void {
-    if (this.#walks.get(copy.partition)?.id === id) this.#walks.delete(copy.partition);
+  logReadFailed(id: number): void {
+    if (id !== this.#readId) return;
+    this.#readId = undefined;
+    for (const [partition, walk] of this.#walks) if (walk.id === id) this.#walks.delete(partition);
   }
 
   /** A quorum has the offered entries. */
@@ -116,6 +119,7 @@ export class DivergedEntryOffers {
       persist(this.#shared, copy);
     }
     this.#goOn(copy, walk, now);
+    this.#readNext();
   }
 
   /**
@@ -172,29 +176,29 @@ export class DivergedEntryOffers {
   #goOn(copy: PartitionReplica, walk: OfferCursor, now: Instant): void {
     // At the end of the log, some offered entries may still be on their way back. The next pass offers those that did
     // not return.
-    if (!walk.end) return this.#read(copy, walk.at, now);
+    if (!walk.end) return this.#queue(copy, walk.at, now);
     walk.state = 'offered';
     walk.offered = [];
     walk.until = plusMs(now, this.#shared.options.heartbeatMs);
   }
 
-  #read(copy: PartitionReplica, from: Lsn, now: Instant): void {
+  #queue({ partition }: PartitionReplica, at: Lsn, now: Instant): void {
+    this.#walks.set(partition, { id: -1, state: 'reading', at, end: false, offered: [], epoch: 0, until: now });
+  }
+
+  /** Reads for all passes that wait, from the position of the hindmost. The others join it when it has reached them. */
+  #readNext(): void {
+    if (this.#readId !== undefined || this.#walks.size === 0) return;
+    const waiting = [...this.#walks].filter(([, { state }]) => state === 'reading');
+    if (waiting.length === 0) return;
     const { options } = this.#shared;
-    const id = this.#shared.nextId();
-    this.#walks.set(copy.partition, {
-      id,
-      state: 'reading',
-      at: from,
-      end: false,
-      offered: [],
-      epoch: 0,
-      until: plusMs(now, options.heartbeatMs * 4),
-    });
+    const id = (this.#readId = this.#shared.nextId());
+    for (const [, walk] of waiting) walk.id = id;
     this.#shared.effects.push({
       kind: 'read-log',
       id,
-      from,
-      partitions: [copy.partition],
+      from: waiting.reduce((least, [, { at }]) => Math.min(least, at), Infinity) as Lsn,
+      partitions: waiting.map(([partition]) => partition),
       entriesMax: options.batchEntries,
       bytesMax: options.batchBytes,
     });

@@ -594,12 +594,12 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
 
   #logRead({ id, entries, next, end }: EventOf<'log-read'>, now: Instant): void {
     for (const peer of this.#peers.all) this.#shipper.logRead(peer, id, entries, next, end);
-    for (const copy of this.#offers.reading(id)) this.#offers.logRead(copy, id, entries, next, end, now);
+    this.#offers.logRead(id, entries, next, end, now);
   }
 
   #logReadFailed(id: number, message: string): void {
     for (const peer of this.#peers.all) this.#shipper.logReadFailed(peer, id, message);
-    for (const copy of this.#offers.reading(id)) this.#offers.logReadFailed(copy, id);
+    this.#offers.logReadFailed(id);
   }
 
   #logTrimmed(first: Lsn): void {
