@@ -12,7 +12,7 @@ export interface NodeTuning {
   readonly replication?: ReplicationOptions;
   readonly log?: LogOptions;
   readonly core?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs' | 'absentNodes'>;
-  /** How often the state is written to disk and the log truncated, in milliseconds. @default 5000 */
+  /** How often the state is written to disk and the log truncated, in milliseconds. @default as the log grows */
   readonly checkpointEveryMs?: number;
   /** The formats of a cluster that the node reads. @default those of this release */
   readonly formats?: ReadableFormats;

@@ -175,6 +175,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       log: options.log,
     });
     this.#stopCheckpoints = every(host.clock, tuning.checkpointEveryMs ?? checkpointEveryMs, () => {
+      if (tuning.checkpointEveryMs === undefined && !state.isFlushDue) return;
       this.#checkpointing ??= this.#checkpoint().finally(() => (this.#checkpointing = undefined));
     });
   }

@@ -24,7 +24,8 @@ import { join32, partOf, ReceivedChunks, snapshotOf, split32 } from './snapshot-
 export class CheckpointedState implements ReplicatedState {
   readonly storage: StateStorage = {
     isSaturated: () => false,
-    flush: () => this.flush(),
+    // The log has all that was applied.
+    flush: () => this.#afterOthers(() => this.#save([...this.#merged])),
     // The state is in memory anyway, and each flush writes whole partitions.
     mergedBytesMax: Infinity,
     // A library node never writes before it belongs to a cluster, so it has no local log to adopt.
@@ -36,8 +37,11 @@ export class CheckpointedState implements ReplicatedState {
   readonly #options: CheckpointedStateOptions;
   /** Partitions that have changed since their last checkpoint. */
   readonly #changed = new Set<number>();
-  /** The log position of each checkpoint. */
-  readonly #checkpoints = new Map<number, number>();
+  /** Those of them that have parts of a snapshot, which are in no log. */
+  readonly #merged = new Set<number>();
+  readonly #checkpoints = new Map<number, { readonly lsn: number; readonly bytes: number }>();
+  /** By how much the log has grown since `durableLsn`. */
+  #loggedBytes = 0;
   /** The state machine serves many calls at once, so it runs in the context of the start, and in that of no caller. */
   readonly #scope = new AsyncResource('EngramStateMachine');
   readonly #received = new ReceivedChunks();
@@ -73,11 +77,22 @@ export class CheckpointedState implements ReplicatedState {
     return this.#durable;
   }
 
+  /**
+   * Whether the log has grown by half of what a flush would rewrite. So the cost of checkpoints follows the appends, and a restart
+   * replays less than it reads from checkpoints.
+   */
+  get isFlushDue(): boolean {
+    let bytes = 0;
+    for (const partition of this.#changed) bytes += fileOverheadBytes + (this.#checkpoints.get(partition)?.bytes ?? 0);
+    return 2 * this.#loggedBytes >= bytes;
+  }
+
   apply(entries: readonly AppliedEntry[]): void {
     const { nodeId, observe } = this.#options;
     const given: Entry[] = [];
     for (const { origin, hlc, partition, operation } of entries) {
       if (origin !== nodeId) observe(hlc);
+      this.#loggedBytes += entryOverheadBytes + (operation?.length ?? 0);
       if (operation === undefined) continue;
       this.#changed.add(partition);
       given.push({ partition, payload: copyOf(operation) });
@@ -98,6 +113,7 @@ export class CheckpointedState implements ReplicatedState {
     for (const part of this.#received.partsIn(partition, bytes))
       this.#scope.runInAsyncScope(() => this.#state.merge(part, this.#rangeOf(partition)));
     this.#changed.add(partition);
+    this.#merged.add(partition);
   }
 
   remove(partition: number): Promise<boolean> {
@@ -105,6 +121,7 @@ export class CheckpointedState implements ReplicatedState {
     return this.#afterOthers(async () => {
       if (!this.#changed.has(partition) && !this.#checkpoints.has(partition)) return false;
       this.#changed.delete(partition);
+      this.#merged.delete(partition);
       await this.#write(partition, []);
       this.#scope.runInAsyncScope(() => this.#state.remove?.(this.#rangeOf(partition)));
       return true;
@@ -124,17 +141,24 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   async #flush(): Promise<void> {
-    const applied = this.#applied;
-    for (const partition of [...this.#changed]) {
+    const [applied, loggedBytes] = [this.#applied, this.#loggedBytes];
+    await this.#save([...this.#changed]);
+    this.#durable = applied;
+    this.#loggedBytes -= loggedBytes;
+  }
+
+  async #save(partitions: readonly number[]): Promise<void> {
+    for (const partition of partitions) {
       this.#changed.delete(partition);
+      const wasMerged = this.#merged.delete(partition);
       try {
         await this.#write(partition, this.#partsOf(partition));
       } catch (error) {
         this.#changed.add(partition);
+        if (wasMerged) this.#merged.add(partition);
         throw error;
       }
     }
-    this.#durable = applied;
   }
 
   async #write(partition: number, parts: readonly Uint8Array[]): Promise<void> {
@@ -146,7 +170,7 @@ export class CheckpointedState implements ReplicatedState {
     bytes.set(body, headerBytes);
     bytes.writeUInt32LE(crc32(bytes.subarray(5)), 1);
     await createWhole(this.#files, this.#directory, join(this.#directory, String(partition)), bytes);
-    this.#checkpoints.set(partition, lsn);
+    this.#checkpoints.set(partition, { lsn, bytes: bytes.length });
   }
 
   async #readCheckpoints(): Promise<void> {
@@ -162,7 +186,7 @@ export class CheckpointedState implements ReplicatedState {
         });
       for (const part of split32(bytes.subarray(headerBytes), path))
         this.#state.merge(part, this.#rangeOf(Number(name)));
-      this.#checkpoints.set(Number(name), Number(bytes.readBigUInt64LE(5)));
+      this.#checkpoints.set(Number(name), { lsn: Number(bytes.readBigUInt64LE(5)), bytes: bytes.length });
     }
   }
 
@@ -171,7 +195,8 @@ export class CheckpointedState implements ReplicatedState {
     for await (const { lsn, entry } of log.read(firstLsn)) {
       const { partition, payload } = entry;
       const read = readPayload(payload);
-      if (read.kind === 'epoch-open' || lsn <= (this.#checkpoints.get(partition) ?? 0)) continue;
+      if (read.kind === 'epoch-open' || lsn <= (this.#checkpoints.get(partition)?.lsn ?? 0)) continue;
+      this.#loggedBytes += entryOverheadBytes + read.operation.length;
       this.#changed.add(partition);
       try {
         this.#applyNow([{ partition, payload: copyOf(read.operation) }]);
@@ -223,3 +248,6 @@ export interface CheckpointedStateOptions {
 
 const version = 1;
 const headerBytes = 13;
+/** A page for the end of the file, and one for its directory. */
+const fileOverheadBytes = 8_192;
+const entryOverheadBytes = 48;

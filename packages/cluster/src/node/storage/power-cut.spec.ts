@@ -133,3 +133,25 @@ test('a checkpoint does not end before the one that is writing its entries', asy
   await Promise.race([state.flush(), state.flush()]);
   expect(await inCheckpoints(files)).toEqual([1]);
 });
+
+test('checkpoints wait until the log has grown in proportion to them, also across a restart', async () => {
+  const files = new SimulatedFileSystem();
+  const { state, logged } = await stateOn(files);
+  for (let seq = 1; seq <= 60; seq++) state.apply([await logged(seq)]);
+  expect(state.isFlushDue).toBe(false);
+  const again = await stateOn(cutsOf(files)[0]);
+  for (let seq = 61; seq <= 90; seq++) again.state.apply([await again.logged(seq)]);
+  expect(again.state.isFlushDue).toBe(true);
+  await again.state.flush();
+  for (let seq = 91; seq <= 175; seq++) again.state.apply([await again.logged(seq)]);
+  expect(again.state.isFlushDue).toBe(false);
+});
+
+test('a received snapshot is saved without the other partitions', async () => {
+  const files = new SimulatedFileSystem();
+  const { state, logged } = await stateOn(files);
+  state.apply([await logged(1)]);
+  state.merge(5, Uint8Array.of(1, 0, 0, 0, 9));
+  await state.storage.flush();
+  expect([await cutsOf(files)[0].list('/data/checkpoints'), state.durableLsn]).toEqual([['5'], 0]);
+});
