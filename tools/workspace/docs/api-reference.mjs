@@ -33,7 +33,7 @@ function entriesOf(directory) {
 const unnamed = {
   '@engram/cluster': ['DeprecatedClusterEvent', 'DeprecatedReplicationInput', 'Holders', 'OldEffect'],
   '@engram/discovery': ['Failure'],
-  '@engram/kernel': ['Id'],
+  '@engram/kernel': ['Id', 'RingKey'],
   '@engram/memory': ['Database'],
   '@engram/replication': ['EffectKinds', 'LegacyEvent', 'LegacyWireMessage', 'Renamed'],
   '@engram/rpc': [
@@ -47,16 +47,7 @@ const unnamed = {
     'MessageFns',
     'Builtin',
   ],
-  '@engram/swim': [
-    'WithoutMember',
-    'ByEpoch',
-    'DecodedPacket',
-    'GivenMessage',
-    'GivenPacket',
-    'HasEpoch',
-    'Ranked',
-    'RingKey',
-  ],
+  '@engram/swim': ['WithoutMember', 'ByEpoch', 'DecodedPacket', 'GivenMessage', 'GivenPacket', 'HasEpoch', 'Ranked'],
 };
 
 const directories = packagesIn(join(root, 'packages'))
