@@ -2,11 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openSharedMap } from '@engram/gossip';
+import { parseClusterId } from '@engram/kernel';
 import { openLog } from '@engram/replication';
+import { callPeer, PeerKeys } from '@engram/rpc';
 import { createSwim, generateKey } from '@engram/swim';
 import { expect, onTestFinished, test } from 'vitest';
 import { ClusterKeyring, Keyring, startClusterNode } from '../src/index.js';
-import { listenTcp } from '../src/node/transport/tcp.js';
+import { connectTcp, listenTcp } from '../src/node/transport/tcp.js';
 
 const [old, next] = [generateKey(), generateKey()];
 const noState = { apply() {}, snapshot: () => [], merge() {} };
@@ -52,7 +54,9 @@ test('one keyring rotates the key of membership, a map, a log and a cluster node
     (ring: Keyring) => ring.remove(ring.ids[1]!),
   ])
     for (const ring of rings) {
+      const inFlight = log.append('x');
       change(ring);
+      await inFlight;
       // Only a new connection shows whether the keys fit.
       await follower.close();
       follower = await logOf('b', rings[1]);
@@ -62,6 +66,43 @@ test('one keyring rotates the key of membership, a map, a log and a cluster node
     }
   const c = await start('c', new Keyring(next), a);
   await c.node.ready();
+});
+
+test('a new cluster refuses plain text, also when a node restarts without a majority', async () => {
+  const { home } = await setUp();
+  const { port, close } = await listenTcp('127.0.0.1:0', () => undefined);
+  close();
+  const listenPeers = `127.0.0.1:${port}`;
+  const start = (id: string, more: object) =>
+    closing(
+      startClusterNode(
+        { id, dataDirectory: join(home, id), expect: 3, keys: [old], policies: { partitions: 2 }, ...more },
+        noState,
+      ),
+    );
+  let clusterId = '';
+  const info = (fields: { clusterId?: string }): void => void (clusterId = fields.clusterId ?? clusterId);
+  const a = await start('a', { listenPeers, log: { debug() {}, info, warn() {}, error() {} } });
+  const nodes = [a, await start('b', { join: [a.address] }), await start('c', { join: [a.address] })];
+  await Promise.all(nodes.map((node) => node.ready()));
+  expect(await a.finalizeUpgrade()).toBe(false);
+  const plainCall = () =>
+    new Promise((resolve) => {
+      const self = {
+        clusterId: parseClusterId(clusterId),
+        nodeId: nodes[1]!.id,
+        keys: new PeerKeys(new Keyring(old).secrets()),
+      };
+      const stream = callPeer(
+        connectTcp(listenPeers),
+        { channel: 'register', self, peer: a.id, stream: { handshakeMs: 60_000 } },
+        { opened: () => stream.close('accepted'), received() {}, closed: ({ reason }) => resolve(reason) },
+      );
+    });
+  expect(await plainCall()).toContain('b does not encrypt');
+  await Promise.all(nodes.map((node) => node.close()));
+  await start('a', { listenPeers });
+  await expect.poll(plainCall, { timeout: 30_000 }).toContain('b does not encrypt');
 });
 
 test.each([

@@ -317,11 +317,6 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     return this.watched('deleteSpace', space, () => deleteSpace(this.#erase, space, options));
   }
 
-  async finalizeUpgrade(): Promise<boolean> {
-    this.checkOpen();
-    return (await this.node.driver.execute({ kind: 'finalize-upgrade' })).changed;
-  }
-
   get(id: string, given: InSpace & WithinTime = {}): Promise<Memory | undefined> {
     return this.watched('get', given?.space, async () => {
       checkOptions<InSpace & WithinTime>('get', given, { space: true, timeoutMs: true });

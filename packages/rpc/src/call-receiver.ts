@@ -126,6 +126,7 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
           );
       }
     },
+    draining: stop,
     writable: () => parcels.flush(),
     closed() {
       stopping?.removeEventListener('abort', stop);

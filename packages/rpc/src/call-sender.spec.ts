@@ -317,3 +317,12 @@ test.each([
 function numbered(id: number): ForwardedCall {
   return { id, method: 'Store', request: Buffer.alloc(0), timeoutMs: 1_000, metadata: new Map() };
 }
+
+test('a stream that must end answers its calls first', async () => {
+  const other: Called = await called(
+    (...request) => (other.streams[0]!.drain('its key was removed'), upper(...request)),
+  );
+  const calls = sender(other);
+  expect(texts([await calls.call(call('a'))])).toEqual(['A']);
+  await calls.flushed;
+});

@@ -78,6 +78,7 @@ export class CallSender {
         this.#connected = true;
         this.#parcels.flush();
       },
+      draining: () => this.close('the stream must end'),
       writable: () => this.#parcels.flush(),
       received: (payload) => this.#received(payload),
       closed: (end) => this.#closed(end),

@@ -81,6 +81,8 @@ export interface FrameListener {
   receiving?(): void;
   /** The network keeps up again, after a `send` that returned `full`. */
   writable?(): void;
+  /** The stream must end soon. Without this callback, it is closed at once. @internal */
+  draining?(): void;
   /** The stream is closed. The last callback, called exactly once. */
   closed(end: CloseReason): void;
 }
@@ -117,6 +119,8 @@ const parcelBytes = 64 * 1024;
 const ticksOfSilence = 6;
 /** After how many ticks without a write an end sends a sign of life. */
 const ticksWithoutWrite = 2;
+/** How long a stream that must end may finish its work. */
+const drainMs = 5_000;
 const signOfLife = toFrame(new Uint8Array(0));
 
 /** One end of a connection that carries frames. A peer that does not read costs at most `outboxBytesMax`. */
@@ -267,6 +271,13 @@ export class FrameStream {
     this.#socket.resume();
     this.#pump();
     this.#endWhenSent();
+  }
+
+  /** Closes the stream, after a time for the work in progress if its listener wants that. @internal */
+  drain(reason: string): void {
+    if (!this.open || !this.#listener.draining) return this.close(reason);
+    this.#cancelDeadline = after(this.clock, drainMs, () => this.close(reason));
+    this.#listener.draining();
   }
 
   /** Closes the stream at once with an error, which the other end receives. */

@@ -65,7 +65,7 @@ export function callPeer(
   const { clock, closeGraceMs } = resolveFrameStreamOptions(options);
   const socket = new FrameSocket(connection, clock, closeGraceMs);
   const { nonce, encryption } = offerOf(self, connection);
-  let isProven = false;
+  let isProven: (() => boolean) | undefined;
   const stream = new FrameStream(
     socket,
     () => listener,
@@ -81,8 +81,8 @@ export function callPeer(
       }
       if (self.keys && !isProven) {
         const said = statement(channel, self, self.nodeId, peer, nonce, calledNonce);
-        if (!self.keys.isProven({ by: 'called', ...said }, greeting.proof)) throw unproven(peer);
-        isProven = true;
+        isProven = () => self.keys!.isProven({ by: 'called', ...said }, greeting.proof);
+        if (!isProven()) throw unproven(peer);
         encryption?.negotiated(peer, connection, bothOfferTls(said));
         if (encryption && bothOfferTls(said)) {
           const psk = self.keys.pskOf({ by: 'called', ...said }, greeting.proof);
@@ -91,6 +91,7 @@ export function callPeer(
         return socket.signal({ $case: 'proof', value: self.keys.prove({ by: 'caller', ...said }) });
       }
       stream.handshakeDone();
+      if (isProven) self.keys!.watch(stream, isProven);
     },
   );
   socket.signal({ $case: 'greeting', value: greetingOf(self, { channel, nonce }) });
@@ -168,21 +169,24 @@ class Doorway implements FrameReceiver {
     if (channel === undefined)
       throw new EngramError('invalid_argument', `This node has no channel ${JSON.stringify(greeting.channel)}.`);
     const { keys } = self;
-    const begin = (): void => {
+    const begin = (): FrameStream => {
       const stream = this.#accept(channel, peer);
       this.#socket.signal({ $case: 'greeting', value: greetingOf(self) });
       stream.handshakeDone();
+      return stream;
     };
-    if (keys === undefined) return begin();
+    if (keys === undefined) return void begin();
     if (greeting.nonce === '') throw unproven(peer);
     const { nonce, encryption } = offerOf(self, this.#connection);
     const said = statement(channel, self, peer, self.nodeId, greeting.nonce, nonce);
-    this.#prove = (proof) => {
-      if (!keys.isProven({ by: 'caller', ...said }, proof)) throw unproven(peer);
-      encryption?.negotiated(peer, this.#connection, bothOfferTls(said));
-      begin();
-    };
     const proof = keys.prove({ by: 'called', ...said });
+    this.#prove = (callersProof) => {
+      const isProven = (): boolean => keys.isProven({ by: 'caller', ...said }, callersProof);
+      if (!isProven()) throw unproven(peer);
+      encryption?.negotiated(peer, this.#connection, bothOfferTls(said));
+      // The key of this node's own proof is that of TLS.
+      keys.watch(begin(), () => isProven() && keys.isProven({ by: 'called', ...said }, proof));
+    };
     this.#socket.signal({ $case: 'greeting', value: greetingOf(self, { nonce, proof }) });
     if (encryption && bothOfferTls(said))
       this.#socket.upgrade(encryption.start(this.#connection, keys.pskOf({ by: 'called', ...said }, proof), 'called'));

@@ -21,8 +21,10 @@ export interface PeerEncryption {
   isNeededFor(connection: ByteStream): boolean;
   /** Continues a connection in TLS. The result can be written to at once. */
   start(connection: ByteStream, psk: Buffer, role: PeerStatement['by']): ByteStream;
-  /** Called when a peer has proved its key, and with it whether it encrypts. */
+  /** Called when a peer has proved its key, and with it whether it encrypts. Throws to refuse the peer. */
   negotiated(peer: NodeId, connection: ByteStream, isEncrypted: boolean): void;
+  /** Closes the plain connections, and refuses peers that do not encrypt from now on. */
+  enforce(): void;
 }
 
 /** The nonces of earlier releases are in base64url, which has no colon. */

@@ -1,5 +1,6 @@
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { ClusterId, NodeId } from '@engram/kernel';
+import type { FrameStream } from './frame-stream.js';
 import type { PeerEncryption } from './peer-encryption.js';
 
 /** What one end of a call proves with a key. A proof is valid for this call only. */
@@ -24,6 +25,7 @@ export class PeerKeys {
   /** Encrypts what follows the greetings, if the other node can. @internal */
   encryption: PeerEncryption | undefined;
   #keys: readonly Buffer[];
+  readonly #streams = new Map<FrameStream, () => boolean>();
   /** Returns a text that was never used before. */
   readonly nonce: () => string;
 
@@ -37,9 +39,23 @@ export class PeerKeys {
     this.nonce = nonce;
   }
 
-  /** Uses other secrets for calls that begin from now on. Open streams stay open. */
+  /** Uses other secrets for calls that begin from now on. Streams that rest on a removed one end within five seconds. */
   replace(secrets: readonly Uint8Array[]): void {
     this.#keys = secrets.map(derived);
+    for (const stream of this.#streams.keys()) this.#check(stream);
+  }
+
+  /** Ends an open stream once the proofs of its handshake are no longer valid. @internal */
+  watch(stream: FrameStream, isValid: () => boolean): void {
+    this.#streams.set(stream, isValid);
+    void stream.flushed.then(() => this.#streams.delete(stream));
+    this.#check(stream);
+  }
+
+  #check(stream: FrameStream): void {
+    if (this.#streams.get(stream)!()) return;
+    this.#streams.delete(stream);
+    stream.drain('its key was removed');
   }
 
   /** The proof that goes with a statement, made with the first key. */

@@ -1,7 +1,8 @@
 /** Three real nodes with a key, and callers that are not nodes of the cluster or send what no correct node sends. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { decodeControl, encodeControl, type ControlMessage } from '@engram/cluster';
+import { decodeControl, encodeControl, Keyring, type ControlMessage } from '@engram/cluster';
+import { machineHost, peerKeysOf } from '@engram/cluster/internal/node';
 import { growingStepMax, parseClusterId, parseNodeId, type NodeId } from '@engram/kernel';
 import { decodeMessage, encodeMessage } from '@engram/replication/core';
 import { callPeer, PeerKeys, type FrameChannel } from '@engram/rpc';
@@ -61,6 +62,7 @@ async function call(
   return outcome;
 }
 
+const nodeKeys = () => peerKeysOf({ keyring: new Keyring(clusterKey), tls: undefined }, machineHost(), console);
 const untilEnded = (): boolean => false;
 
 function connectTo(node: ReplicaNode): Socket {
@@ -122,21 +124,14 @@ test('a caller that has not proved its key cannot fill the memory with an unfini
 });
 
 test('a caller with the key that is not a node of the cluster is refused', async () => {
-  const { ended, heard } = await call(
-    copies.nodes[0]!,
-    'replication',
-    'nobody',
-    new PeerKeys([clusterKey]),
-    [],
-    untilEnded,
-  );
+  const { ended, heard } = await call(copies.nodes[0]!, 'replication', 'nobody', nodeKeys(), [], untilEnded);
   expect([ended, heard.length]).toEqual([expect.stringContaining('not a node of this cluster'), 0]);
 });
 
 test('no number, map or other claim of one node stops the others, not even after restarts', async () => {
   const liar = 'engram-3' as NodeId;
   const [unusedPort] = await freePorts(1);
-  const keys = new PeerKeys([clusterKey]);
+  const keys = nodeKeys();
   const number = fc.oneof(
     fc.constantFrom(0, 1, 2 ** 22, 2 ** 31, 2 ** 32 - 1, 2 ** 40, 2 ** 52, Number.MAX_SAFE_INTEGER),
     fc.nat(),
@@ -263,7 +258,7 @@ test('no number, map or other claim of one node stops the others, not even after
 });
 
 test('numbers that one node raises step by step, each step plausible, are caught up with', async () => {
-  const keys = new PeerKeys([clusterKey]);
+  const keys = nodeKeys();
   const raised = (steps: number): readonly number[] =>
     Array.from({ length: steps }, (_, at) => (at + 1) * (growingStepMax - 2));
   for (const [at, steps] of [

@@ -13,10 +13,13 @@ export type ReadableFormats = Readonly<Record<number, string>>;
  * The formats that this release reads. It must read all of the release before. Code that writes something new adds a format here, and
  * asks `ClusterDriver.mayWrite` first.
  */
-export const readableFormats: ReadableFormats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' };
+export const readableFormats: ReadableFormats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
 
 /** From this format on, a follower can tell entries that are not on their primary's disk yet. */
 export const earlyShippingFormat = 3;
+
+/** From this format on, nodes that have keys refuse a peer that does not encrypt. */
+export const encryptedFormat = 4;
 
 /** The format that a cluster writes, and what could be finalized. */
 export interface FormatStatus {

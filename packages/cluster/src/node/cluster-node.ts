@@ -153,6 +153,13 @@ export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
    * @throws EngramError `precondition_failed` if a survivor has failed or runs an earlier release; `deadline_exceeded`
    */
   recover(options?: RecoverOptions): Promise<RecoveryReport>;
+  /**
+   * Ends an upgrade: no node can go back to an earlier release, and nodes with keys refuse plain text. Call it on any one
+   * node. Resolves to whether anything changed.
+   *
+   * @throws EngramError `precondition_failed` while a node is not upgraded
+   */
+  finalizeUpgrade(): Promise<boolean>;
   value<Value>(name: string): ValueHandle<Value>;
   on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void;
 }

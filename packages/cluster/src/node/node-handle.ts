@@ -96,6 +96,11 @@ export abstract class NodeHandle implements RunningNodeHandle {
     return this.node.removeNode(id, options);
   }
 
+  async finalizeUpgrade(): Promise<boolean> {
+    this.checkOpen();
+    return (await this.node.driver.execute({ kind: 'finalize-upgrade' })).changed;
+  }
+
   async leave(options?: LeaveOptions): Promise<void> {
     const plan = leavePlanOf(options, this.forgetsAbsentNodes);
     this.#leaving ??= { plan, done: this.#leave(plan) };

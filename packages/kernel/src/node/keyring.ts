@@ -82,7 +82,7 @@ export class Keyring {
   }
 
   /**
-   * Refuses packets with this key from now on.
+   * Refuses packets with this key from now on, and ends the connections that were opened with it.
    * @throws EngramError `invalid_argument` for the key in use and for unknown ones
    */
   remove(id: KeyId): void {

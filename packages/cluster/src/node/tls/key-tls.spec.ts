@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { PeerNode } from '../../../test/peer-nodes.js';
 import { machineHost } from '../host.js';
 import { connectTcp, listenTcp } from '../transport/tcp.js';
-import { peerKeysOf } from './key-tls.js';
+import { encryptAsOf, peerKeysOf } from './key-tls.js';
 
 const [key, next] = [generateKey(), generateKey()];
 const keysOf = (keyring = new Keyring(key), warnings: string[] = []): PeerKeys =>
@@ -71,6 +71,33 @@ test.each(['a', 'b'])('an earlier release as %s gets one warning, and plain text
   expect(warnings).toEqual([expect.stringContaining(`traffic with ${old} is not encrypted`)]);
   expect(await (await meet(keysOf())).isReadable()).toBe(false);
   for (const { a } of plain) await a.until('closed');
+});
+
+test.each(['a', 'b'])('an earlier release as %s is cut off and refused from format 4 on', async (old) => {
+  const keys = keysOf();
+  const meet = (other: PeerKeys) => (old === 'a' ? call(other, keys) : call(keys, other));
+  encryptAsOf(3, keys);
+  const before = await meet(earlierKeys());
+  expect(await before.isReadable()).toBe(true);
+  encryptAsOf(4, keys);
+  await before.a.until('closed');
+  const { a, b } = await meet(earlierKeys());
+  await a.until('failed');
+  expect([a.logged[0]!.reason, b.events]).toEqual([expect.stringContaining('Install Engram 0.4.0'), []]);
+});
+
+test.each([
+  ['the caller removes the key of TLS', 0, key],
+  ['the called node removes the key of TLS', 1, key],
+  ['the called node removes the key of the caller', 1, next],
+])('a stream ends when %s', async (_, at, kept) => {
+  const ends = [keysOf(new Keyring(key, next)), keysOf(new Keyring(next, key))] as const;
+  const { a, b, isReadable } = await call(...ends);
+  await a.until('opened');
+  ends[at]!.replace(new Keyring(generateKey(), key, next).secrets());
+  expect(await isReadable()).toBe(false);
+  ends[at]!.replace(new Keyring(kept).secrets());
+  for (const node of [a, b]) await node.until('closed');
 });
 
 test.each(['a', 'b', 'a, b'])('no stream opens if the offer of %s is removed on the way', async (nodes) => {

@@ -1,10 +1,11 @@
 import { Socket } from 'node:net';
 import { connect, createSecureContext, getCiphers, TLSSocket } from 'node:tls';
-import { OptionsError, type Log, type NodeId } from '@engram/kernel';
+import { EngramError, OptionsError, type Log, type NodeId } from '@engram/kernel';
 import { hasPskSuite, pskSuite } from '@engram/kernel/internal/node';
 import type { ByteStream } from '@engram/rpc';
 import { PeerKeys } from '@engram/rpc/internal/peers';
 import type { PeerEncryption } from '@engram/rpc/internal/node';
+import { encryptedFormat } from '../../core/cluster-formats.js';
 import type { Host } from '../host.js';
 import type { MembershipSettings } from '../node-settings.js';
 import { duplexOf } from './duplex.js';
@@ -27,6 +28,11 @@ export function peerKeysOf(
   return keys;
 }
 
+/** Ends plain text for good once the data directory or the map names a format that only encrypting releases read. */
+export function encryptAsOf(format: number | undefined, keys: PeerKeys | undefined): void {
+  if ((format ?? 1) >= encryptedFormat) keys?.encryption?.enforce();
+}
+
 /** Encrypts the connections between nodes that have a key and no certificates. */
 class KeyTls implements PeerEncryption {
   readonly #log: Pick<Log, 'warn'>;
@@ -34,6 +40,7 @@ class KeyTls implements PeerEncryption {
   readonly #context = createSecureContext({ ...pskSuite, ca: [] });
   readonly #plain = new Map<ByteStream, NodeId>();
   readonly #warned = new Set<NodeId>();
+  #isEnforced = false;
 
   constructor(log: Pick<Log, 'warn'>) {
     this.#log = log;
@@ -60,6 +67,11 @@ class KeyTls implements PeerEncryption {
     return socket.on('error', () => socket.destroy());
   }
 
+  enforce(): void {
+    this.#isEnforced = true;
+    for (const plain of this.#plain.keys()) plain.destroy();
+  }
+
   negotiated(peer: NodeId, connection: ByteStream, isEncrypted: boolean): void {
     if (isEncrypted) {
       this.#warned.delete(peer);
@@ -67,6 +79,11 @@ class KeyTls implements PeerEncryption {
       for (const [plain, node] of this.#plain) if (node === peer) plain.destroy();
       return;
     }
+    if (this.#isEnforced)
+      throw new EngramError(
+        'invalid_argument',
+        `${peer} does not encrypt its traffic, which this cluster requires. Install Engram 0.4.0 or newer on it.`,
+      );
     this.#plain.set(connection, peer);
     connection.on('close', () => void this.#plain.delete(connection));
     if (this.#warned.has(peer)) return;

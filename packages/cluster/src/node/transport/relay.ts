@@ -34,6 +34,8 @@ export class Tunnel extends EventEmitter implements ByteStream {
     this.#clock = clock;
     this.listener = {
       opened: () => this.#flush(),
+      // The ends of the relayed connection close it when their calls are answered.
+      draining: () => undefined,
       writable: () => this.#flush(),
       received: (payload) => this.emit('data', Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength)),
       closed: ({ by, reason }) =>

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { generateKey, Keyring } from '@engram/kernel/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { machineSockets } from './sockets.js';
@@ -26,6 +26,13 @@ test('a replica accepts a key from its installation until its removal', async ()
   expect(await accepted()).toEqual([true, false]);
   keyring.install(next);
   expect(await accepted()).toEqual([true, true]);
+  const callers = [new Keyring(old), new Keyring(old)];
+  const open = callers.map((ring) => machineSockets(ring).connect(address, 'a') as Socket);
+  await Promise.all(open.map((socket) => once(socket, 'data')));
+  const closed = open.map((socket) => new Promise((resolve) => socket.on('error', resolve).on('close', resolve)));
+  callers[0]!.replace(next);
+  await closed[0];
   keyring.replace(next);
+  await closed[1];
   expect(await accepted()).toEqual([false, true]);
 });

@@ -26,23 +26,38 @@ const handshakeTimeout = 5_000;
 export function machineSockets(keyring: Keyring | undefined): Sockets {
   if (keyring && !hasPskSuite(getCiphers()))
     throw new OptionsError('key', 'needs TLS with pre-shared keys, which this runtime lacks; use Node.js or Bun');
+  if (keyring && typeof keyring.onReplaced !== 'function')
+    throw new OptionsError('keyring', 'is of an earlier release; import Keyring from @engram/replication');
   return {
     connect(address) {
       const to = parseAddress(address)!;
       if (!keyring) return connect({ ...to, noDelay: true });
       const { id, key } = usedKey(keyring);
       const pskCallback = (): { psk: Buffer; identity: string } => ({ psk: key.export(), identity: id });
-      return connectTls({ ...to, ...pskSuite, pskCallback, checkServerIdentity: () => undefined }).setNoDelay();
+      const socket = connectTls({ ...to, ...pskSuite, pskCallback, checkServerIdentity: () => undefined });
+      closeAtRemoval(socket, keyring);
+      return socket.setNoDelay();
     },
     listen(address, accept) {
       if (!keyring) return listen(createServer({ noDelay: true }, accept), address);
       // Replicas of 0.3.0 do not name their key.
       const pskCallback = (_: unknown, id: string): Buffer => (findKey(keyring, id) ?? usedKey(keyring)).key.export();
       const server = createTlsServer({ ...pskSuite, noDelay: true, handshakeTimeout, pskCallback }, accept);
+      server.on('connection', (socket: Socket) => closeAtRemoval(socket, keyring));
       server.on('tlsClientError', (_error, socket) => socket.destroy());
       return listen(server, address);
     },
   };
+}
+
+/** Closes a connection when any key is removed. A replica that has one of the others connects again. */
+function closeAtRemoval(socket: Socket, keyring: Keyring): void {
+  let { ids } = keyring;
+  const stop = keyring.onReplaced(() => {
+    if (ids.some((id) => !findKey(keyring, id))) socket.destroy();
+    ({ ids } = keyring);
+  });
+  socket.on('close', stop);
 }
 
 async function listen(server: Server, address: string): Promise<{ close(): Promise<unknown> }> {
