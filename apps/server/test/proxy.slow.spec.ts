@@ -58,7 +58,7 @@ test.skipIf(missing !== undefined)(
         ENGRAM_NODE_DATA_DIR: file(nodes[at]!),
         ENGRAM_SERVER_TLS_CERT_FILE: file(`${nodes[at]}.crt`),
         ENGRAM_SERVER_TLS_KEY_FILE: file(`${nodes[at]}.key`),
-        ENGRAM_SERVER_SHUTDOWN_DELAY_MS: '2s',
+        ENGRAM_SERVER_SHUTDOWN_DELAY_MS: '5s',
         ENGRAM_CLUSTER_ENABLED: 'true',
         ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '3',
         ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '6',
@@ -84,8 +84,7 @@ test.skipIf(missing !== undefined)(
       readFileSync(new URL(`../../../deployments/proxy/${base}`, import.meta.url), 'utf8')
         .replaceAll(/10\.0\.0\.(\d):7432/g, (_, host) => `127.0.0.1:${ports[host - 5]}`)
         .replace(/:?443 ssl/, `127.0.0.1:${port} ssl`)
-        .replaceAll('/etc/engram', directory)
-        .replace('inter 2s', 'inter 300ms');
+        .replaceAll('/etc/engram', directory);
     const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`);
     writeFileSync(
       file('nginx.conf'),

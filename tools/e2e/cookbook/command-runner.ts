@@ -52,7 +52,7 @@ export class CommandRunner {
     const from = performance.now();
     const answer = await request(url, {
       dispatcher: this.#agent,
-      signal: AbortSignal.timeout(answerMs),
+      signal: AbortSignal.timeout(answerMs * this.slack),
       ...(body === undefined
         ? {}
         : { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { missingSmallDisk, SmallDisk } from '../harness/small-disk.js';
 import { fromSource } from '../harness/server-process.js';
 
-const sources = new URL('../../../packages/memory/src/node/', import.meta.url).href;
+const sources = new URL('../../../packages/memory/src/node/database/', import.meta.url).href;
 
 // lmdb puts the position and the sizes of a failed write into its error text. Large ones overflow a buffer in 3.5.6.
 const program = `

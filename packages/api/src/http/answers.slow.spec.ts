@@ -11,9 +11,13 @@ const lists = 'GET /api/v1/memory?space=large HTTP/1.1\r\nHost: localhost\r\n\r\
 let node: HttpNode;
 const open: Socket[] = [];
 
-beforeEach(async () => {
-  node = await httpNode({ bodyTimeoutMs: 1_500, batchBodyBytesMax: 5 * MiB, requestBytesInFlightMax: 5 * MiB });
+async function listen(bodyTimeoutMs: number): Promise<void> {
+  node = await httpNode({ bodyTimeoutMs, batchBodyBytesMax: 5 * MiB, requestBytesInFlightMax: 5 * MiB });
   await node.server.listen({ host: '127.0.0.1', port: 0 });
+}
+
+beforeEach(async () => {
+  await listen(1_500);
   for (const id of ['a', 'b'])
     await node.server.inject({
       method: 'POST',
@@ -66,6 +70,8 @@ test('announced bodies that do not arrive do not block other bodies', async () =
   const announced = `POST /api/v1/memory/batch HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ${5 * MiB}\r\n\r\n[`;
   const stream =
     'POST /api/v1/memory/batch HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n';
+  await node.close();
+  await listen(120_000);
   for (let i = 0; i < 8; i++) ask(i % 2 === 0 ? announced : stream);
   await pause(200);
   expect(
@@ -79,8 +85,7 @@ test('received bytes of a body count toward the limit, and the rest is refused a
     `POST /api/v1/memory/batch HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ${5 * MiB}\r\n\r\n${' '.repeat(bytes)}`;
   // No body may time out first, however busy the machine is.
   await node.close();
-  node = await httpNode({ bodyTimeoutMs: 120_000, batchBodyBytesMax: 5 * MiB, requestBytesInFlightMax: 5 * MiB });
-  await node.server.listen({ host: '127.0.0.1', port: 0 });
+  await listen(120_000);
   // The one whose bytes arrive last is refused.
   const answers = [ask(half(3 * MiB)), ask(half(3 * MiB))].map(
     (socket) => new Promise<string>((resolve) => socket.once('data', (chunk) => resolve(chunk.toString())).resume()),
