@@ -62,14 +62,15 @@ export function callPeer(
   listener: FrameListener,
 ): FrameStream {
   assert(isNodeId(peer), 'a node is called by its id', { peer });
-  const { clock, closeGraceMs } = resolveFrameStreamOptions(options);
+  const { clock, closeGraceMs, handshakeMs } = resolveFrameStreamOptions(options);
   const socket = new FrameSocket(connection, clock, closeGraceMs);
   const { nonce, encryption } = offerOf(self, connection);
   let isProven: (() => boolean) | undefined;
   const stream = new FrameStream(
     socket,
     () => listener,
-    options,
+    // TLS makes four round trips of three, and must not put a distant node out of reach.
+    encryption ? { ...options, handshakeMs: Math.ceil((handshakeMs * 4) / 3) } : options,
     (signal) => {
       const greeting = greetingIn(signal);
       const { nonce: calledNonce } = greeting;

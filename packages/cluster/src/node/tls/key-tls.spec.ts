@@ -139,3 +139,12 @@ test.each(['destroy', 'resetAndDestroy', 'end'] as const)(
     }
   },
 );
+
+test('the timeout of the handshake allows for the round trip of TLS', async () => {
+  const silent = await listenTcp('127.0.0.1:0', (socket) => (socket as Socket).on('error', () => undefined).resume());
+  const a = new PeerNode('a', () => `127.0.0.1:${silent.port}`, { keys: keysOf(), timings: { handshakeMs: 30 } });
+  onTestFinished(async () => void (await Promise.all([silent.close(), a.close()])));
+  a.links.openStream('b');
+  await a.until('failed');
+  expect(JSON.stringify([a.events, a.logged])).toContain('within 40 ms');
+});
