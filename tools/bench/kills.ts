@@ -9,16 +9,18 @@ import { freePorts } from '../e2e/harness/free-ports.js';
 import { complaintAboutBuild } from './build-check.js';
 import { median } from './ratio.js';
 
-const usage = `npm run bench -- kills [--kills 100] [--clusters 2] [--from CHECKOUT]
-  --clusters  run at the same time, and share the kills
-  --from      measures this built checkout instead`;
+const usage = `npm run bench -- kills [--kills 100] [--clusters 1] [--partitions 1024] [--from CHECKOUT]
+  --partitions  fewer than the server's default make each failover cheaper
+  --clusters    run at the same time, and share the kills
+  --from        measures this built checkout instead`;
 const LIMIT_MS = 3_000;
 const CASES = ['the cluster has settled', 'the victim has just restarted', 'a survivor has just restarted'] as const;
 
 const { values } = parseArgs({
   options: {
     kills: { type: 'string', default: '100' },
-    clusters: { type: 'string', default: '2' },
+    clusters: { type: 'string', default: '1' },
+    partitions: { type: 'string', default: '1024' },
     from: { type: 'string' },
     stale: { type: 'boolean', default: false },
   },
@@ -33,7 +35,8 @@ else {
 }
 
 function complain(): string | undefined {
-  if (![kills, clusters].every((count) => Number.isInteger(count) && count > 0)) return usage;
+  if (![kills, clusters, Number(values.partitions)].every((count) => Number.isInteger(count) && count > 0))
+    return usage;
   if (values.from === undefined) return values.stale ? undefined : complaintAboutBuild(['apps/server']);
   return existsSync(join(values.from, 'apps/server/dist'))
     ? undefined
@@ -45,7 +48,7 @@ async function measure(): Promise<void> {
   const runs = Array.from({ length: clusters }, (_, at) =>
     killInTurn(ports.splice(0, 3), Math.floor((kills + at) / clusters)),
   );
-  for (const run of await Promise.allSettled(runs)) if (run.status === 'rejected') throw run.reason;
+  const outcomes = await Promise.allSettled(runs);
   console.log(`| killed when | within ${LIMIT_MS / 1_000} s | median | slowest |\n|---|--:|--:|--:|`);
   for (const label of [...CASES, 'all']) {
     const times = results.filter(({ when }) => label === when || label === 'all').map(({ ms }) => ms);
@@ -53,6 +56,7 @@ async function measure(): Promise<void> {
     const seconds = [median(times), Math.max(...times)].map((ms) => `${(ms / 1_000).toFixed(2)} s`).join(' | ');
     console.log(`| ${label} | ${times.filter((ms) => ms <= LIMIT_MS).length} of ${times.length} | ${seconds} |`);
   }
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
 }
 
 async function killInTurn(ports: readonly number[], count: number): Promise<void> {
@@ -60,6 +64,7 @@ async function killInTurn(ports: readonly number[], count: number): Promise<void
   const processes = new ClusterProcesses(directory, values.from ? { checkout: resolve(values.from) } : 'build');
   const environment = {
     ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '3',
+    ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: values.partitions,
     ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: ports.map((port) => `127.0.0.1:${port}`).join(','),
   };
   const start = (at: number) => processes.start({ name: `node-${at + 1}`, swimPort: ports[at]!, environment });
