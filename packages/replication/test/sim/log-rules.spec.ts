@@ -43,6 +43,7 @@ function replicaIn(world: SimWorld, id: string) {
       if (state === 'closed') await (replica.kill(), replica.start());
       return files;
     },
+    wait: (ms) => runAsync(world, { untilMs: world.nowMs + ms }),
     kill: () => node.kill('power'),
     async start(files = replica.files.afterPowerCut(world.random(`cut ${world.nowMs}`))) {
       replica.files = files;
@@ -271,4 +272,19 @@ test('a replica keeps the committed entries that a majority has lost, and says s
   await c.start();
   expect(c.status().problem).toContain('committed here from position 2 on');
   expect(await c.read(2)).toEqual(['one', 'two']);
+});
+
+test('a primary that crashes while it fetches its lost entries goes on after its restart', async () => {
+  const { a } = await founded();
+  const copy = await a.copy('closed');
+  await a.append('two', 'all');
+  a.kill();
+  a.loses = 'ship';
+  await a.start(copy);
+  a.kill();
+  a.loses = undefined;
+  await a.start();
+  expect(await a.read(2)).toEqual(['one', 'two']);
+  await a.wait(1_000);
+  expect(await a.append('three')).toBeGreaterThan(2);
 });

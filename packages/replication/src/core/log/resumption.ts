@@ -1,4 +1,4 @@
-import { comparePositions } from '../shipping/epoch-history.js';
+import { comparePositions, type EpochStart } from '../shipping/epoch-history.js';
 import { highestPromise, type ReplicaReport, type ReplicaSet } from './replica-set.js';
 
 /** What a restarted primary does. Its directory may be an older copy, so it compares its log with the others first. */
@@ -23,6 +23,13 @@ export function resumptionOf(replicas: ReplicaSet, own: ReplicaReport, others: r
   while (epoch % (2 * replicas.ids.length) !== 2 * replicas.ids.indexOf(others[0]!.id) || epoch === promised + 1)
     epoch++;
   return replicas.isRenewal(promised, epoch) ? { kind: 'lead', epoch } : { kind: 'promote' };
+}
+
+/** Whether this replica was the last to accept appends, and a promotion has begun since that may have been its own. */
+export function wasReclaiming(replicas: ReplicaSet, own: ReplicaReport, history: readonly EpochStart[]): boolean {
+  const last = history.findLast(({ epoch }) => !replicas.isInterim(epoch));
+  if (!last || own.isPrimary || replicas.ownerOf(last.epoch) !== own.id) return false;
+  return replicas.ownerOf(own.promised) === own.id || replicas.isInterim(own.promised);
 }
 
 /** A replica with entries that this one has synced and lost. A primary ships before its sync only behind a higher promise. */

@@ -20,3 +20,32 @@ test('a replica that is fenced while entries are in flight to its log tells the 
     promised: 5,
   });
 });
+
+test('a stale replica grants no fence until it has caught up', () => {
+  const cluster = new CoreCluster(three);
+  const isGranted = () => {
+    cluster.dispatch('b', { kind: 'fence-replicas', partition: 7, epoch: 5, nodes: [id('b')] });
+    return cluster.takeEffects('b', 'replica-fenced').at(-1).granted;
+  };
+  cluster.members.get('b').core.setStale(7, true);
+  expect(isGranted()).toBe(false);
+  cluster.lead(entryOf(1, 'a', three));
+  cluster.advance(1_000);
+  expect(isGranted()).toBe(true);
+});
+
+test('a primary steps down if a replica has more entries of its epoch', () => {
+  const cluster = new CoreCluster(three);
+  cluster.lead(entryOf(1, 'a', three));
+  cluster.advance(1_000);
+  const { log } = cluster.members.get('a');
+  const { length } = log;
+  cluster.append('a', 1, 'lost', 'all');
+  cluster.advance(1_000);
+  log.length = length;
+  cluster.restart('a');
+  cluster.lead(entryOf(1, 'a', three));
+  cluster.advance(1_000);
+  expect(cluster.takeEffects('a', 'fenced-by-epoch')).toMatchObject([{ promised: 2, hasLostEntries: true }]);
+  expect(cluster.members.get('a').core.partition(7).role).not.toBe('primary');
+});

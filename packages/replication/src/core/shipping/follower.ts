@@ -98,8 +98,8 @@ export class Follower {
     const copy = replicaOf(this.#shared, partition);
     // If the epoch already has a primary, the request came too late.
     const led = copy.reign?.epoch === epoch || copy.following?.epoch === epoch || copy.lineage.epoch === epoch;
-    if (epoch < copy.promisedEpoch || led || !this.#isPlausible(copy, epoch, stream))
-      return this.#answerFence(copy, stream, epoch, false);
+    if (epoch < copy.promisedEpoch || led || copy.durable < copy.refillTo || !this.#isPlausible(copy, epoch, stream))
+      return this.#refuseFence(copy, stream, epoch);
     const { following } = copy;
     this.#promise(copy, epoch);
     // Entries in flight from the old primary are no longer acknowledged. Without this refusal it could wait forever
@@ -111,6 +111,13 @@ export class Follower {
     );
     copy.waiting.push({ kind: 'promise', stream, epoch, record: 0 });
     this.runContinuations(copy);
+  }
+
+  /** A restarted primary asks for the position in this way. It must also learn of its entries that are on their way to the disk. */
+  #refuseFence(copy: PartitionReplica, stream: number | undefined, epoch: number): void {
+    if (copy.isIdle || epoch > 1 || copy.reign) return this.#answerFence(copy, stream, epoch, false);
+    copy.waiting = copy.waiting.filter(({ kind }) => kind !== 'refuse-fence');
+    copy.waiting.push({ kind: 'refuse-fence', stream, epoch, record: 0 });
   }
 
   #isPlausible(copy: PartitionReplica, claimed: number, stream: number | undefined): boolean {
@@ -365,6 +372,9 @@ export class Follower {
       }
       case 'removed':
         return undefined;
+      case 'refuse-fence':
+        this.#answerFence(copy, step.stream, step.epoch, false);
+        return undefined;
       case 'answer-fence':
         this.#answerFence(copy, step.stream, step.epoch, step.epoch >= copy.promisedEpoch);
         return undefined;
@@ -391,6 +401,7 @@ export class Follower {
       this.#refuse(stream, copy, item.epoch, 'not-attached');
       return undefined;
     }
+    copy.refillTo = copy.durable < copy.refillTo ? item.seq : 0;
     if (aside) {
       const from = { epoch: copy.lineage.epochAt(common + 1), seq: common + 1 };
       const to = copy.position;

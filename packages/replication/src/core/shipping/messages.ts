@@ -265,6 +265,8 @@ export type ReplicationEffect =
       readonly epoch: number;
       readonly by: NodeId;
       readonly promised: number;
+      /** The replica has entries of this epoch that the primary has lost. The primary has made that promise itself, and stepped down. */
+      readonly hasLostEntries?: true;
     }
   /**
    * A replica that does not count toward the quorum has every entry that the primary had when the replica attached.

@@ -26,7 +26,12 @@ export interface Following {
 export type Continuation =
   | { readonly kind: 'reconcile'; readonly stream: number; readonly item: EpochHistoryItem; readonly record: 0 }
   | { readonly kind: 'answer-position'; readonly stream: number; readonly epoch: number; readonly record: number }
-  | { readonly kind: 'promise'; readonly stream: number | undefined; readonly epoch: number; readonly record: 0 }
+  | {
+      readonly kind: 'promise' | 'refuse-fence';
+      readonly stream: number | undefined;
+      readonly epoch: number;
+      readonly record: 0;
+    }
   | {
       readonly kind: 'answer-fence';
       readonly stream: number | undefined;
@@ -89,6 +94,8 @@ export class PartitionReplica {
   hasStore = true;
   /** The first committed entry that the latest primary lacks. Without a store, the replica then does not follow it. */
   disputed: number | undefined;
+  /** After a loss of entries, the replica grants no fence until it has this many. Infinite until a primary has shown its log. */
+  refillTo = 0;
   /** The last entry of the append in flight that followers may have already, or 0. */
   shippedEarly = 0;
   /** The epoch that the record promises while this primary ships early, and the first record that does. See `EarlyShipping`. */

@@ -162,13 +162,28 @@ export class PrimaryRole {
     for (const item of items) {
       const copy = this.#shared.replicas.get(item.partition);
       const cursor = copy?.reign?.epoch === item.epoch ? copy.reign.cursors.get(peer.node) : undefined;
-      // A replica with more entries than this primary has durably does not follow it.
-      if (copy === undefined || cursor === undefined || item.seq > copy.durable) continue;
+      if (copy === undefined || cursor === undefined) continue;
+      if (item.seq > Math.max(copy.durable, copy.shippedEarly)) this.#endEpochAfterLoss(copy, item.epoch, peer.node);
+      if (item.seq > copy.durable) continue;
       cursor.countsTowardQuorum = peer.storage === cursor.storage;
       this.#shipper.attached(peer, copy, cursor, item.seq, item.resume);
       this.#checkReady(peer, copy, cursor);
       this.#count(copy, now);
     }
+  }
+
+  /** A replica has more of this epoch than its primary has shipped. Further entries would get the numbers of the lost ones. */
+  #endEpochAfterLoss(copy: PartitionReplica, epoch: number, by: NodeId): void {
+    const promised = (copy.promisedEpoch = epoch + 1);
+    this.stepDown(copy);
+    this.#shared.effects.push({
+      kind: 'fenced-by-epoch',
+      partition: copy.partition,
+      epoch,
+      by,
+      promised,
+      hasLostEntries: true,
+    });
   }
 
   appended(peer: Peer, items: readonly AppendedItem[], now: Instant): void {
@@ -455,6 +470,7 @@ export class PrimaryRole {
       committed: 0,
     };
     copy.reign = reign;
+    copy.refillTo = 0;
     if (copy.durable >= openSeq) {
       this.#opened(copy, reign);
       this.#count(copy, now);

@@ -397,6 +397,12 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return acked + (snapshot?.partition === partition ? snapshot.chunks : 0);
   }
 
+  /** A stale replica may lack entries that it has acknowledged, and grants no fence until it has caught up. @internal */
+  setStale(partition: number, isStale: boolean): void {
+    const copy = replicaOf(this.#shared, partition);
+    copy.refillTo = !isStale ? 0 : copy.following ? copy.primarySeq : Infinity;
+  }
+
   /** The stream to a node, once its handshake is complete. @internal */
   streamTo(node: NodeId): number | undefined {
     const peer = this.#peers.get(node);

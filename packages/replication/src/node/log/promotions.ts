@@ -1,7 +1,7 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { comparePositions, type Position } from '../../core/index.js';
 import { highestPromise, type ReplicaReport } from '../../core/log/replica-set.js';
-import { resumptionOf } from '../../core/log/resumption.js';
+import { resumptionOf, wasReclaiming } from '../../core/log/resumption.js';
 import { messageOf } from './errors.js';
 import type { LogStorage } from './log-storage.js';
 import type { ReplicaLinks, Request } from './replica-links.js';
@@ -13,6 +13,8 @@ const patienceMs = 5_000;
 const pauseMsMax = 500;
 /** How long a restarted primary that has heard from a majority waits for the rest. With all, it skips no position. */
 const graceMs = 200;
+/** How long a primary that restarts during a promotion leaves it to another replica, whose promotion it may be. */
+const rivalMs = 1_000;
 
 /**
  * Joins a log, and makes this replica its primary, by the rules of `ReplicaSet`.
@@ -51,6 +53,10 @@ export class Promotions {
     }
     if (!changes.ended) this.#driver.start();
     if (this.#driver.isResuming) await this.#resume();
+    else if (wasReclaiming(replicas, this.#driver.report(), this.#storage.replica.lineage.steps)) {
+      await changes.sleep(rivalMs);
+      await this.#reclaim();
+    }
     for (let tries = 0; this.isFounding && !changes.ended; tries++) {
       const reports = await this.#survey();
       if (reports.some(({ position }) => position.seq > 0)) break;
@@ -71,12 +77,22 @@ export class Promotions {
     if (request.kind !== 'stream') driver.dispatch({ kind: 'peer-back', peer: from });
     if (request.kind !== 'report' && !driver.core) throw new Error('it is new, and has yet to reach all replicas');
     if (request.kind === 'fence') return driver.fence(request.epoch);
+    if (request.kind === 'report') await this.#syncEntriesOf(from);
     if (request.kind === 'ship') {
       const reports = await this.#survey();
       // A late request must not depose the primary of a later promotion.
       if (highestPromise(reports) === request.epoch) await this.#elect(reports, true);
     }
     return driver.report();
+  }
+
+  /** A restarted primary must also learn of its entries that are on their way to this disk. */
+  async #syncEntriesOf(primary: NodeId): Promise<void> {
+    const { replica } = this.#storage;
+    const { epoch, seq } = replica.lineage;
+    if (replica.isIdle || replica.reign || this.#settings.replicas.ownerOf(epoch) !== primary) return;
+    const isSynced = await this.#driver.changes.until(() => replica.isIdle || replica.durable >= seq, patienceMs);
+    if (!isSynced) throw new Error('it cannot write to its disk');
   }
 
   async #join(): Promise<boolean> {

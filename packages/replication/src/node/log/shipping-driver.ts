@@ -67,8 +67,11 @@ export class ShippingDriver {
   /** Gives up the vote of this replica, as if its directory were empty, if the reports prove that it has lost entries. */
   checkForLoss(reports: readonly ReplicaReport[]): void {
     const witness = witnessOfLoss(this.#settings.replicas, this.report(), reports);
-    if (!witness) return;
-    this.loss = `this directory has lost entries that ${witness.id} got from it, as an older copy would; it is being refilled`;
+    if (witness) this.#noteLoss(witness.id, 'it is being refilled');
+  }
+
+  #noteLoss(witness: NodeId, remedy: string): void {
+    this.loss = `this directory has lost entries that ${witness} got from it, as an older copy would; ${remedy}`;
     this.#storage.isVoter = false;
     void this.#save();
   }
@@ -208,6 +211,7 @@ export class ShippingDriver {
       case 'fenced-by-epoch': {
         const { replicas } = this.#settings;
         const { epoch, promised } = effect;
+        if (effect.hasLostEntries) this.#noteLoss(effect.by, 'promote a replica to refill it');
         // This primary has forgotten a later epoch of its own term, and must not open that again.
         return this.promise(replicas.isRenewal(epoch, promised) ? replicas.afterTerm(epoch) : promised);
       }
