@@ -168,3 +168,20 @@ test.each([
   slow.advance(10_000);
   for (const map of [fast, slow]) expect(map.value('key')).toBe(shown === 2 ? 2 : 1);
 });
+
+test.each([true, false])(
+  'a key that returns without a deadline gets nothing of its expired value: collects %s',
+  (collects) => {
+    const [fast, slow] = [replica('a', collects), replica('b', collects)];
+    fast.set('key', 9, 9_990);
+    exchange(fast, slow);
+    fast.advance(9_990);
+    fast.advance(10_010);
+    slow.advance(9_950);
+    fast.set('key', 1);
+    exchange(fast, slow);
+    slow.set('key', slow.value('key')! + 1);
+    exchange(slow, fast);
+    for (const map of [fast, slow]) expect([map.advance(99_000), map.value('key')]).toEqual([[], 2]);
+  },
+);

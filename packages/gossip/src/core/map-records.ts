@@ -11,7 +11,9 @@ import {
   type Change,
   type MapTree,
 } from './map-trees.js';
+import { clockSkewMsMax } from './peer-clocks.js';
 import { markOf } from './push-messages.js';
+import { RecentKeys } from './recent-keys.js';
 import { StoredActor } from './stored-actor.js';
 
 /** A key that leaves a marker. */
@@ -50,6 +52,8 @@ export class MapRecords<Value> {
   readonly #creations: Creations<Value>;
   /** What readers get of the keys that have creations. */
   readonly #views = new Map<string, Value>();
+  /** Keys that a slower clock may still show. */
+  readonly #justExpired = new RecentKeys(clockSkewMsMax);
   #size = 0;
   #changes: Change[] = [];
   #regainedKey: string | undefined;
@@ -151,12 +155,13 @@ export class MapRecords<Value> {
     this.#creations.advance(nowMs, (key) => {
       if (this.#creations.of(key).every(({ expiresAt }) => expiresAt === 0)) expired.push(key);
     });
+    this.#justExpired.advance(nowMs, expired);
     return expired;
   }
 
   /** Names the creation or the life that the next `set` writes to. The first life has no name. */
   nextTarget(key: string, isExpiring: boolean): string | undefined {
-    if (isExpiring || !this.#isInSlot(key))
+    if (isExpiring || !this.#writesSlot(key))
       return this.#creations.nameOf(key, this.#targetOf(key, isExpiring), isExpiring);
     const life = this.#lifeToWrite(key);
     return life === 0 ? undefined : `${life}`;
@@ -165,7 +170,7 @@ export class MapRecords<Value> {
   /** Returns the tree that was written. Changes nothing if it throws. */
   set(key: string, value: Value, ttlMs?: number): MapTree {
     if (ttlMs !== undefined) this.#setExpiring(key, value, ttlMs);
-    else if (this.#isInSlot(key)) return this.#setSlot(key, value);
+    else if (this.#writesSlot(key)) return this.#setSlot(key, value);
     else this.#creations.write(key, this.#targetOf(key, false), value, undefined);
     return creationsTree;
   }
@@ -231,6 +236,11 @@ export class MapRecords<Value> {
 
   #hasMoved(key: string): boolean {
     return this.#moved.has(key) && !this.#isDeleted(key, this.#moved.get(key));
+  }
+
+  /** Only a creation says when it began, so that a slower clock ends the expired value before an `update` can copy it. */
+  #writesSlot(key: string): boolean {
+    return this.#isInSlot(key) && (!this.#justExpired.has(key) || this.#slots.get(key)?.value !== undefined);
   }
 
   #isInSlot(key: string): boolean {
