@@ -130,7 +130,7 @@ export class MemoryRun {
         .finally(allOf(...ends));
     const hasEnded = await attempt(
       () => this.#live(),
-      new DriverContract((what) => this.#contractBroken(what)).watch(),
+      this.#driverContract().watch(),
       plant(),
       this.#settings.habits.includes('liar')
         ? plantLiar(random.pick(this.#plan.names), random, this.#count)
@@ -140,12 +140,11 @@ export class MemoryRun {
     return this.#result();
   }
 
-  #contractBroken(what: string): void {
-    const hasOlderDisk = this.#nemesis.caused.some(
-      (fault) => fault.kind === 'older-disk' && what.startsWith(`${fault.node} `),
-    );
-    if (hasOlderDisk && what.endsWith('a vote was forgotten')) this.#count('lost-vote');
-    else this.#violation('driver-contract', what);
+  #driverContract(): DriverContract {
+    const contract = new DriverContract((what) => this.#violation('driver-contract', what));
+    contract.hasOlderDisk = (node) =>
+      this.#nemesis.caused.some((fault) => fault.kind === 'older-disk' && fault.node === node);
+    return contract;
   }
 
   async #live(): Promise<void> {

@@ -18,6 +18,7 @@ export interface BuiltInCoordinatorPorts extends CoordinatorPorts {
   send(to: NodeId, message: ControlMessage): void;
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
+  isDiskFull(): boolean;
   /** A node requests a lease under that version of the map. */
   heardOfVersion(from: NodeId, version: number, now: Instant): void;
 }
@@ -53,6 +54,7 @@ export class BuiltInCoordinator implements Coordinator {
       persist: (bytes) => ports.persist(bytes),
       accepted: (version) => void this.#granter.handle({ kind: 'map-accepted', mapEpoch: version }, now),
       knows: (voter) => ports.knows(voter),
+      isDiskFull: () => ports.isDiskFull(),
       distrusted: (from, claim, at) => ports.distrusted(from, claim, at),
     });
     this.#granter = new LeaseGranter({ now, mapEpoch: this.#register.acceptedVersion, fresh }, lease);
@@ -79,6 +81,9 @@ export class BuiltInCoordinator implements Coordinator {
   }
   replaceRegister(vote: Accepted<MapContent>, now: Instant): void {
     this.#register.replace(vote, now);
+  }
+  suspendVote(now: Instant): readonly NodeId[] {
+    return this.#register.check?.disprove(now) ?? [];
   }
   found(content: MapContent, then: (now: Instant) => void): void {
     if (!this.#register.isFounding) this.#register.found(content, then, this.#firstVersion);
@@ -112,8 +117,7 @@ export class BuiltInCoordinator implements Coordinator {
 
   askLease(to: Voter, request: LeaseRequest, now: Instant): void {
     if (to.id !== this.#self.id) return this.#ports.send(to.id, { kind: 'lease-request', request });
-    for (const { reply } of this.#granter.handle({ kind: 'request-received', from: this.#self.id, request }, now))
-      this.#ports.leaseAnswered(this.#self, reply, now);
+    this.#answerLease(to.id, request, now);
   }
   /** The voters notice that no further request arrives. */
   release(): void {
@@ -140,9 +144,7 @@ export class BuiltInCoordinator implements Coordinator {
       case 'lease-request': {
         const { request } = message;
         if (request.kind === 'renew') this.#ports.heardOfVersion(from, request.mapEpoch, now);
-        for (const { to, reply } of this.#granter.handle({ kind: 'request-received', from, request }, now))
-          this.#ports.send(to, { kind: 'lease-reply', storageId: this.#self.storageId, reply });
-        return;
+        return this.#answerLease(from, request, now);
       }
       case 'lease-reply':
         return this.#ports.leaseAnswered({ id: from, storageId: message.storageId }, message.reply, now);
@@ -157,5 +159,14 @@ export class BuiltInCoordinator implements Coordinator {
   persistFailed(now: Instant): boolean {
     this.#register.persistFailed(now);
     return true;
+  }
+
+  #answerLease(from: NodeId, request: LeaseRequest, now: Instant): void {
+    const { check } = this.#register;
+    if (request.kind === 'renew' && check?.isHolding)
+      return check.hold(from, 'lease', (at) => this.#answerLease(from, request, at), now);
+    for (const { reply } of this.#granter.handle({ kind: 'request-received', from, request }, now))
+      if (from === this.#self.id) this.#ports.leaseAnswered(this.#self, reply, now);
+      else this.#ports.send(from, { kind: 'lease-reply', storageId: this.#self.storageId, reply });
   }
 }

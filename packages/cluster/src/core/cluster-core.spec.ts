@@ -47,22 +47,33 @@ describe('a node of three that asks for its lease', () => {
   const acceptor = initialState(contentOf(mapOf(['n1', 'n2', 'n3'], [placed('n1', ['n2', 'n3'])])), voters);
   const sent = (effects: readonly ClusterEffect[]): readonly ControlMessage[] =>
     effects.flatMap((effect) => (effect.kind === 'send-control' ? [decodeControl(effect.bytes)!] : []));
-  const hear = (core: ClusterCore, message: ControlMessage, now: Instant): readonly ControlMessage[] =>
-    sent(core.handle({ kind: 'control-received', from: node('n2'), bytes: encodeControl(message) }, now));
+  const hear = (core: ClusterCore, message: ControlMessage, now: Instant, from = 'n2'): readonly ControlMessage[] =>
+    sent(core.handle({ kind: 'control-received', from: node(from), bytes: encodeControl(message) }, now));
   const attemptIn = (messages: readonly ControlMessage[]): number =>
     messages.flatMap((message) => (message.kind === 'lease-request' ? [message.request.attempt] : []))[0]!;
-  /** Starts the node, which reads the map from the second voter. Returns the number of its first lease request. */
+  /** Starts the node, which reads the map from the other voters. Returns the number of its first lease request. */
   const started = (seed: number) => {
     const core = coreOf(seed, { acceptor, fresh: false });
     const [read] = sent(core.handle({ kind: 'cluster-joined', clusterId, bootstraps: false }, start.now));
     if (read?.kind !== 'register' || read.message.to !== 'acceptor') throw new Error('no read of the register');
-    const [reply] = new Acceptor('n2-disk', acceptor).handle(
-      { kind: 'request-received', from: node('n1'), request: read.message.request },
-      start.now,
-    );
-    if (reply?.kind !== 'send') throw new Error('no reply');
-    const message = { to: 'proposer', reply: reply.reply } as const;
-    return { core, attempt: attemptIn(hear(core, { kind: 'register', message }, start.now)) };
+    const answers = ['n2', 'n3'].flatMap((from) => {
+      const request = { ...read.message.request, storageId: `${from}-disk` };
+      const [reply] = new Acceptor(request.storageId, acceptor).handle(
+        { kind: 'request-received', from: node('n1'), request },
+        start.now,
+      );
+      if (reply?.kind !== 'send') throw new Error('no reply');
+      // The first answer is for the check of the node's own vote.
+      return [{ round: 0, proposer: 'n1.0' }, request.ballot].flatMap((ballot) =>
+        hear(
+          core,
+          { kind: 'register', message: { to: 'proposer', reply: { ...reply.reply, ballot } } },
+          start.now,
+          from,
+        ),
+      );
+    });
+    return { core, attempt: attemptIn(answers) };
   };
 
   test('begins with another number in each run, so that answers to an earlier run do not count', () => {

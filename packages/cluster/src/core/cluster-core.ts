@@ -173,6 +173,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           ...ports,
           send: (to, message) => this.#outbox.send(to, message),
           knows: (voter) => this.#neighbours.knows(voter),
+          isDiskFull: () => this.#room.cannotWrite(this.#id),
           heardOfVersion: (from, version, now) => this.#source.heardOfVersion(from, version, now),
         },
       );
@@ -202,6 +203,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         (this.#neighbours.isLeavingForGood(node) && !this.#neighbours.mayReturn(node, this.#options.lostMs, this.#now)),
       hasFailed: (node) => this.#neighbours.isLost(node, this.#now),
       canLead: (node) => !this.#room.cannotWrite(node) && !this.#signs.declines(node),
+      suspendVote: () => this.#coordinator.suspendVote?.(this.#now) ?? [],
+      setStale: (partition, isStale) => this.#replication?.setStale(partition, isStale),
       hasRoomForEpoch: (map) => !this.#room.cannotWrite(this.#id) && this.#room.mayChange(map),
     });
     this.#assignments = new Assignments(this.#id, {
@@ -926,6 +929,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           this.#fenced(effect, now);
           break;
         case 'fenced-by-epoch':
+          if (effect.hasLostEntries) this.#restart.lostWhileLeading(effect.partition, effect.by);
           this.#fencedBy(effect, now);
           break;
         case 'implausible-claim':

@@ -76,6 +76,8 @@ export interface Coordinator {
   acceptedAs(state: RegisterState<MapContent>): RegisterState<MapContent> | undefined;
   /** Another node has named the voters, while this node knows none. */
   heardRumour(state: RegisterState<MapContent>): void;
+  /** The disk of this node has gone back in time. Returns the voters whose answers it needs before it votes again. */
+  suspendVote?(now: Instant): readonly NodeId[];
 
   // The leases.
   /** Sends the request of a lease holder or a failover. */

@@ -23,6 +23,7 @@ import {
 import { cachedMapCodec } from './cached-map-codec.js';
 import type { RegisterOutcome } from './coordinator.js';
 import { RegisterTimeout } from './register-timeout.js';
+import { queryRound, VoteCheck } from './vote-check.js';
 
 /** What the participant needs from the cluster node. Messages to this node itself are delivered internally. */
 export interface RegisterPorts {
@@ -32,6 +33,7 @@ export interface RegisterPorts {
   accepted(version: number): void;
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
+  isDiskFull(): boolean;
   /** Another node has sent an impossible claim. */
   distrusted(from: NodeId, claim: string, now: Instant): void;
 }
@@ -67,6 +69,7 @@ export class RegisterParticipant {
   #hasLostVote = false;
   #isWriting = false;
   #isReplaced = false;
+  #check: VoteCheck | undefined;
 
   constructor(
     self: NodeId,
@@ -83,6 +86,17 @@ export class RegisterParticipant {
     const state = stored?.accepted?.state;
     this.#durable = state;
     if (state) this.learnVoters(state);
+    if (stored?.accepted)
+      this.#check = new VoteCheck({ id: self, storageId }, stored.accepted, {
+        send: (to, request) => ports.send(to, { to: 'acceptor', request }),
+        mayAdopt: (vote) => this.#mayAdopt(vote.state),
+        adopt: (vote, promised, now) => this.#adopt(vote, promised, now),
+      });
+  }
+
+  /** The check of the vote that this node has found on its disk. */
+  get check(): Pick<VoteCheck, 'isHolding' | 'hold' | 'disprove'> | undefined {
+    return this.#check;
   }
 
   /** The version of the state that this node last accepted as a voter. It need not be chosen. */
@@ -120,8 +134,7 @@ export class RegisterParticipant {
     return this.#waiting.size;
   }
   get nextWake(): Instant | undefined {
-    const [read, write] = [this.#proposers?.[0].nextWake(), this.#proposers?.[1].nextWake()];
-    return read === undefined || (write !== undefined && write < read) ? write : read;
+    return earlier(earlier(this.#proposers?.[0].nextWake(), this.#proposers?.[1].nextWake()), this.#check?.nextWake);
   }
 
   /** Creates a register, with this node as its only voter at first. */
@@ -143,6 +156,7 @@ export class RegisterParticipant {
     const { promised } = this.#acceptor;
     const state = { promised: compareBallots(promised, accepted.ballot) > 0 ? promised : accepted.ballot, accepted };
     this.#isReplaced = true;
+    this.#check = undefined;
     this.#founding = { state, then: () => undefined };
     this.#toStore = undefined;
     this.#proposers = this.#newProposers(accepted.state);
@@ -161,6 +175,7 @@ export class RegisterParticipant {
     this.#acceptor.handle({ kind: 'chosen', version: state.version }, now);
     const isVoter = state.voters.some(({ id, storageId }) => id === this.#self && storageId === this.#storageId);
     this.#toStore = isVoter ? state : undefined;
+    if (!isVoter && !state.previousVoters) this.#check = undefined;
     this.learnVoters(state);
     const [reader, writer] = this.#known();
     const voted = this.acceptedAs(state) && this.#acceptor.accepted;
@@ -231,6 +246,8 @@ export class RegisterParticipant {
   }
 
   wake(event: Wake, now: Instant): void {
+    this.#check?.wake(now);
+    this.#deliverLocal(now);
     for (const proposer of this.#proposers ?? [])
       if ((proposer.nextWake() ?? Infinity) <= now) this.#propose(proposer.handle(event, now), now);
   }
@@ -258,6 +275,29 @@ export class RegisterParticipant {
     this.#hasLostVote ||= !this.#founding || this.#isReplaced;
     this.#founding = undefined;
     if (this.#hasLostVote) this.#acceptor.handle({ kind: 'persist-failed' }, now);
+  }
+
+  /** A state from before a recovery has a lower version. One from after it is only for the survivors. */
+  #mayAdopt({ version, voters, value }: RegisterState<MapContent>): boolean {
+    const members = [...voters, ...value.roster.filter(({ state }) => state === 'active')];
+    const known = [...(this.vote?.state.voters ?? []), ...voters.filter((voter) => this.#ports.knows(voter))];
+    return (
+      version >= this.acceptedVersion &&
+      members.some(({ storageId }) => storageId === this.#storageId) &&
+      isMajority(voters, new Set(known.map(voterKey)))
+    );
+  }
+
+  #adopt({ ballot, state }: Accepted<MapContent>, promised: Ballot, now: Instant): void {
+    // Behind a write that waits for room, the acceptor would not even answer reads.
+    if (this.#ports.isDiskFull()) return;
+    const storageId = this.#storageId;
+    for (const request of [
+      { kind: 'accept', storageId, ballot, state },
+      { kind: 'prepare', storageId, ballot: promised, votersVersion: state.votersVersion },
+    ] as const)
+      this.#vote(this.#acceptor.handle({ kind: 'request-received', from: this.#self, request }, now), now);
+    this.#ports.accepted(this.acceptedVersion);
   }
 
   #isStale(vote: RegisterState<MapContent> | undefined): boolean {
@@ -292,8 +332,15 @@ export class RegisterParticipant {
 
   #deliver(from: NodeId, message: RegisterMessage<MapContent>, now: Instant): void {
     if (message.to === 'acceptor' && this.#founding) return;
+    if (message.to === 'acceptor' && this.#check?.isHolding) {
+      const { kind, ballot } = message.request;
+      if (kind !== 'read' || ballot.round !== queryRound)
+        return this.#check.hold(from, ballot.proposer, (at) => this.#deliver(from, message, at), now);
+      this.#check.heardFrom(from, now);
+    }
     if (message.to === 'acceptor')
       return this.#vote(this.#acceptor.handle({ kind: 'request-received', from, request: message.request }, now), now);
+    if (message.reply.ballot.round === queryRound) return this.#check?.answered(from, message.reply, now);
     this.#readTimeout.replied(from);
     // A voter whose disk is full or hangs still answers reads.
     if (message.reply.kind !== 'readout') this.#changeTimeout.replied(from);
@@ -362,6 +409,10 @@ export class RegisterParticipant {
     for (let message = this.#local.shift(); message; message = this.#local.shift())
       this.#deliver(this.#self, message, now);
   }
+}
+
+function earlier(a: Instant | undefined, b: Instant | undefined): Instant | undefined {
+  return a === undefined || (b !== undefined && b < a) ? b : a;
 }
 
 function makerOf({ proposer }: Ballot): string {

@@ -13,7 +13,8 @@ import type { Outbox } from './outbox.js';
 export const queryEpoch = 1;
 const askAgainMs = 1_000;
 /** How long the remaining followers are awaited, unless they are known to have failed. After an outage, they start at about the same time. */
-const graceMs = 1_000;
+const graceMs = { connected: 1_000, absent: 500 };
+const lossOfEntries = 'the disk of this node has lost entries that it had synced, as an older copy would';
 
 interface RestartCheckPorts {
   readonly id: NodeId;
@@ -27,6 +28,10 @@ interface RestartCheckPorts {
   hasFailed(node: NodeId): boolean;
   canLead(node: NodeId): boolean;
   hasRoomForEpoch(map: ClusterMap): boolean;
+  /** Returns the voters without which this node does not vote again. */
+  suspendVote(): readonly NodeId[];
+  /** A stale replica has no say in a failover until it has caught up. */
+  setStale(partition: number, isStale: boolean): void;
 }
 
 interface Check {
@@ -61,6 +66,8 @@ export class RestartCheck {
   /** A lease is granted only under the newest map. Later roles are given to this process, for the logs that it has. */
   #leasedAt: Instant | undefined;
   #hasLostEntries = false;
+  /** The replicas that this node had as a follower when it learned of its loss. */
+  readonly #stale = new Set<number>();
 
   constructor(ports: RestartCheckPorts) {
     this.#ports = ports;
@@ -104,9 +111,22 @@ export class RestartCheck {
     return open?.delete(partition) === true && open.size === 0;
   }
 
+  /** A follower that was not asked has shown a loss, and this primary has stepped down. */
+  lostWhileLeading(partition: number, follower: NodeId): void {
+    this.#ports.outbox.report('warn', `${lossOfEntries}: it opens a new epoch, and appends them again`, {
+      partition,
+      follower,
+    });
+  }
+
   /** Ends the checks that have passed. Returns the change of the map that the others need. */
   review(map: ClusterMap, now: Instant): MapContent | undefined {
     if (this.#leasedAt !== undefined && !this.#hasLostEntries) this.#lookForLoss(map);
+    for (const partition of this.#stale) {
+      if (!this.#ports.isGivenUp(map.table[partition]!.primary)) continue;
+      this.#stale.delete(partition);
+      this.#ports.setStale(partition, false);
+    }
     let table: PartitionPlacement[] | undefined;
     for (const [partition, check] of this.#checks) {
       const placement = map.table[partition]!;
@@ -144,19 +164,23 @@ export class RestartCheck {
   }
 
   #judge(map: ClusterMap, partition: number, check: Check, now: Instant): Verdict {
-    const { followers, epoch } = map.table[partition]!;
+    const { followers, epoch, moving } = map.table[partition]!;
     const own = this.#own(partition).position;
     const answers = followers.flatMap((node) => {
       const position = check.positions.get(node);
       return position ? [{ node, position }] : [];
     });
     const ahead = answers.filter(({ position }) => comparePositions(position, own) > 0);
-    if (answers.length === followers.length && ahead.length === 0 && !check.hasNamedSuccessor) return 'lead';
+    // A learner is not asked, and may be ahead too.
+    if (answers.length === followers.length && !moving && ahead.length === 0 && !check.hasNamedSuccessor) return 'lead';
     if (this.#leasedAt === undefined) return 'wait';
-    const { isGivenUp, hasFailed, canLead, hasRoomForEpoch } = this.#ports;
+    const { isGivenUp, hasFailed, canLead, hasRoomForEpoch, streamTo } = this.#ports;
     const missing = followers.filter((node) => !check.positions.has(node) && !isGivenUp(node));
     if (missing.length > 0) {
-      if (!missing.every(hasFailed) && now < plusMs(this.#leasedAt, graceMs)) return 'wait';
+      const waitMs = missing.some((node) => streamTo(node) !== undefined) ? graceMs.connected : graceMs.absent;
+      // Half of the replicas include one of every quorum.
+      const mayMissEntries = 2 * answers.length <= followers.length;
+      if (mayMissEntries && !missing.every(hasFailed) && now < plusMs(this.#leasedAt, waitMs)) return 'wait';
       if (answers.length < this.#answersNeeded(map, partition)) return 'wait';
     }
     const [best] = ahead
@@ -168,29 +192,47 @@ export class RestartCheck {
     return own.epoch === epoch && !check.hasNamedSuccessor && !hasRoomForEpoch(map) ? 'lead' : 'renew';
   }
 
-  /** Half of the replicas include one of every quorum. This one counts among them, unless it is known to have lost entries. */
+  /** A majority with this replica. If that is known to have lost entries, one of every quorum without it. */
   #answersNeeded({ table, policies }: ClusterMap, partition: number): number {
     const { followers, provisional } = table[partition]!;
-    const half = Math.ceil((followers.length + 1) / 2);
-    if (this.#hasLostEntries) return half;
-    return provisional || policies.partitionPolicy === 'available' ? 0 : half - 1;
+    if (this.#hasLostEntries) return Math.ceil((followers.length + 1) / 2);
+    return provisional || policies.partitionPolicy === 'available' ? 0 : Math.ceil(followers.length / 2);
   }
 
   /** A primary syncs an entry before it ships it, unless it has stored a fence against its epoch. */
-  #lookForLoss({ table }: ClusterMap): void {
+  #lookForLoss(map: ClusterMap): void {
     for (const [partition, { positions }] of this.#checks) {
-      const { epoch } = table[partition]!;
+      const { epoch } = map.table[partition]!;
       const { position: own, promised } = this.#own(partition);
       for (const [follower, position] of positions) {
         if (position.epoch !== epoch || promised > epoch || comparePositions(position, own) <= 0) continue;
-        this.#hasLostEntries = true;
-        return this.#ports.outbox.report(
-          'warn',
-          'the disk of this node has lost entries that it had synced, as an older copy would: its followers take over and refill it',
-          { partition, follower, entry: own.seq, followerEntry: position.seq },
-        );
+        this.#ports.outbox.report('warn', `${lossOfEntries}: its followers take over and refill it`, {
+          partition,
+          follower,
+          entry: own.seq,
+          followerEntry: position.seq,
+        });
+        return this.#distrustDisk(map);
       }
     }
+  }
+
+  /** The vote and the other replicas on this disk are just as old, so they count as little as those of an empty one. */
+  #distrustDisk({ table, policies }: ClusterMap): void {
+    const { id, outbox, setStale, suspendVote } = this.#ports;
+    this.#hasLostEntries = true;
+    for (const [partition, { followers }] of table.entries()) {
+      if (!followers.includes(id) || policies.partitionPolicy === 'available') continue;
+      this.#stale.add(partition);
+      setStale(partition, true);
+    }
+    const voters = suspendVote().join();
+    if (voters)
+      outbox.report(
+        'warn',
+        'this node may have lost votes too, and gives none until more voters answer: start them, or recover the cluster if they are lost',
+        { voters },
+      );
   }
 
   #own(partition: number): { readonly position: Position; readonly promised: number } {

@@ -96,7 +96,8 @@ describe('the lease of a node', () => {
 });
 
 describe('a voter', () => {
-  function voting(fresh = true) {
+  /** @param shown what the other voters have stored, if they answer at its start */
+  function voting(fresh = true, shown = { b: stored, c: stored }) {
     const sent: unknown[] = [];
     const ports = {
       send: (_: unknown, message: unknown) => sent.push(message),
@@ -104,9 +105,16 @@ describe('a voter', () => {
       knows: ({ id }: { id: string }) => names.includes(id),
       distrusted: () => sent.push('distrusted'),
       heardOfVersion: nothing,
+      isDiskFull: () => false,
     };
     const start = { now: at(0), self: voter('a'), acceptor: stored, fresh };
     const coordinator = new BuiltInCoordinator(start, {}, Random.fromSeed('voter'), ports as never);
+    for (const [from, vote] of Object.entries(shown)) {
+      const ballot = { round: 0, proposer: 'a.0' };
+      const reply = { kind: 'refused', reason: 'older-voters', storageId: `${from}-disk`, ballot, ...vote } as const;
+      coordinator.received(node(from), { kind: 'register', message: { to: 'proposer', reply } }, at(0));
+    }
+    sent.length = 0;
     return {
       coordinator,
       sent,
@@ -138,6 +146,29 @@ describe('a voter', () => {
     coordinator.persisted(at(0));
     expect(sent[1]).toMatchObject({ message: { reply: { kind: 'accepted' } } });
     expect([renew(1).kind, renew(2).kind]).toEqual(['withheld', 'granted']);
+  });
+
+  test('adopts the newest vote and promise of the others after a restart', () => {
+    const accepted = { ballot: { round: 1, proposer: 'a.1' }, state: { ...first, version: 2 } };
+    const promised = { round: 9, proposer: 'c.1' };
+    const { coordinator, sent, accept, renew } = voting(false, { b: stored, c: { promised, accepted } });
+    expect([renew(1).kind, coordinator.vote]).toEqual(['withheld', accepted]);
+    accept('b');
+    coordinator.persisted(at(0));
+    coordinator.persisted(at(0));
+    expect(sent.at(-1)).toMatchObject({ message: { reply: { kind: 'refused', promised } } });
+  });
+
+  test('goes on without a silent voter, unless its disk is known to have gone back', () => {
+    const { coordinator, sent } = voting(false, { b: stored });
+    const request = { kind: 'renew', attempt: 1, mapEpoch: 1 } as const;
+    const grantsBy = (ms: number) => {
+      coordinator.received(node('b'), { kind: 'lease-request', request }, at(ms));
+      coordinator.wake({ kind: 'wake' }, at(ms));
+      return sent.splice(0).some(({ kind }) => kind === 'lease-reply');
+    };
+    expect([grantsBy(499), grantsBy(500)]).toEqual([false, true]);
+    expect([coordinator.suspendVote(at(600)), grantsBy(60_000)]).toEqual([['c'], false]);
   });
 
   test('neither grants nor accepts below a map that is chosen', () => {

@@ -24,6 +24,10 @@ export class DriverContract {
   readonly #streams = new WeakMap<ClusterCore, Map<number, 'open' | 'closed'>>();
   /** The votes by node and disk. */
   readonly #votes = new Map<string, Vote>();
+  /** The last ballot that each has accepted together with another. An older disk must have it back before it votes. */
+  readonly #witnessed = new Map<string, Ballot>();
+  /** Whether a node may start from an older copy of its disk. */
+  hasOlderDisk: (node: string) => boolean = () => false;
   readonly #asked = new WeakMap<ClusterCore, Vote>();
 
   /** @param broken called with each guarantee that was broken */
@@ -72,7 +76,10 @@ export class DriverContract {
     const { promised, accepted } = decoded.message;
     const vote = { promised, accepted: accepted?.ballot ?? ballotZero };
     const name = nameOf(core);
-    const before = this.#votes.get(name);
+    const witnessed = this.#witnessed.get(name) ?? ballotZero;
+    const before = this.hasOlderDisk(core.card.id)
+      ? { promised: witnessed, accepted: witnessed }
+      : this.#votes.get(name);
     if (
       before &&
       (compareBallots(vote.promised, before.promised) < 0 || compareBallots(vote.accepted, before.accepted) < 0)
@@ -86,7 +93,10 @@ export class DriverContract {
 
   #votePersisted(core: ClusterCore): void {
     const vote = this.#asked.get(core);
-    if (vote !== undefined) this.#votes.set(nameOf(core), vote);
+    if (vote === undefined) return;
+    this.#votes.set(nameOf(core), vote);
+    const alike = [...this.#votes].filter(([, { accepted }]) => compareBallots(accepted, vote.accepted) === 0);
+    if (alike.length > 1) for (const [name] of alike) this.#witnessed.set(name, vote.accepted);
   }
 }
 

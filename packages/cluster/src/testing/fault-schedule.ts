@@ -125,11 +125,15 @@ export function olderDisk(random: Random, nodes: readonly string[], fromMs: numb
     { atMs: atMs + downMs, kind: 'restart', node: each },
   ];
   const others = nodes.filter((each) => each !== node);
+  const lagging = random.pick(others);
+  // It then misses all that the older disk loses, and the two look like a sound majority.
+  const staysAway = random.chance(0.5);
+  const running = others.filter((each) => !staysAway || each !== lagging);
   const schedule: ClusterFault[] = [
     // The oldest copies also lack the votes and promises of this failover.
-    ...down(random.pick(others), fromMs + 500, 1_200),
+    ...down(lagging, fromMs + 500, staysAway ? backAtMs - fromMs - 500 : 1_200),
     { atMs: backAtMs - forMs, kind: 'older-disk', node, forMs },
-    ...(random.chance(0.75) ? others.flatMap((each) => down(each, backAtMs, 1 + random.below(300))) : []),
+    ...(random.chance(0.75) ? running.flatMap((each) => down(each, backAtMs, 1 + random.below(300))) : []),
   ];
   return schedule.sort((a, b) => a.atMs - b.atMs);
 }

@@ -26,6 +26,7 @@ export async function runAccountTrial({
   const violations: string[] = [];
   const facts = { paid: 0, reads: 0, 'reads without a replica': 0, 'calls failed': 0, faults: 0 };
   let [isOpen, isEmpty, newestToken] = [false, false, 0];
+  const tokens = new Set<number>();
   const cluster: Cluster<Account> = new Cluster({
     seed,
     nodes: 4,
@@ -52,6 +53,8 @@ export async function runAccountTrial({
     const { node } = machine;
     while (!isEmpty && machine.node === node) {
       const work = async ({ token }: { token: number }): Promise<boolean> => {
+        if (tokens.has(token)) violations.push(`token ${token} was given twice`);
+        tokens.add(token);
         const balance = await read(machine);
         if (balance < 1) return false;
         await machine.append('account', encodeBalance(token, balance - 1));

@@ -4,8 +4,8 @@ import { runAccountTrial } from './account-trial.js';
 import { TestCluster } from './test-cluster.js';
 
 /** The disk of the primary is copied after some writes. On slow disks, it ships early by then. */
-async function copied(syncMs = 0.4) {
-  const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1, syncMs });
+async function copied(syncMs = 0.4, nodes = 3) {
+  const cluster = await TestCluster.formed({ seed: 1, nodes, partitions: 1, syncMs });
   const write = async (name) => expect(await cluster.write(0, name)).toMatchObject({ kind: 'acknowledged' });
   for (let count = 0; count < 20; count++) await write(`before ${count}`);
   await cluster.run(100);
@@ -85,6 +85,56 @@ test('a primary with a sound disk resumes its epoch', async () => {
   outage(a, b, c);
   await served();
   expect(cluster.agreed.table[0]).toEqual(before);
+});
+
+test('an older voter and one that was away do not bring back an old map', async () => {
+  const { cluster, a, b, c, write, outage, served } = await copied();
+  const restore = b.copyDisk();
+  a.kill();
+  await cluster.until(() => cluster.core(b.id).map.table[0].primary !== a.id && cluster.leads(0), 10_000);
+  await write('paid');
+  const { version } = cluster.core(b.id).map;
+  restore();
+  outage(a, b, c);
+  // The voter that knows better is the last to answer.
+  await cluster.run(100);
+  c.pause(400);
+  await cluster.until(() => cluster.core(a.id)?.map !== undefined, 5_000);
+  expect(cluster.core(a.id).map.version).toBeGreaterThanOrEqual(version);
+  expect(await served()).toContain('paid');
+});
+
+test('a node that knows of its loss gives no vote until the absent voter returns, even with an empty disk', async () => {
+  const { cluster, a, b, c, write, restore, outage, served } = await copied();
+  await cluster.write(0, 'on all', 'all');
+  restore();
+  outage(a, b);
+  await cluster.run(10_000);
+  expect(cluster.driver(b.id).hasQuorum()).toBe(false);
+  c.restart('empty');
+  await cluster.run(10_000);
+  expect(await served()).toContain('on all');
+  await write('later');
+});
+
+test('a primary learns of the entries that its follower is still writing', async () => {
+  const { cluster, a, b, c, restore, served } = await copied();
+  for (const each of [b, c]) each.hangDisk(700);
+  await cluster.write(0, 'shipped', 'local');
+  await cluster.run(20);
+  restore();
+  a.restart();
+  expect(await served()).toContain('shipped');
+});
+
+test('one of two replicas is no majority', async () => {
+  const { a, b, write, restore, outage, served } = await copied(0.4, 2);
+  await write('paid');
+  restore();
+  outage(a);
+  expect(await served()).toBeUndefined();
+  b.restart();
+  expect(await served()).toContain('paid');
 });
 
 test.for(seeds(1))('locks and reads hold when a disk loses votes and entries: seed %i', async (seed) => {

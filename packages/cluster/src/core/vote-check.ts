@@ -1,0 +1,133 @@
+import { plusMs, type Instant, type NodeId } from '@engram/kernel';
+import {
+  ballotZero,
+  compareBallots,
+  isMajority,
+  voterKey,
+  type Accepted,
+  type Ballot,
+  type MapContent,
+  type RegisterReply,
+  type RegisterRequest,
+  type Voter,
+} from '@engram/placement/core';
+
+/** No proposer uses this round. Voters answer it even during their own check. */
+export const queryRound = 0;
+const askAgainMs = 200;
+/** How long the other voters have to answer, from the first message of any node. */
+const graceMs = 500;
+/** Further requests are dropped, and their senders repeat them. */
+const heldMax = 4_096;
+
+interface VoteCheckPorts {
+  send(to: NodeId, request: RegisterRequest<MapContent>): void;
+  /** Whether this node may store a vote that another voter has shown. */
+  mayAdopt(vote: Accepted<MapContent>): boolean;
+  adopt(vote: Accepted<MapContent>, promised: Ballot, now: Instant): void;
+}
+
+/**
+ * A voter may have started from an older copy of its disk. With one that has missed the same changes, it would be a majority
+ * for an old map. So it holds back its first votes and leases, reads the other voters, and adopts their newest vote and promise.
+ * For a sound disk, that is the same as the late arrival of a proposer's messages.
+ */
+export class VoteCheck {
+  readonly #self: Voter;
+  readonly #ports: VoteCheckPorts;
+  readonly #answered = new Set<NodeId>();
+  readonly #heard = new Set<NodeId>();
+  readonly #held = new Map<string, (now: Instant) => void>();
+  #newest: Accepted<MapContent>;
+  #promised = ballotZero;
+  /** `presumed`: the voter takes part, although the silent ones could have shown a loss. `disproved`: it waits for them. */
+  #phase: 'asking' | 'presumed' | 'disproved' | 'over' = 'asking';
+  #askAt: Instant | undefined;
+  #presumeAt: Instant | undefined;
+
+  constructor(self: Voter, stored: Accepted<MapContent>, ports: VoteCheckPorts) {
+    this.#self = self;
+    this.#newest = stored;
+    this.#ports = ports;
+    if (this.#isConclusive) this.#phase = 'over';
+  }
+
+  get isHolding(): boolean {
+    return this.#phase === 'asking' || this.#phase === 'disproved';
+  }
+
+  get nextWake(): Instant | undefined {
+    if (!this.isHolding || this.#askAt === undefined) return undefined;
+    return this.#presumeAt !== undefined && this.#presumeAt < this.#askAt ? this.#presumeAt : this.#askAt;
+  }
+
+  /** Puts off the answer to a request. It replaces an earlier one of the same sender and subject. */
+  hold(from: NodeId, subject: string, answer: (now: Instant) => void, now: Instant): void {
+    if (this.#held.size < heldMax) this.#held.set(`${from} ${subject}`, answer);
+    this.heardFrom(from, now);
+  }
+
+  heardFrom(from: NodeId, now: Instant): void {
+    if (!this.isHolding) return;
+    if (from !== this.#self.id && this.#phase === 'asking') this.#presumeAt ??= plusMs(now, graceMs);
+    const isBack = !this.#heard.has(from) && this.#silent.some(({ id }) => id === from);
+    if (isBack) this.#heard.add(from);
+    if (isBack || this.#askAt === undefined) this.#ask(now);
+  }
+
+  answered(from: NodeId, reply: RegisterReply<MapContent>, now: Instant): void {
+    if (!this.isHolding || reply.kind === 'accepted' || !this.#silent.some(({ id }) => id === from)) return;
+    this.#answered.add(from);
+    const { accepted } = reply;
+    if (accepted && this.#ports.mayAdopt(accepted)) {
+      if (reply.kind === 'refused' && compareBallots(reply.promised, this.#promised) > 0)
+        this.#promised = reply.promised;
+      if (compareBallots(accepted.ballot, this.#newest.ballot) > 0) this.#newest = accepted;
+    }
+    if (this.#isConclusive) this.#release('over', now);
+    else this.heardFrom(from, now);
+  }
+
+  wake(now: Instant): void {
+    if (now < (this.nextWake ?? Infinity)) return;
+    if (now >= (this.#presumeAt ?? Infinity)) this.#release('presumed', now);
+    else this.#ask(now);
+  }
+
+  /** The disk is known to have gone back. Returns the voters for which this one waits from now on. */
+  disprove(now: Instant): readonly NodeId[] {
+    if (this.#phase === 'over') return [];
+    this.#phase = 'disproved';
+    this.#presumeAt = undefined;
+    this.#ask(now);
+    return this.#silent.map(({ id }) => id);
+  }
+
+  get #silent(): readonly Voter[] {
+    return this.#newest.state.voters.filter(({ id }) => id !== this.#self.id && !this.#answered.has(id));
+  }
+
+  /** Whether every majority has another voter that has answered. */
+  get #isConclusive(): boolean {
+    const silent = this.#silent;
+    return (
+      silent.length === 0 || !isMajority(this.#newest.state.voters, new Set([this.#self, ...silent].map(voterKey)))
+    );
+  }
+
+  /** Voters of every release refuse a read that names no version of the voters, and show both their vote and their promise. */
+  #ask(now: Instant): void {
+    this.#askAt = plusMs(now, askAgainMs);
+    const ballot = { round: queryRound, proposer: `${this.#self.id}.0` };
+    for (const { id, storageId } of this.#silent)
+      this.#ports.send(id, { kind: 'read', storageId, ballot, votersVersion: 0 });
+  }
+
+  #release(phase: 'presumed' | 'over', now: Instant): void {
+    this.#phase = phase;
+    this.#ports.adopt(this.#newest, this.#promised, now);
+    const held = [...this.#held.values()];
+    this.#held.clear();
+    for (const answer of held) answer(now);
+  }
+}
