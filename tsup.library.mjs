@@ -59,10 +59,10 @@ export function library(entry, bundled = [], esmOnly = []) {
   return { ...config, noExternal: [...bundled, ...replaced], esbuildPlugins: [forBundlers] };
 }
 
-/** A program in `src/main.ts` whose package can also be imported, like a library with the entry point `src/index.ts`. */
-export function applicationWithLibrary() {
-  return application(['src/main.ts', 'src/index.ts'], [], async () => {
-    emitDeclarations(process.cwd(), ['src/index.ts']);
+/** A program in `src/main.ts` whose package can also be imported, like a library with these entry points. */
+export function applicationWithLibrary(entry) {
+  return application(['src/main.ts', ...entry], [], async () => {
+    emitDeclarations(process.cwd(), entry);
     await emitCommonJs([], ['main.js']);
   });
 }

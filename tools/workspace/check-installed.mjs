@@ -60,7 +60,9 @@ try {
       .filter((path) => path !== './package.json')
       .map((path) => name + path.slice(1)),
   );
-  const complain = (name) => `.length === 0) throw new Error('${name} exports nothing');`;
+  // A preload only has to load.
+  const complain = (name) =>
+    name.endsWith('/register') ? ');' : `.length === 0) throw new Error('${name} exports nothing');`;
   writeFileSync(
     join(project, 'all.mjs'),
     entries.map((name) => `if (Object.keys(await import('${name}'))${complain(name)}`).join('\n'),

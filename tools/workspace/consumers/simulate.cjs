@@ -1,11 +1,11 @@
-/** What a test runner could break in `simulateService`: a run, the guard, and an unhandled rejection. */
+/** What a test runner could break in `simulateService`: a run, its timers, the guard, and an unhandled rejection. */
 module.exports = async function simulate({ assert, netsim, cluster, gossip }, reportDirectory) {
   const options = { seeds: 1, nodes: 2, durationMs: 1_000, faults: [], reportDirectory };
   const run = (start) =>
     netsim.simulateService(() => ({ start, invariant: (maps) => maps.every(({ size }) => size === 2) }), options);
-  const start = async ({ host, name, address, peers }) => {
+  const start = async ({ name, address, peers }) => {
     const node = await cluster.startClusterNode(
-      { host, id: name, dataDirectory: 'data', listen: address, join: peers, policies: { partitions: 1 } },
+      { id: name, dataDirectory: 'data', listen: address, join: peers, policies: { partitions: 1 } },
       { apply() {}, snapshot: () => [], merge() {} },
     );
     const map = await gossip.openSharedMap(Math.max, { swim: node.swim, directory: 'map' });
@@ -13,13 +13,16 @@ module.exports = async function simulate({ assert, netsim, cluster, gossip }, re
     return map;
   };
   await run(start);
+  await run(async () => {
+    const before = new Date();
+    await new Promise((resolve) => setTimeout(resolve, 5_000));
+    assert.equal(Date.now() - before, 5_000);
+    await require('node:timers/promises').setTimeout(require('node:crypto').randomInt(1_000));
+    return { size: 2 };
+  });
   await assert.rejects(
-    run(() => new Date()),
-    /the date of the machine .*simulate\.cjs:\d+/,
-  );
-  await assert.rejects(
-    run((given) => start({ ...given, host: undefined })),
-    /of the machine .*simulate\.cjs:\d+/,
+    run(() => fetch('data:,')),
+    /fetch of the machine .*simulate\.cjs:\d+/,
   );
   await assert.rejects(
     run(() => void Promise.reject(new Error('lost'))),

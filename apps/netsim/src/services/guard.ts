@@ -1,57 +1,48 @@
-import { createHook } from 'node:async_hooks';
 import crypto from 'node:crypto';
-import dgram from 'node:dgram';
-import net from 'node:net';
 import zlib from 'node:zlib';
 import type { RealTimeGuard } from '@engram/kernel/internal/run-world';
 
 /** Work that ends in real time, by the type of its async resource. This also finds a function that was imported earlier. */
-const realWork: Readonly<Record<string, string>> = {
+export const realWork: Readonly<Record<string, string>> = {
   Timeout: 'a timer',
   Immediate: 'a timer',
   FSREQCALLBACK: 'a file',
   FSREQPROMISE: 'a file',
+  TCPWRAP: 'a socket',
+  TCPSERVERWRAP: 'a socket',
   GETADDRINFOREQWRAP: 'the DNS resolver',
   QUERYWRAP: 'the DNS resolver',
   PROCESSWRAP: 'a child process',
   WORKER: 'a thread',
 };
 
-/** Keeps a user's code from the real machine, and hands what it writes to the console to `log`. */
-export function guardService(guard: RealTimeGuard, log: (args: unknown[]) => void): void {
-  guard.hint =
-    'Pass host to each Engram library, and use host.now(), host.sleep(), host.random() and host.randomUUID(). Keep servers and database clients outside the code that start runs.';
-  guard.forbid(net.Socket.prototype, 'connect', 'a socket');
-  guard.forbid(net.Server.prototype, 'listen', 'a socket');
-  for (const name of ['bind', 'send']) guard.forbid(dgram.Socket.prototype, name, 'a socket');
-  guard.forbid(globalThis, 'fetch');
-  guard.forbid(process.hrtime, 'bigint', 'hrtime');
-  for (const name of ['hrtime', 'uptime']) guard.forbid(process, name);
-  for (const name of ['randomUUID', 'getRandomValues']) guard.forbid(crypto.webcrypto, name);
-  // These end in real time, unlike their synchronous forms.
-  const pool = 'the thread pool';
+export const preloadAdvice = "Import '@engram/netsim/register' before every other module";
+export const importAdvice = 'In place of import() in a process, import the module at the top of a file.';
+const standIn = 'Pass the service a stand-in for the code that does this.';
+const network =
+  "Pass the service a stand-in for each client of another system. Call listen outside start, and send requests with your framework's inject.";
+const pool = 'the thread pool';
+const advice: Readonly<Record<string, string>> = {
+  'a socket': network,
+  fetch: network,
+  'the DNS resolver': network,
+  'a timer': `${preloadAdvice}, so that none copies the real timers, and begin work with timers inside start. ${importAdvice}`,
+  'a file': `Read the file before the run, or pass the service a stand-in. ${importAdvice}`,
+  'a thread': `${standIn} Let a logger write to standard output, without a transport.`,
+  [pool]: `Use the synchronous function of zlib or crypto. If there is none: ${standIn.toLowerCase()}`,
+  systemClock:
+    "Open Engram's libraries inside start, without the option clock, and give them peers in place of a discovery source.",
+};
+
+export const adviceFor = (what: string): string => advice[what] ?? standIn;
+
+/** Refuses the functions that end in real time, unlike their synchronous forms. */
+export function forbidThreadPool(guard: RealTimeGuard): void {
+  guard.hint = adviceFor(pool);
   for (const name of ['scrypt', 'pbkdf2', 'hkdf', 'generateKey', 'generateKeyPair']) guard.forbid(crypto, name, pool);
   for (const name of Object.keys(Object.getPrototypeOf(crypto.subtle))) guard.forbid(crypto.subtle, name, pool);
   for (const name of Object.keys(zlib)) {
     if (`${name}Sync` in zlib) guard.forbid(zlib, name, pool);
     if (`create${name}` in zlib) guard.forbid(Reflect.get(zlib, name).prototype, '_transform', pool);
   }
-
-  const construct: NonNullable<ProxyHandler<() => unknown>['construct']> = (real, args, target) => {
-    if (guard.isWatching && args.length === 0) throw guard.report('the date', construct);
-    return Reflect.construct(real, args, target) as object;
-  };
-  guard.intercept(globalThis, 'Date', { construct });
-
-  // An exception in a hook would end the process, so this only fails the run.
-  const init = (_id: number, type: string): void => {
-    if (type !== 'PROMISE' && guard.isWatching && Object.hasOwn(realWork, type)) guard.report(realWork[type]!, init);
-  };
-  const hook = createHook({ init }).enable();
-  guard.onLift(() => hook.disable());
-
-  for (const name of ['debug', 'log', 'info', 'warn', 'error', 'dir', 'table', 'trace'])
-    guard.intercept(console, name, {
-      apply: (real, self, args: unknown[]) => (guard.isWatching ? log(args) : Reflect.apply(real, self, args)),
-    });
 }

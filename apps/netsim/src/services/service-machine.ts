@@ -1,6 +1,7 @@
 import { SimulatedMachine } from '@engram/cluster/internal/simulation';
 import type { EngramError } from '@engram/kernel';
 import type { SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
+import type { Ambient } from './ambient/ambient.js';
 import type { ExpectedErrors } from './expected-errors.js';
 import type { ServiceProcess, ServiceTest } from './service-test.js';
 import { simulatedHost } from './simulated-host.js';
@@ -8,6 +9,7 @@ import { simulatedHost } from './simulated-host.js';
 /** What a machine uses of its run. */
 export interface Surroundings<Service> {
   readonly world: SimWorld;
+  readonly ambient: Ambient;
   readonly test: ServiceTest<Service>;
   readonly expected: ExpectedErrors;
   /** Whether a readiness probe asks the service. */
@@ -67,6 +69,11 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
       given: { host, name: this.id, address: this.swimAddress, peers: this.#run.peers(this) },
       stop: () => env.clock.soon(() => void this.#close(process)),
     };
+    const { id, clock, random, bootNumber } = env;
+    const { world, ambient } = this.#run;
+    const node = world.node(id);
+    const isAlive = (): boolean => node.alive && node.lives === bootNumber;
+    ambient.add({ id, host, clock, random, isAlive, wallClockMs: () => env.wallClockMs() });
     env.clock.soon(() => void this.#start(process));
     return process;
   }

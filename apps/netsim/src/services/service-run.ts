@@ -1,4 +1,4 @@
-import { format } from 'node:util';
+import { stripVTControlCharacters } from 'node:util';
 import {
   changeInWords,
   Nemesis,
@@ -11,8 +11,10 @@ import {
 import { shorten } from '@engram/kernel';
 import { runWorld, type RealTimeGuard } from '@engram/kernel/internal/run-world';
 import { SimFailure } from '@engram/kernel/sim';
+import { Ambient } from './ambient/ambient.js';
+import { captureOutput } from './capture-output.js';
 import { ExpectedErrors } from './expected-errors.js';
-import { guardService } from './guard.js';
+import { forbidThreadPool, importAdvice } from './guard.js';
 import type { ResolvedOptions } from './options.js';
 import { ServiceMachine, type Surroundings } from './service-machine.js';
 import type { ServiceTest } from './service-test.js';
@@ -37,6 +39,13 @@ export interface Request {
   outcome: 'acknowledged' | 'failed' | 'unknown';
 }
 
+/** What a run records on request, because it is slow. */
+export interface Keeps {
+  /** The log lines of the processes, as notes. */
+  readonly output?: boolean;
+  readonly journal?: boolean;
+}
+
 const requestEveryMs = 100;
 const checkEveryMs = 5_000;
 const notesMax = 2_000;
@@ -50,6 +59,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
   readonly plan: ServicePlan;
   readonly test: ServiceTest<Service>;
   readonly nemesis: Nemesis;
+  readonly ambient = new Ambient(this.world);
   readonly expected = new ExpectedErrors();
   readonly requests: Request[] = [];
   /** The last lines of the processes. */
@@ -77,19 +87,30 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     this.nemesis.supervise();
   }
 
-  /** @param keepsConsole Whether the console's lines become notes. To format them is slow. */
-  async play(keepsConsole: boolean): Promise<this> {
+  async play({ output = false, journal = false }: Keeps): Promise<this> {
+    const { ambient } = this;
+    ambient.journal.isKept = journal;
     let guard: RealTimeGuard | undefined;
-    const extendGuard = (given: RealTimeGuard): void =>
-      guardService((guard = given), (args) => keepsConsole && this.note(format(...args)));
+    const setUpGuard = (given: RealTimeGuard): void => {
+      guard = given;
+      forbidThreadPool(guard);
+      captureOutput(
+        guard,
+        () => ambient.owner !== undefined,
+        (text) => output && this.note(stripVTControlCharacters(text())),
+      );
+      Ambient.begin(ambient, guard);
+    };
     const until = (): boolean => this.#hasPassed || this.failure !== undefined;
     void this.#direct();
     try {
-      const { events } = await runWorld(this.world, { until }, { msPerTurn, extendGuard });
+      const { events } = await runWorld(this.world, { until }, { msPerTurn, setUpGuard });
       if (!until()) this.fail('process', new Error(`the run was not over after ${events} events`));
     } catch (error) {
       if (!(error instanceof SimFailure)) throw error;
       this.fail('process', error.cause);
+    } finally {
+      ambient.end(guard?.used !== undefined || this.failure?.source === 'start');
     }
     // Whatever else went wrong may be a consequence.
     if (guard?.used) this.failure = { source: 'host', error: guard.used, atMs: this.nowMs };
@@ -110,7 +131,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
   }
 
   note(text: string): void {
-    const note = { atMs: this.nowMs, text: `${this.world.activeNode ?? 'test'}: ${shorten(text, 500)}` };
+    const note = { atMs: this.nowMs, text: `${this.ambient.owner?.life.id ?? 'test'}: ${shorten(text, 500)}` };
     if (this.notes.push(note) > notesMax) this.notes.shift();
   }
 
@@ -161,7 +182,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     if (!late) return true;
     const guess = late.running
       ? 'its method ready has not resolved'
-      : 'start must return once the process runs, so it must not await lead';
+      : `start must return once the process runs, so it must not await lead or anything real. ${importAdvice}`;
     const why = late.startError?.message ?? guess;
     this.fail(
       'start',
@@ -193,10 +214,12 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     const { settleMs } = this.plan;
     let latest: unknown = new Error(`the invariant has not returned within ${settleMs} ms`);
     this.world.at(this.nowMs + settleMs, () => this.fail('invariant', latest));
+    const asTest = this.ambient.ofTest();
     while (!this.#hasPassed) {
       try {
         const services = this.#serving.map(({ running }) => running!.service);
-        if ((await this.test.invariant(services)) === false) throw new Error('the invariant returned false');
+        if ((await asTest(async () => this.test.invariant(services))) === false)
+          throw new Error('the invariant returned false');
         this.#hasPassed = true;
       } catch (error) {
         latest = error;

@@ -4,7 +4,7 @@ import type { ServiceHost } from '@engram/kernel/node';
 
 /** What one process is given, in place of its configuration in production. */
 export interface ServiceProcess {
-  /** Its clock, random numbers, network and disk. Pass it to each library as the option `host`. */
+  /** Its clock, random numbers, network and disk. A library that is opened in the process finds it by itself. */
   readonly host: ServiceHost;
   /** `n1`, `n2` and so on. A restarted process has the same name, address and disk. */
   readonly name: string;

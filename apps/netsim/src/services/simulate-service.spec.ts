@@ -7,11 +7,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createGzip, gzip, gzipSync } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
+import { systemClock } from '@engram/kernel/node';
 import { createSwim } from '@engram/swim';
 import { afterAll, expect, test } from 'vitest';
 import { simulateService, type ServiceTest, type SimulateServiceOptions } from '../index.js';
+import { stopLingering } from './ambient/ambient.js';
 
 const reportDirectory = mkdtempSync(join(tmpdir(), 'netsim-'));
+afterAll(stopLingering);
 afterAll(() => rmSync(reportDirectory, { recursive: true }));
 
 const simulate = (parts: Partial<ServiceTest<unknown>>, options: SimulateServiceOptions = {}) =>
@@ -47,14 +50,8 @@ test('a single process runs under the faults that it can have', async () => {
   expect(await simulate({}, { nodes: 1, seeds: 10 })).toHaveLength(10);
 });
 
-const importedEarlier = setImmediate;
 test.each([
-  ['Date.now', () => Date.now()],
-  ['the date', () => new Date()],
-  ['hrtime', () => process.hrtime.bigint()],
-  ['setTimeout', () => setTimeout(() => undefined, 1)],
-  ['a timer', () => importedEarlier(() => undefined)],
-  ['randomUUID', () => crypto.randomUUID()],
+  ['systemClock', () => systemClock.now()],
   ['a socket', () => createServer().listen(0, '127.0.0.1')],
   ['a socket', () => connect(join(reportDirectory, 'socket'))],
   ['the thread pool', () => createGzip().write('tea')],
@@ -88,7 +85,6 @@ test.each<[string, Partial<ServiceTest<unknown>>, SimulateServiceOptions?]>([
   ['prove nothing: nobody there', { workload: refuse }],
   ['fails in close', { start: () => ({ close: () => Promise.reject(new Error('stuck')) }) }, { faults: ['stop'] }],
   ['two different runs', { start: ({ host }) => host.sleep(++shared) }],
-  ['Pass host to each', { start: ({ name }) => createSwim({ cluster: 'c', name, bind: '127.0.0.1:0' }) }],
   ['its address is', { start: ({ host, name }) => createSwim({ host, cluster: 'c', name, bind: '127.0.0.1:7000' }) }],
   ['invariant must be a function', { invariant: undefined }],
   ['seeds must be', {}, { seeds: [] }],

@@ -2,19 +2,23 @@ import { planOf, randomFaults, type ClusterFault } from '@engram/cluster/interna
 import { EngramError, Random } from '@engram/kernel';
 import { isRepair } from '../clusters/fault.js';
 import { fewer, onlyFaults } from '../fewer-faults.js';
+import { installSwitches } from './ambient/switches.js';
 import { failureOf } from './failure-report.js';
+import { preloadAdvice } from './guard.js';
 import { newTest, resolveOptions, type ResolvedOptions } from './options.js';
-import { ServiceRun, type ServicePlan } from './service-run.js';
+import { ServiceRun, type Keeps, type ServicePlan } from './service-run.js';
 import type { PassedRun, ServiceTest, SimulateServiceOptions } from './service-test.js';
 
-type Play = (plan: ServicePlan, keepsConsole?: boolean) => Promise<ServiceRun>;
+type Play = (plan: ServicePlan, keeps?: Keeps) => Promise<ServiceRun>;
 
 /** These leave a process running with an outdated view, so every second seed has each. */
 const favoured = ['pause', 'partition'];
 const shrinkRunsMax = 60;
 const shortSettleMs = 11_000;
-const notRepeated =
-  'The same seed gave two different runs. Create all state inside the function that you pass to simulateService, and take time and random numbers from host.';
+const repeatAdvice = `Look for state in a module, which outlives a run: create it inside start or setUp, and use a dependency once before the test if it sets itself up at first use. ${preloadAdvice}, so that none copies a real clock or random function.`;
+
+// This serves the modules that load after this one, even without the preload.
+installSwitches();
 
 /** A process can run one world at a time, so concurrent tests take turns. */
 let latest: Promise<unknown> = Promise.resolve();
@@ -33,12 +37,12 @@ export async function simulateService<Service>(
   const resolved = resolveOptions(options);
   if ('clock' in setImmediate || '_isMockFunction' in setImmediate)
     throw new EngramError('precondition_failed', 'simulateService has its own clock; call useRealTimers() before it.');
-  const play: Play = (plan, keepsConsole = false) => {
+  const play: Play = (plan, keeps = {}) => {
     const run = latest.then(async () => {
       const test = await newTest(setUp);
       // The promises that the test runner has pending must not run under the guard.
       await new Promise((resolve) => setImmediate(resolve));
-      return new ServiceRun<unknown>(test, plan).play(keepsConsole);
+      return new ServiceRun<unknown>(test, plan).play(keeps);
     });
     latest = run.then(
       () => undefined,
@@ -52,13 +56,12 @@ export async function simulateService<Service>(
   for (const seed of resolved.seeds) {
     const { orchestrator, names } = resolved;
     const pods = orchestrator && planOf(Random.fromSeed(seed).fork('pods'), names.length, orchestrator);
-    const run = await play({ ...resolved, seed, pods, schedule: scheduleOf(seed, resolved) });
+    const isFirst = passed.length === 0;
+    const run = await play({ ...resolved, seed, pods, schedule: scheduleOf(seed, resolved) }, { journal: isFirst });
     if (run.failure) throw await explain(run, play, resolved.reportDirectory);
-    if (passed.length === 0 && !isSame(run, await play(run.plan)))
-      throw new EngramError('assertion_failed', notRepeated, {
-        hint: 'Look for variables of a module.',
-        details: { seed },
-      });
+    const again = isFirst ? await play(run.plan, { journal: true }) : run;
+    if (!isSame(run, again))
+      throw new EngramError('assertion_failed', notRepeated(run, again), { hint: repeatAdvice, details: { seed } });
     passed.push(summaryOf(run));
     refusal = run.refusal ?? refusal;
   }
@@ -92,16 +95,23 @@ async function explain(failed: ServiceRun, play: Play, directory: string | undef
   const again = `Repeat it with { seeds: [${failed.plan.seed}] }.`;
   // Each further run would touch the real machine again.
   if (failed.failure?.source === 'host') return failureOf(failed, again, directory);
+  const repeated = await play(failed.plan, { journal: true });
+  if (!isSame(failed, repeated)) {
+    const other = failed.ambient.journal.isKept ? failed : await play(failed.plan, { journal: true });
+    return failureOf(failed, notRepeated(other, repeated), directory);
+  }
   // Most of such a run is the wait for the invariant. So shrink with a short wait first, and confirm with the whole.
   const { settleMs } = failed.plan;
   if (failed.failure?.source === 'invariant' && settleMs > shortSettleMs) {
     const { plan } = await shrink(failed, (smaller) => play({ ...smaller, settleMs: shortSettleMs }));
-    const confirmed = await play({ ...plan, settleMs }, true);
+    const confirmed = await play({ ...plan, settleMs }, { output: true });
     if (confirmed.failure?.source === 'invariant') return failureOf(confirmed, again, directory);
   }
   const smallest = await shrink(failed, play);
-  const replay = await play(smallest.plan, true);
-  return isSame(smallest, replay) ? failureOf(replay, again, directory) : failureOf(failed, notRepeated, directory);
+  const replay = await play(smallest.plan, { output: true });
+  return isSame(smallest, replay)
+    ? failureOf(replay, again, directory)
+    : failureOf(failed, notRepeated(smallest, replay), directory);
 }
 
 /** Removes faults for as long as the run fails in the same place. */
@@ -130,6 +140,11 @@ async function fewerChanges(failed: ServiceRun, play: Play): Promise<ServiceRun>
     if (run.failure?.source === failed.failure?.source) return run;
   }
   return failed;
+}
+
+function notRepeated(one: ServiceRun, other: ServiceRun): string {
+  const difference = isSame(one, other) ? [] : one.ambient.journal.differenceTo(other.ambient.journal);
+  return ['The same seed gave two different runs.', ...difference, repeatAdvice].join('\n');
 }
 
 function isSame(one: ServiceRun, other: ServiceRun): boolean {

@@ -1,11 +1,12 @@
 import type { Host } from '@engram/cluster/internal/node';
 import type { SimulatedMachine } from '@engram/cluster/internal/simulation';
 import { Listeners, simulatedListen } from '@engram/cluster/testing';
-import { EngramError, isUnspecified, type Random } from '@engram/kernel';
+import { EngramError, isUnspecified } from '@engram/kernel';
 import { createHost } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv, SimNetwork } from '@engram/kernel/sim';
 import type { SwimMachine } from '@engram/swim';
+import { uuidOf } from './ambient/seeded-random.js';
 import { simulatedDisk } from './simulated-disk.js';
 
 const firstFreePort = 50_051;
@@ -97,10 +98,4 @@ function portsOf(
 function split(address: string): [host: string, port: number] {
   const colon = address.lastIndexOf(':');
   return [address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), Number(address.slice(colon + 1))];
-}
-
-function uuidOf(random: Random): string {
-  return 'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replaceAll(/[xy]/g, (digit) =>
-    (digit === 'x' ? random.below(16) : 8 + random.below(4)).toString(16),
-  );
 }

@@ -8,8 +8,8 @@ import {
   OptionsError,
   type NodeId,
 } from '@engram/kernel';
-import { methodsInContextOfCaller } from '@engram/kernel/internal/node';
-import { CloseStack, systemHost, type ServiceHost } from '@engram/kernel/node';
+import { methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/node';
+import { CloseStack, type ServiceHost } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/rpc/internal/node';
@@ -64,7 +64,7 @@ export async function startClusterNodeOn(
 ): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
   const resolved = {
     ...resolveClusterNodeOptions(options, 'startClusterNode', { host: true, waitForDirectoryMs: true }),
-    host: options.host ?? systemHost,
+    host: resolveHost(options.host),
   };
   checkStateMachineMethods(state);
   const directory = await waitForDirectory(

@@ -26,33 +26,42 @@ let isForbidden = false;
 export class RealTimeGuard {
   /** The error of the first forbidden use, even if the calling code caught it. */
   used: EngramError | undefined;
-  /** False while the real event loop has a turn. Everything works as usual then. */
-  isWatching = true;
+  /** What runs: an event of the world, the promises that it has settled, or a turn of the real event loop. */
+  phase: 'event' | 'promises' | 'turn' = 'promises';
+  isSuspended = false;
   hint = 'Take the time, timers and random numbers from the clock and the random stream that the code was given.';
   readonly #undo: (() => void)[] = [];
 
-  /** @param extend Forbids or replaces more. */
-  constructor(extend?: (guard: RealTimeGuard) => void) {
+  /** @param setUp Forbids and replaces functions, in place of the usual ones. */
+  constructor(setUp?: (guard: RealTimeGuard) => void) {
     if (isForbidden)
       throw new EngramError('assertion_failed', 'another world runs in this process', {
         hint: 'Await one runAsync before the next.',
       });
-    extend?.(this);
+    if (setUp) setUp(this);
+    else for (const [owner, name, what] of forbidden) this.forbid(owner, name, what);
     isForbidden = true;
-    for (const [owner, name, what] of forbidden) this.forbid(owner, name, what);
     // Jest maps the stack of each error with a library that sorts around random pivots.
     this.intercept(Error, 'prepareStackTrace', {
-      apply: (real, self, args) => {
-        const { isWatching } = this;
-        this.isWatching = false;
-        try {
-          return Reflect.apply(real, self, args) as unknown;
-        } finally {
-          this.isWatching = isWatching;
-        }
-      },
+      apply: (real, self, args) => this.suspend(() => Reflect.apply(real, self, args) as unknown),
     });
     syncBuiltinESMExports();
+  }
+
+  /** While this is false, everything works as usual. */
+  get isWatching(): boolean {
+    return this.phase !== 'turn' && !this.isSuspended;
+  }
+
+  /** Runs code that is no part of the simulation. */
+  suspend<Result>(run: () => Result): Result {
+    const { isSuspended } = this;
+    this.isSuspended = true;
+    try {
+      return run();
+    } finally {
+      this.isSuspended = isSuspended;
+    }
   }
 
   forbid(owner: object, name: string, what = name): void {
@@ -66,17 +75,20 @@ export class RealTimeGuard {
   /** Replaces a function with a proxy of it, if this runtime has the function. */
   intercept(owner: object, name: string, traps: ProxyHandler<AnyFunction>): void {
     const real: unknown = Reflect.get(owner, name);
-    if (typeof real !== 'function') return;
+    if (typeof real === 'function') this.replace(owner, name, { value: new Proxy(real, traps), writable: true });
+  }
+
+  replace(owner: object, name: string, property: PropertyDescriptor): void {
     const before = Object.getOwnPropertyDescriptor(owner, name);
-    Object.defineProperty(owner, name, { value: new Proxy(real, traps), configurable: true, writable: true });
+    Object.defineProperty(owner, name, { ...property, configurable: true });
     // An inherited function, such as `performance.now`, is visible again once the replacement is deleted.
     this.onLift(() => (before ? Object.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name)));
   }
 
   /** Fails the run, and names the code that has called `trap`. */
-  report(what: string, trap: (...args: never[]) => unknown): EngramError {
-    const message = `${what} of the machine was used in virtual time, ${callerOf(trap)}`;
-    const error = new EngramError('assertion_failed', message, { hint: this.hint });
+  report(what: string, trap: (...args: never[]) => unknown, hint = this.hint): EngramError {
+    const message = `${what} of the machine was used in virtual time, ${placeOf(stackBelow(trap))}`;
+    const error = new EngramError('assertion_failed', message, { hint });
     this.used ??= error;
     return error;
   }
@@ -88,19 +100,30 @@ export class RealTimeGuard {
   /** Restores the original functions. */
   lift(): void {
     isForbidden = false;
-    this.isWatching = false;
+    this.phase = 'turn';
     for (const undo of this.#undo.splice(0)) undo();
     syncBuiltinESMExports();
   }
 }
 
-/** The nearest caller outside Node.js and installed packages, or else the nearest of all. */
-function callerOf(trap: (...args: never[]) => unknown): string {
-  const at: { stack?: string } = {};
+export interface Stack {
+  stack?: string;
+}
+
+export function stackBelow(trap: (...args: never[]) => unknown): Stack {
+  const at: Stack = {};
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 50;
   Error.captureStackTrace(at, trap);
   Error.stackTraceLimit = stackTraceLimit;
-  const frames = (at.stack?.split('\n') ?? []).filter((frame) => /:\d+\)?$/.test(frame) && !/[ (]node:/.test(frame));
-  return (frames.find((frame) => !frame.includes('node_modules')) ?? frames[0])?.trim() ?? 'at an unknown place';
+  return at;
+}
+
+/** The nearest caller outside Node.js and installed packages, with the package that it has called, or else the nearest of all. */
+export function placeOf({ stack }: Stack): string {
+  const frames = (stack?.split('\n') ?? []).filter((frame) => /:\d+\)?$/.test(frame) && !/[ (]node:/.test(frame));
+  const own = frames.find((frame) => !frame.includes('node_modules'))?.trim();
+  if (own === undefined) return frames[0]?.trim() ?? 'at an unknown place';
+  const through = /.*node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/.exec(frames[0]!)?.[1];
+  return through === undefined ? own : `${own}, through ${through}`;
 }

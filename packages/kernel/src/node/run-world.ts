@@ -5,6 +5,7 @@ import { isError } from '../realms.js';
 import type { RunLimits, RunResult, SimWorld } from '../sim/index.js';
 import { RealTimeGuard } from './real-time-guard.js';
 
+export { placeOf, stackBelow, type Stack } from './real-time-guard.js';
 export type { RealTimeGuard };
 
 export interface Supervision {
@@ -12,31 +13,32 @@ export interface Supervision {
   readonly eventsPerTurn?: number;
   /** It also gets one after this much virtual time. */
   readonly msPerTurn?: number;
-  readonly extendGuard?: (guard: RealTimeGuard) => void;
+  /** Without this, every clock, timer and random number of the machine is forbidden. */
+  readonly setUpGuard?: (guard: RealTimeGuard) => void;
 }
 
 /** The implementation of `runAsync`. */
 export async function runWorld(
   world: SimWorld,
   limits: RunLimits,
-  { eventsPerTurn = 10_000, msPerTurn = Infinity, extendGuard }: Supervision = {},
+  { eventsPerTurn = 10_000, msPerTurn = Infinity, setUpGuard }: Supervision = {},
 ): Promise<RunResult> {
   const steps = world.steps(limits);
   const unhandled: EngramError[] = [];
-  const guard = new RealTimeGuard(extendGuard);
+  const guard = new RealTimeGuard(setUpGuard);
   guard.onLift(
     takeOver('unhandledRejection', (cause) => unhandled.push(unhandledError('a promise was rejected', cause))),
   );
   guard.onLift(
     takeOver('uncaughtException', (cause) => {
       // Node sets a timer of its own after this event, which must not be blamed for the failure.
-      guard.isWatching = false;
+      guard.isSuspended = true;
       unhandled.push(unhandledError('a callback threw', cause));
     }),
   );
   /** Gives the real event loop a turn, because Node reports unhandled rejections only between turns. */
   const takeTurn = async (): Promise<void> => {
-    guard.isWatching = false;
+    guard.phase = 'turn';
     await new Promise((resolve) => setImmediate(resolve));
     if (unhandled.length > 0) throw world.failure(unhandled[0]);
   };
@@ -44,7 +46,9 @@ export async function runWorld(
     // Promise callbacks that the caller started before the run complete before the first event.
     await settled();
     for (let events = 1, turnAtMs = world.nowMs; ; events++) {
+      guard.phase = 'event';
       const step = steps.next();
+      guard.phase = 'promises';
       if (step.done !== true) await settled();
       if (guard.used !== undefined) throw world.failure(guard.used);
       if (unhandled.length > 0) throw world.failure(unhandled[0]);
@@ -55,9 +59,9 @@ export async function runWorld(
       if (events % eventsPerTurn > 0 && world.nowMs < turnAtMs + msPerTurn) continue;
       turnAtMs = world.nowMs;
       await takeTurn();
-      guard.isWatching = true;
     }
   } catch (error) {
+    if (guard.phase === 'event') guard.phase = 'promises';
     // What the failure has rejected must not reach the test runner as a second error.
     await settled();
     await takeTurn().catch(() => undefined);

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { describeValue, OptionsError, type Clock, type Random } from '../index.js';
 import { checkSignal } from './caller-signal.js';
 import { nextTurn } from './long-work.js';
+import { simulatedCaller } from './simulated-caller.js';
 import { sleep } from './sleep.js';
 import { backgroundClock, systemClock, systemRandom, wallClockMs } from './system-clock.js';
 
@@ -22,6 +23,7 @@ export interface ServiceHost {
 
 /** What every library may take from a host. */
 export interface HostParts {
+  readonly isReal?: true;
   readonly clock: Clock;
   /** The same time, with timers that do not keep the process alive. */
   readonly backgroundClock: Clock;
@@ -35,9 +37,16 @@ export interface HostParts {
 /** Shared by all copies of this package in a process. */
 const partsKey = Symbol.for('engram.HostParts');
 
-const systemParts: HostParts = { clock: systemClock, backgroundClock, wallClockMs, newRandom: systemRandom, nextTurn };
+const systemParts: HostParts = {
+  isReal: true,
+  clock: systemClock,
+  backgroundClock,
+  wallClockMs,
+  newRandom: systemRandom,
+  nextTurn,
+};
 
-/** The real machine. */
+/** The real machine. Inside a process of `simulateService` it stands for the host of that process. */
 export const systemHost: ServiceHost = createHost(systemParts, {
   random: () => Math.random(),
   randomUUID: () => randomUUID(),
@@ -51,11 +60,18 @@ export function createHost(parts: HostParts, draws: Pick<ServiceHost, 'random' |
       if (!(Number.isFinite(ms) && ms >= 0))
         throw new OptionsError('ms', `must be a number of milliseconds from 0 on, not ${describeValue(ms)}`);
       checkSignal(signal);
-      await sleep(parts.clock, ms, signal);
+      await sleep(partsOf(host).clock, ms, signal);
     },
   };
   return Object.defineProperty(host, partsKey, { value: parts });
 }
+
+/** The host that the option `host` stands for. */
+export function resolveHost(given: ServiceHost = systemHost): ServiceHost {
+  return (ownParts(given)?.isReal && simulatedCaller()?.host) || given;
+}
+
+const ownParts = (host: unknown) => (host as { [partsKey]?: HostParts } | null)?.[partsKey];
 
 /**
  * The parts behind the option `host`.
@@ -66,7 +82,7 @@ export function createHost(parts: HostParts, draws: Pick<ServiceHost, 'random' |
  * @throws OptionsError if the value is not a host
  */
 export function partsOf<Devices = unknown>(host: ServiceHost | undefined): HostParts & Partial<Devices> {
-  const parts = host === undefined ? systemParts : (host as { [partsKey]?: HostParts } | null)?.[partsKey];
+  const parts = ownParts(resolveHost(host));
   if (parts !== undefined) return parts as HostParts & Partial<Devices>;
   throw new OptionsError(
     'host',

@@ -11,8 +11,8 @@ import {
   type Random,
   type TimerClock,
 } from '@engram/kernel';
-import { partsOf, Keyring } from '@engram/kernel/internal/node';
-import { systemHost, systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
+import { partsOf, Keyring, resolveHost } from '@engram/kernel/internal/node';
+import { systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
 import {
   checkMetadata,
   resolveSwimOptions,
@@ -236,7 +236,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     });
     const hosts = new HostResolver({ lookup, limitMs: resolveTimeoutMs, clock, reaches });
     node = new SwimDriver<M>({
-      host: options.host ?? systemHost,
+      host: resolveHost(options.host),
       cluster,
       clusterId,
       name,
