@@ -15,8 +15,10 @@ const node =
   library === 'engine'
     ? await openMemoryNode(options)
     : await startClusterNode(options, { apply() {}, snapshot: () => [], merge() {} });
+/** The first writes of a cold cluster take long on a busy machine. */
+const timeoutMs = 60_000;
 const write = (space: string): Promise<unknown> =>
-  'remember' in node ? node.remember(text, { space }) : node.append(space, Buffer.from(text));
+  'remember' in node ? node.remember(text, { space, timeoutMs }) : node.append(space, Buffer.from(text), { timeoutMs });
 
 async function writesPerSecond({ inFlight, ms }: Load): Promise<number> {
   await node.ready();

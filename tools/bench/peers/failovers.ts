@@ -2,8 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { BenchContext, quickSizes } from '../bench-context.js';
 import { createCorpus } from '../corpus.js';
 import { median } from '../ratio.js';
-import { WriteSeries } from '../write-series.js';
-import { engramSystem } from './engram-system.js';
+import { engramSystem, SPACES } from './engram-system.js';
 import { longestOutage } from './outage.js';
 import { PeerCluster } from './peer-cluster.js';
 
@@ -17,9 +16,7 @@ export async function compareFailovers(other: string, rounds: number): Promise<v
       ['this', 'build'],
     ] as const) {
       const cluster = await PeerCluster.start(await engramSystem(world, 3, () => ({ from })));
-      const { servers, system } = cluster;
-      // Creates the spaces.
-      await new WriteSeries({ label, servers, writes: system.writes, connections: 48, mayRefuse: true }).round(2_000);
+      await createSpaces(cluster);
       sides.push({ label, cluster, times: [] as number[] });
     }
     for (let round = 0; round < rounds; round += 1)
@@ -34,5 +31,14 @@ export async function compareFailovers(other: string, rounds: number): Promise<v
     console.log(`this ÷ the other, pause of writes: ${(ours! / theirs!).toFixed(2)}`);
   } finally {
     await world.close();
+  }
+}
+
+async function createSpaces({ servers, system: { writes } }: PeerCluster): Promise<void> {
+  const headers = { 'content-type': 'application/json' };
+  for (const body of writes.bodies.slice(0, SPACES.length)) {
+    const response = await fetch(`${servers[0]!.url}${writes.path}`, { method: 'POST', headers, body: String(body) });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`a space could not be created: ${text}`);
   }
 }
