@@ -68,10 +68,10 @@ project() {
     fi
     local log="$WORLD/program-${#programs[@]}.log"
     : >"$log"
-    "$(type -P node)" "$@" >>"$log" 2>&1 &
+    "$(type -P node)" "$@" >>"$log" 2>"${log%.log}-errors.log" &
     programs+=($!)
     disown
-    until [ -s "$log" ]; do sleep 0.05; done
+    until [ -s "$log" ] || ! kill -0 $!; do sleep 0.05; done
     head -1 "$log"
   }
 }
