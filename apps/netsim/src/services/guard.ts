@@ -21,7 +21,20 @@ export const importAdvice = 'In place of import() in a process, import the modul
 const standIn = 'Pass the service a stand-in for the code that does this.';
 const network =
   "Pass the service a stand-in for each client of another system. Call listen outside start, and send requests with your framework's inject.";
-const pool = 'the thread pool';
+export const pool = 'the thread pool';
+/** The functions of `node:crypto` that run on the thread pool whenever they get a callback. */
+export const pooledCrypto = [
+  'scrypt',
+  'pbkdf2',
+  'hkdf',
+  'argon2',
+  'generateKey',
+  'generateKeyPair',
+  'generatePrime',
+  'checkPrime',
+  'sign',
+  'verify',
+];
 const advice: Readonly<Record<string, string>> = {
   'a socket': network,
   fetch: network,
@@ -30,6 +43,9 @@ const advice: Readonly<Record<string, string>> = {
   'a file': `Read the file before the run, or pass the service a stand-in. ${importAdvice}`,
   'a thread': `${standIn} Let a logger write to standard output, without a transport.`,
   [pool]: `Use the synchronous function of zlib or crypto. If there is none: ${standIn.toLowerCase()}`,
+  'process.exit': 'It would end the test. Return from close or throw an error, and exit in the code that calls start.',
+  'a busy wait for the clock': 'Code takes no simulated time, so this loop would never end. Await a timer in it.',
+  'the event loop': 'Await setImmediate of node:timers/promises in place of nextTurn or turnForShortWork.',
   systemClock:
     "Open Engram's libraries inside start, without the option clock, and give them peers in place of a discovery source.",
 };

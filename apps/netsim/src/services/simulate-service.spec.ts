@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createGzip, gzip, gzipSync } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
-import { systemClock } from '@engram/kernel/node';
+import { nextTurn, systemClock, turnForShortWork } from '@engram/kernel/node';
 import { createSwim } from '@engram/swim';
 import { afterAll, expect, test } from 'vitest';
 import { simulateService, type ServiceTest, type SimulateServiceOptions } from '../index.js';
@@ -52,6 +52,15 @@ test('a single process runs under the faults that it can have', async () => {
 
 test.each([
   ['systemClock', () => systemClock.now()],
+  ['the event loop', () => nextTurn()],
+  ['the event loop', () => turnForShortWork()],
+  ['process.exit', () => process.exit(0)],
+  [
+    'a busy wait for the clock',
+    () => {
+      for (const end = Date.now() + 1; Date.now() < end; );
+    },
+  ],
   ['a socket', () => createServer().listen(0, '127.0.0.1')],
   ['a socket', () => connect(join(reportDirectory, 'socket'))],
   ['the thread pool', () => createGzip().write('tea')],

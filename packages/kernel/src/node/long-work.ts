@@ -1,3 +1,5 @@
+import { refuseSimulated } from './simulated-caller.js';
+
 /** How long work runs before it yields. Well below the delay that a lease or a probe of the cluster can tolerate. */
 const turnMs = 10;
 
@@ -55,6 +57,7 @@ let latest: Promise<void> = Promise.resolve();
  * is then split into turns as well.
  */
 export function turnForShortWork(): Promise<void> {
+  refuseSimulated('the event loop', turnForShortWork);
   // Each looks at the clock only after the one before has worked. Otherwise those that begin together would all find
   // that there is time.
   latest = latest.then(waitIfDue);
@@ -77,6 +80,7 @@ function waitIfDue(): Promise<void> | undefined {
 
 /** Resolves after other waiting work has run. */
 export function nextTurn(): Promise<void> {
+  refuseSimulated('the event loop', nextTurn);
   return new Promise((resolve) => {
     if (waiting.push(resolve) === 1) setImmediate(takeTurns);
   });

@@ -16,6 +16,12 @@ const shared = globalThis as { [key]?: Lookup };
 
 export const simulatedCaller: Lookup = () => shared[key]?.();
 
+/** Guards state that belongs to the real process, which a simulated one would damage when it crashes or its run ends. */
+export function refuseSimulated(what: string, trap: (...args: never[]) => unknown): void {
+  const caller = simulatedCaller();
+  if (caller) throw caller.refuse(what, trap);
+}
+
 export function setSimulatedCaller(lookup: Lookup | undefined): void {
   if (lookup) shared[key] = lookup;
   else delete shared[key];

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { beatMs, instant, msBetween, Random, type Clock, type Instant } from '../index.js';
 import { inContextOfCaller } from './async-context.js';
-import { simulatedCaller } from './simulated-caller.js';
+import { refuseSimulated } from './simulated-caller.js';
 
 /** The longest delay of a Node timer. Node runs a timer with a longer delay at once, so longer waits take several. */
 const timerMsMax = 2 ** 31 - 1;
@@ -12,14 +12,8 @@ const spareMs = 20;
 /** Puts the beats of all processes at the same moments, as far as their machines agree on the time of day. */
 const originMs = performance.timeOrigin % beatMs;
 
-/** The beats and the origin of this clock belong to the real process, so a simulated one must use its host. */
-function refuseSimulated(trap: (...args: never[]) => unknown): void {
-  const caller = simulatedCaller();
-  if (caller) throw caller.refuse('systemClock', trap);
-}
-
 function now(): Instant {
-  refuseSimulated(now);
+  refuseSimulated('systemClock', now);
   return instant(Math.floor((originMs + performance.now()) * 1_000));
 }
 const soon = (run: () => void): void => void setImmediate(run);
@@ -48,7 +42,7 @@ function clockOf(keepsAlive: boolean): Clock {
     runEach(calls);
   };
   const schedule = (at: Instant, run: () => void): (() => void) => {
-    refuseSimulated(schedule);
+    refuseSimulated('systemClock', schedule);
     if (at % (beatMs * 1_000) !== 0) return scheduled(at, run, keepsAlive);
     // Timers of their own would be rounded to different milliseconds, and wake the process several times.
     const beat = beats.get(at) ?? { calls: new Set(), cancel: scheduled(at, () => runAll(at), keepsAlive) };

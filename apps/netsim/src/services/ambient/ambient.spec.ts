@@ -11,9 +11,9 @@ import * as timers from 'node:timers';
 import { scheduler, setInterval as ticks, setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { resolveHost } from '@engram/kernel/internal/node';
-import { systemHost } from '@engram/kernel/node';
+import { nextTurn, systemHost } from '@engram/kernel/node';
 import { createSwim } from '@engram/swim';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { simulateService, type ServiceProcess, type ServiceTest, type SimulateServiceOptions } from '../../index.js';
 import { stopLingering } from './ambient.js';
 
@@ -37,6 +37,11 @@ function installPackage(name: string, code: string) {
   mkdirSync(join(directory, 'node_modules', name), { recursive: true });
   writeFileSync(join(directory, 'node_modules', name, 'index.js'), code);
   return () => createRequire(join(directory, 'test.js'))(name);
+}
+
+function enterProduction(): void {
+  vi.stubEnv('NODE_ENV', 'production');
+  onTestFinished(() => void vi.unstubAllEnvs());
 }
 
 const { now } = Date;
@@ -84,6 +89,8 @@ test('timers behave as those of Node.js', async () => {
     clearTimeout(+setTimeout(see, 1, 'cleared by its id'));
     clearImmediate(setImmediate(see, 'cleared'));
     see(setTimeout(see, 1, 'closed').unref().close().refresh().hasRef());
+    setTimeout(see, 1, 'disposed')[Symbol.dispose]();
+    see(await promisify(setImmediate)('promised'));
     let count = 0;
     await new Promise((resolve) => {
       const timer = setTimeout(() => (++count < 3 ? timer.refresh() : resolve(see(count))));
@@ -161,10 +168,46 @@ test.each<[string, () => unknown]>([
   ['randomFill', () => promisify(crypto.randomFill)(Buffer.alloc(9), 1)],
   ['randomFillSync', () => crypto.randomFillSync(new Uint32Array(4), 1, 2)],
   ['getRandomValues', () => crypto.getRandomValues(new Uint16Array(4))],
-])('%s depends on the seed and the process, and on nothing else', async (_name, draw) => {
+])('%s follows from the seed and the process, but crypto stays real in production', async (name, draw) => {
   const drawn = await results(async () => JSON.stringify(await draw()), { seeds: 2, nodes: 2 });
   expect(drawn.slice(0, 2)).toEqual(drawn.slice(2, 4));
   expect(new Set(drawn).size).toBe(4);
+  enterProduction();
+  const [first, second] = await results(async () => JSON.stringify(await draw()));
+  expect(first === second).toBe(name === 'Math.random');
+});
+
+test('two different runs in production are explained by its real random bytes', async () => {
+  enterProduction();
+  await expect(simulate({ start: ({ host }) => host.sleep(crypto.randomInt(2 ** 32) / 1e6) })).rejects.toThrow(
+    /real random bytes because NODE_ENV is production, at .*ambient\.spec\.ts/,
+  );
+});
+
+test('the thread pool is refused through a copied function too, and the synchronous form works', async () => {
+  const { privateKey } = crypto.generateKeyPairSync('ed25519');
+  const [scrypt, sign] = [promisify(crypto.scrypt), promisify(crypto.sign)];
+  for (const start of [() => scrypt('tea', 'salt', 8), () => sign(null, Buffer.from('tea'), privateKey)])
+    await expect(simulate({ start })).rejects.toThrow(/the thread pool .*ambient\.spec\.ts/);
+  expect(await results(() => crypto.sign(null, Buffer.from('tea'), privateKey).length)).toEqual([64, 64]);
+});
+
+test('a stand-in for process.exit is called', async () => {
+  const exit = vi.spyOn(process, 'exit').mockImplementation(() => undefined as never);
+  onTestFinished(() => exit.mockRestore());
+  await simulate({ start: () => process.exit(3) });
+  expect(exit).toHaveBeenCalledWith(3);
+});
+
+test('a run that throws disturbs neither one beside it nor the code after it', async () => {
+  const startedMs = Date.now();
+  const workload = () => sleep(Math.random() * 50);
+  const start = () => (void nextTurn(), Promise.reject(new Error('broken')));
+  const [failed, beside] = await Promise.allSettled([simulate({ start }), simulate({ workload })]);
+  expect(failed.status).toBe('rejected');
+  await nextTurn();
+  expect(Date.now()).toBeGreaterThanOrEqual(startedMs);
+  expect(beside).toEqual({ status: 'fulfilled', value: await simulate({ workload }) });
 });
 
 test('after a run no buffer has seeded bytes, and other data is untouched', async () => {

@@ -1,6 +1,7 @@
 import type { Clock, Instant, Random } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimWorld } from '@engram/kernel/sim';
+import { pool, pooledCrypto } from '../guard.js';
 import type { Journal } from './journal.js';
 import { seededRandom, type SeededMemory } from './seeded-random.js';
 import type { Answerer, AnyFunction, Call } from './switches.js';
@@ -29,6 +30,9 @@ export interface SharedByOwners {
 
 type Functions = Record<string, (call: Call) => unknown>;
 
+/** More reads of a clock at one instant are a loop that waits for it. Not even the test runner's time-out could end that. */
+const readsMax = 3_000_000;
+
 /** Answers the calls of the code that runs in one life. A shared promise can wake the code of a dead one; its timers never fire. */
 export class Owner implements Answerer {
   readonly life: Life;
@@ -38,6 +42,8 @@ export class Owner implements Answerer {
   readonly #bornAtUs: number;
   readonly #timers: Functions;
   readonly #random: Functions;
+  #readAtUs = -1;
+  #reads = 0;
 
   constructor(life: Life, run: SharedByOwners) {
     this.life = life;
@@ -53,6 +59,7 @@ export class Owner implements Answerer {
     this.#random = seededRandom(life.random.fork('ambient'), {
       soon,
       memory: run.memory,
+      journal: run.journal,
       wallClockMs: () => this.wallClockMs(),
       outside: (work) => run.outside(work),
     });
@@ -61,16 +68,32 @@ export class Owner implements Answerer {
   answer(call: Call): unknown {
     const { name, args, trap } = call;
     const time = this.#read(call);
-    if (time !== undefined) return time;
+    if (time !== undefined) {
+      this.#countRead(trap);
+      return time;
+    }
     if (this.run.isOver && name in this.#random) return call.real(...args);
     const simulated = this.#timers[name] ?? this.#random[name];
-    if (!simulated) throw this.run.refuse(name === 'fetch' ? name : 'a socket', trap);
+    if (!simulated) return this.#refuse(call);
     this.run.journal.add(this.life.id, name, args, trap);
     return simulated(call);
   }
 
   wallClockMs(): number {
     return this.life.isAlive() ? this.life.wallClockMs() : this.timeOrigin + Math.floor(this.run.world.nowMs);
+  }
+
+  #refuse({ name, args, real, trap }: Call): unknown {
+    if (!pooledCrypto.includes(name)) throw this.run.refuse(name.startsWith('socket.') ? 'a socket' : name, trap);
+    if (typeof args.at(-1) === 'function') throw this.run.refuse(pool, trap);
+    return real(...args);
+  }
+
+  #countRead(trap: AnyFunction): void {
+    const { now } = this.run.world;
+    this.#reads = now === this.#readAtUs ? this.#reads + 1 : 1;
+    this.#readAtUs = now;
+    if (this.#reads % readsMax === 0) throw this.run.refuse('a busy wait for the clock', trap);
   }
 
   #read({ name, args }: Call): unknown {

@@ -1,7 +1,8 @@
 import { createCipheriv, randomFillSync, type Cipher } from 'node:crypto';
 import type { Random } from '@engram/kernel';
 import { isRefilling } from './id-pools.js';
-import type { Call } from './switches.js';
+import type { Journal } from './journal.js';
+import { isProduction, type Call } from './switches.js';
 
 const tailBytes = 16;
 
@@ -33,15 +34,16 @@ export function uuidOf(random: Random): string {
 
 interface Surroundings {
   readonly memory: SeededMemory;
+  readonly journal: Journal;
   wallClockMs(): number;
   soon(run: () => void): void;
   outside<Result>(run: () => Result): Result;
 }
 
-/** The random functions of one process. Most call the real one first, which checks the arguments. */
+/** The random functions of one process. Those of `crypto` call the real one first, which checks the arguments. */
 export function seededRandom(
   random: Random,
-  { memory, wallClockMs, soon, outside }: Surroundings,
+  { memory, journal, wallClockMs, soon, outside }: Surroundings,
 ): Record<string, (call: Call) => unknown> {
   const [floats, secrets] = [random.fork('Math'), random.fork('crypto')];
   let stream: Cipher | undefined;
@@ -57,10 +59,16 @@ export function seededRandom(
     memory.add(bytes);
     return target;
   };
-  const fill = ({ args, real }: Call): unknown => {
-    outside(() => real(...args));
-    return seed(...(args as [unknown, number?, number?]));
-  };
+  const staysReal = isProduction();
+  const secret =
+    (replace: (drawn: unknown, args: unknown[]) => unknown) =>
+    ({ args, real, trap }: Call): unknown => {
+      const drawn = outside(() => real(...args));
+      if (!staysReal) return replace(drawn, args);
+      journal.escaped('drew real random bytes because NODE_ENV is production', trap);
+      return drawn;
+    };
+  const fill = secret((_, args) => seed(...(args as [unknown, number?, number?])));
   const withCallback = (draw: (call: Call) => unknown) => (call: Call) => {
     const callback = call.args.at(-1);
     if (typeof callback !== 'function') return draw(call);
@@ -70,19 +78,20 @@ export function seededRandom(
   const fillLater = withCallback((call) => fill({ ...call, real: randomFillSync as Call['real'] }));
   return {
     'Math.random': () => floats.float(),
-    randomUUID: () => uuidOf(secrets),
-    randomUUIDv7() {
+    randomUUID: secret(() => uuidOf(secrets)),
+    randomUUIDv7: secret(() => {
       const time = wallClockMs().toString(16).padStart(12, '0');
       return `${time.slice(0, 8)}-${time.slice(8)}-7${uuidOf(secrets).slice(15)}`;
-    },
+    }),
     getRandomValues: (call) => fill({ ...call, args: call.args.slice(0, 1) }),
     randomFillSync: fill,
     randomFill: (call) => (typeof call.args.at(-1) === 'function' ? fillLater(call) : call.real(...call.args)),
-    randomBytes: withCallback(({ args, real }) => seed(outside(() => real(...args)))),
-    randomInt: withCallback(({ args, real }) => {
-      outside(() => real(...args));
-      const [min, max] = (args[1] === undefined ? [0, args[0]] : args) as [number, number];
-      return min + secrets.below(max - min);
-    }),
+    randomBytes: withCallback(secret((bytes) => seed(bytes))),
+    randomInt: withCallback(
+      secret((_, args) => {
+        const [min, max] = (args[1] === undefined ? [0, args[0]] : args) as [number, number];
+        return min + secrets.below(max - min);
+      }),
+    ),
   };
 }

@@ -9,6 +9,7 @@ import net from 'node:net';
 import timers from 'node:timers';
 import timerPromises from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
+import { pooledCrypto } from '../guard.js';
 import { claimPool } from './id-pools.js';
 
 export type AnyFunction = (...args: never[]) => unknown;
@@ -43,6 +44,9 @@ const setters = ['setTimeout', 'setInterval', 'setImmediate'];
 const clearers = ['clearTimeout', 'clearInterval', 'clearImmediate'];
 const fillers = ['randomFillSync', 'getRandomValues'];
 
+/** A module can keep what it makes of seeded bytes for ever, so a production process gets none. */
+export const isProduction = (): boolean => process.env['NODE_ENV'] === 'production';
+
 /** Adds the switches that are missing. */
 export function installSwitches(): void {
   const functions: [owner: object, names: string[], prefix?: string][] = [
@@ -58,12 +62,15 @@ export function installSwitches(): void {
     [Math, ['random'], 'Math.'],
     [crypto, ['randomBytes', 'randomFill', 'randomFillSync', 'randomInt', 'randomUUID', 'randomUUIDv7']],
     [crypto.webcrypto, ['getRandomValues', 'randomUUID']],
+    [crypto, pooledCrypto],
     [net.Socket.prototype, ['connect'], 'socket.'],
     [net.Server.prototype, ['listen'], 'socket.'],
     [dgram.Socket.prototype, ['bind', 'send'], 'socket.'],
   ];
-  // A later `fetch` is the stand-in of a test.
-  if (!switchboard.switches.has(globalThis)) functions.push([globalThis, ['fetch']]);
+  // A later `fetch` or `exit` is the stand-in of a test.
+  if (!switchboard.switches.has(globalThis)) functions.push([globalThis, ['fetch']], [process, ['exit'], 'process.']);
+  // Between two files of one worker, Vitest puts back a bound copy of the real one. A spy may have its name.
+  if (process.exit.name === 'bound exit' && !('mock' in process.exit)) functions.push([process, ['exit'], 'process.']);
   switchboard.switches.add(globalThis);
   for (const [owner, names, prefix = ''] of functions) for (const key of names) install(owner, key, prefix + key);
   syncBuiltinESMExports();
@@ -78,7 +85,7 @@ function install(owner: object, key: string, name: string): void {
     const result: unknown = answerer
       ? answerer.answer({ name, args, trap, real: (...given) => Reflect.apply(real, self, given) })
       : Reflect.apply(real, self, args);
-    if (fills) claimPool(args[0] as object, trap, caller);
+    if (fills && (answerer || !isProduction())) claimPool(args[0] as object, trap, caller);
     return result;
   };
   const value = new Proxy(before as AnyFunction, { apply: trap });
@@ -86,15 +93,18 @@ function install(owner: object, key: string, name: string): void {
   Object.defineProperty(owner, key, { value, configurable: true, writable: true });
 }
 
+const dateOf = (answerer: Answerer, trap: AnyFunction): unknown =>
+  answerer.answer({ name: 'Date.now', args: [], real: Date.now, trap });
+
 /** For a proxy of the class `Date`. */
 export const dateTraps: ProxyHandler<AnyFunction> = {
   construct(real, args, target) {
     const answerer = args.length === 0 ? caller() : undefined;
-    return Reflect.construct(real, answerer ? [answerer.wallClockMs()] : args, target) as object;
+    return Reflect.construct(real, answerer ? [dateOf(answerer, dateTraps.construct!)] : args, target) as object;
   },
   apply(real) {
     const answerer = caller();
-    return answerer ? String(Reflect.construct(real, [answerer.wallClockMs()])) : real();
+    return answerer ? String(Reflect.construct(real, [dateOf(answerer, dateTraps.apply!)])) : real();
   },
 };
 
