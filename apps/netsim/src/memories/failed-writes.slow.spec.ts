@@ -165,30 +165,47 @@ test.each([
   }
 });
 
+/** The primary loses power before it has a first vector in its file, which the followers that it reaches have. */
+async function withLostFirstVector(reachesAll: boolean) {
+  const story = await Story.formed(5);
+  for (let count = 0; count < 20; count++) await story.store(story.primary, `text-${count}`);
+  const machine = story.machines.find(({ id }) => id === story.primary.id)!;
+  const others = story.machines.filter((other) => other !== machine);
+  const store = (id, ...vector) =>
+    story.primary.request(8_000, (memory) =>
+      memory.store({ space, id, content: id, tags: [], embedding: Float32Array.from(vector) }),
+    );
+  const { core } = story.primary.node.replicated;
+  const handle = core.handle.bind(core);
+  core.handle = (...args) => handle(...args).filter(({ effect }) => effect?.kind !== 'append-log');
+  if (!reachesAll) others[1].kill();
+  store('failed', 1, 0).catch(() => undefined);
+  await story.run(100);
+  machine.kill('power');
+  if (!reachesAll) {
+    story.world.network.partition([[others[0].id], [machine.id, others[1].id]]);
+    others[1].restart();
+  }
+  machine.restart();
+  await story.run(20_000, () => story.primary !== undefined, 1);
+  const dimensions = () => story.running.map(({ node }) => node.engine.space(space).dimension);
+  return { story, machine, others, store, dimensions };
+}
+
+test('a first vector that only the followers had fixes the dimension, because they take over', async () => {
+  const { story, store, dimensions } = await withLostFirstVector(true);
+  await expect(story.settle(store('later', 1, 0, 0))).rejects.toMatchObject({ code: 'embedding_dimension_mismatch' });
+  await story.run(5_000);
+  expect(dimensions()).toEqual([2, 2, 2]);
+});
+
 test.each(['keep running', 'restart'])(
-  'a first vector that only the followers had leaves one dimension if they %s',
+  'a first vector that only an absent follower had leaves one dimension if the followers %s',
   async (followers) => {
-    const story = await Story.formed(5);
-    for (let count = 0; count < 20; count++) await story.store(story.primary, `text-${count}`);
-    const machine = story.machines.find(({ id }) => id === story.primary.id)!;
-    const others = story.machines.filter((other) => other !== machine);
-    const store = (id, ...vector) =>
-      story.primary.request(8_000, (memory) =>
-        memory.store({ space, id, content: id, tags: [], embedding: Float32Array.from(vector) }),
-      );
-    // The entry never reaches the primary's file.
-    const { core } = story.primary.node.replicated;
-    const handle = core.handle.bind(core);
-    core.handle = (...args) => handle(...args).filter(({ effect }) => effect?.kind !== 'append-log');
-    store('failed', 1, 0).catch(() => undefined);
-    await story.run(100);
-    machine.kill('power');
-    machine.restart();
-    await story.run(20_000, () => story.primary !== undefined, 1);
-    let isStored = false;
-    void store('acknowledged', 1, 0, 0).then(() => (isStored = true));
-    expect(await story.run(1_000, () => isStored, 1)).toBe(true);
-    expect(others.map(({ process }) => process.node.replicated.progress(0).hasDiverged)).toEqual([true, true]);
+    const { story, machine, others, store, dimensions } = await withLostFirstVector(false);
+    await story.settle(store('acknowledged', 1, 0, 0));
+    story.world.network.heal();
+    expect(await story.run(20_000, () => others[0].process.node.replicated.progress(0).hasDiverged, 1)).toBe(true);
 
     machine.kill('power');
     if (followers === 'restart') for (const other of others) other.restart();
@@ -196,8 +213,7 @@ test.each(['keep running', 'restart'])(
     machine.restart();
     await story.run(10_000);
 
-    const dimensions = story.running.map(({ node }) => node.engine.space(space).dimension);
-    expect(dimensions).toEqual(Array(3).fill(followers === 'restart' ? dimensions[0] : 3));
+    expect(dimensions()).toEqual(Array(3).fill(followers === 'restart' ? dimensions()[0] : 3));
   },
 );
 
