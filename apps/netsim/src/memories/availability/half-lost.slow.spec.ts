@@ -94,14 +94,14 @@ test('a node tells how many provisional writes it has, if it can be reached', as
     cluster.settle(other.node!.engine.withoutPrimary!.cluster!.waitingOn(stranger.node!.engine.nodeId));
   expect(await count()).toBeUndefined();
   cluster.world.network.heal();
-  cluster.world.network.block(
-    [stranger.id],
-    holders.map(({ id }) => id),
-  );
+  // No node may relay the write to a replica.
+  const pair = [stranger.id, other.id];
+  cluster.world.network.partition([pair, cluster.running.map(({ id }) => id).filter((id) => !pair.includes(id))]);
   await cluster.run(5_000);
   expect(await count()).toBe(1);
   await heal(cluster);
   expect(await count()).toBe(0);
+  expect(contentsOf(cluster)).toEqual(Array(3).fill([draft.content]));
 });
 
 const createAgain = (cluster: MemoryCluster, node: EngramProcess): Promise<unknown> =>
