@@ -30,6 +30,8 @@ async function begin() {
 /** The follower is down, and has missed more than the logs of the others keep. */
 async function withFollowerBehind() {
   const { cluster, primary: first, follower, other: second } = await begin();
+  // Without a checkpoint, it would hide its memories after the restart, until a primary has committed an entry.
+  await cluster.run(6_000);
   follower.kill();
   for (const write of [storing('missed'), forgetting('secret')]) await answer<unknown>(cluster, first, write);
   // A purge takes what the follower needs out of the logs, and a restart out of RAM.
