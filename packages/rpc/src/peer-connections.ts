@@ -118,8 +118,10 @@ class Doorway implements FrameReceiver {
     const { clock, closeGraceMs, handshakeMs } = resolveFrameStreamOptions(options.stream?.('register'));
     this.#socket = new FrameSocket(connection, clock, closeGraceMs);
     this.#socket.receiver = this;
-    this.#cancelDeadline = afterRunning(clock, handshakeMs, () =>
-      this.broken(new EngramError('deadline_exceeded', `The caller did not authenticate within ${handshakeMs} ms.`)),
+    // With TLS, the caller has to respond twice.
+    const timeoutMs = options.self()?.keys?.encryption?.isNeededFor(connection) ? 2 * handshakeMs : handshakeMs;
+    this.#cancelDeadline = afterRunning(clock, timeoutMs, () =>
+      this.broken(new EngramError('deadline_exceeded', `The caller did not authenticate within ${timeoutMs} ms.`)),
     );
   }
 

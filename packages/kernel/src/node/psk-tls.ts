@@ -8,6 +8,8 @@ import type { SecureContextOptions } from 'node:tls';
  */
 export const pskSuite: SecureContextOptions = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
+  // OpenSSL would choose P-384 for this cipher, which slows a node that opens many connections at once.
+  ecdhCurve: 'X25519:P-256',
   minVersion: 'TLSv1.2',
   maxVersion: 'TLSv1.2',
   secureOptions: constants.SSL_OP_NO_TICKET,
