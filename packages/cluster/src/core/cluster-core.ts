@@ -713,7 +713,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // A new epoch would end the failover of the partitions that this node cannot write.
     const mayTend = !this.#steppingDown.isInMinorityMode && unwritable.size === 0;
     const mine =
-      (this.#leaves.isPlanned ? undefined : withNodeRegistered(this.#map, this.#card)) ??
+      (this.#leaves.isPlanned || this.#leaves.yields ? undefined : withNodeRegistered(this.#map, this.#card)) ??
       this.#leaves.next(this.#map, now) ??
       (mayTend ? (afterRestart ?? this.#changeAsPrimary(this.#map, now)) : undefined) ??
       this.#leaveRoster(this.#map, now);

@@ -2,6 +2,7 @@ import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement/core';
 import { describe, expect, test } from 'vitest';
 import { mapOf, node, placed } from '../../test/maps.js';
+import { withMark } from './leaving/leave-marks.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
 
 /** A reconciler of node `a`, which can act in all partitions of which it is primary. */
@@ -284,4 +285,17 @@ test.each([
   expect(bench.tend(mapOf(names, [placed('a', ['b', 'c'])]))).toBeUndefined();
 
   expect(bench.asked).toEqual([['confirm', -1, 0, level]]);
+});
+
+test('a primary that leaves with a follower hands over only when a staying one has its entries', () => {
+  const bench = new Bench();
+  const calm = mapOf(names, [placed('a', ['b', 'c'])]);
+  const map = { ...calm, ...withMark(calm, ['a', 'b'], 'retiring') };
+  bench.drained.add('a').add('b');
+  bench.beingFilled.add('c');
+  bench.keeper.drain(map, bench.now);
+  expect(bench.asked).toEqual([]);
+  bench.beingFilled.clear();
+  bench.keeper.drain(map, bench.now);
+  expect(bench.asked).toEqual([['fence', 0, 2, 'a', 'b', 'c']]);
 });

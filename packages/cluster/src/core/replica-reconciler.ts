@@ -207,7 +207,10 @@ export class ReplicaReconciler {
   drain(map: ClusterMap, now: Instant): void {
     for (const [partition, { primary, followers: replicas }] of map.table.entries()) {
       if (primary !== this.#self || this.#wasHandedOver(partition, now)) continue;
-      if (replicas.some((id) => this.#ports.isActive(id) && this.#ports.isAlive(id)))
+      const heirs = replicas.filter((id) => this.#ports.isActive(id) && this.#ports.isAlive(id));
+      // The most advanced follower takes over. Nodes that leave together would pass the role around while the heir is behind.
+      const hasRival = replicas.some((id) => isVacating(nodeIn(map, id)) && this.#ports.isAlive(id));
+      if (heirs.some((id) => !hasRival || this.#ports.follows(id, partition)))
         this.handOver(map, partition, undefined, now);
     }
   }

@@ -37,6 +37,7 @@ export class Readiness {
   /** Whether too few nodes run for this one to get ready. */
   get needsOthers(): boolean {
     const map = this.#driver.map();
+    if (this.#driver.core?.leaves.yields) return false;
     if (map === undefined || !this.#driver.hasQuorum()) return true;
     return map.table
       .map(replicasOf)
@@ -51,6 +52,7 @@ export class Readiness {
     if (problem !== undefined) return `its coordinator: ${problem}`;
     if (map === undefined)
       return `the map of the cluster, from ${name === 'builtin' ? 'a majority of its voters' : name}`;
+    if (this.#driver.core?.leaves.yields) return 'the nodes that are leaving to hand over';
     if (!this.#driver.hasQuorum()) return name === 'builtin' ? 'a majority of the voters' : `a lease from ${name}`;
     const awaited = this.#driver.core?.leaves.awaited(map, this.#clock.now());
     if (awaited !== undefined) return awaited;

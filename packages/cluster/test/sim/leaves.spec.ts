@@ -1,5 +1,6 @@
 import { replicasOf } from '@engram/placement/core';
 import { expect, test } from 'vitest';
+import { stillVacating } from '../../src/core/leaving/leave-marks.js';
 import type { LeaveOptions } from '../../src/index.js';
 import { swimAddressOf } from '../../src/testing/simulated-machine.js';
 import { TestCluster, type Node } from './test-cluster.js';
@@ -164,4 +165,26 @@ test('a leave does not count on a node that has crashed a moment before', async 
   expect(await leave(cluster, [cluster.nodes[1]], 15_000)).toEqual([]);
   await write(cluster, 'late');
   expect(hasEarly(cluster)).toBe(true);
+});
+
+test.each([
+  [5, 'after', false],
+  [3, 'during', true],
+])('among %i nodes, a newcomer registers %s a hand-over', async (nodes, _, isNeeded) => {
+  const cluster = await formed(nodes);
+  for (const node of cluster.sim.nodes) node.diskSyncMs = 100;
+  const leaver = cluster.node(cluster.agreed.table[0].primary);
+  const stayer = cluster.sim.nodes.find(({ id }) => id !== leaver.id);
+  const map = () => stayer.node.driver.map();
+  cluster.sim.program.stop = (node) => node.leave({ permanent: true });
+  leaver.stop();
+  await cluster.until(() => stillVacating(map()).length > 0, 5_000);
+  const newcomer = cluster.join();
+  let hasYielded = false;
+  const isReady = () => {
+    hasYielded ||= cluster.sim.nodes.at(-1).node?.waitsFor === 'the nodes that are leaving to hand over';
+    return newcomer.isReady;
+  };
+  expect(await cluster.until(isReady, 30_000)).toBe(true);
+  expect([hasYielded, stillVacating(map())]).toEqual([!isNeeded, []]);
 });

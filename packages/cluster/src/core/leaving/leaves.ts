@@ -1,4 +1,4 @@
-import type { Instant, NodeId } from '@engram/kernel';
+import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { contentOf, replicasOf, type ClusterMap, type MapContent } from '@engram/placement/core';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
@@ -10,6 +10,9 @@ import { Turnover } from './turnover.js';
  * replicas move at once. `forget`: it also leaves the roster then, and registers again if it returns.
  */
 export type AbsentNodes = 'await' | 'replace' | 'forget';
+
+/** How long a new node lets hand-overs go first. */
+const yieldMsMax = 20_000;
 
 interface LeavesPorts extends AttendancePorts, DeparturePorts {
   /** Whether this node is the one that moves what vacating nodes have. */
@@ -23,6 +26,8 @@ export class Leaves {
   readonly #attendance: Attendance;
   readonly #turnover: Turnover;
   #departure: Departure | undefined;
+  #firstMapAt: Instant | undefined;
+  #yields = false;
 
   constructor(absentNodes: AbsentNodes, hasNewDisk: boolean, ports: LeavesPorts) {
     this.#absentNodes = absentNodes;
@@ -34,6 +39,14 @@ export class Leaves {
   /** Whether this node wants to leave. It must not register then, which would remove its mark. */
   get isPlanned(): boolean {
     return this.#departure !== undefined;
+  }
+
+  /**
+   * Whether this new node waits with its registration, because others hand over and do not need it. They have only their grace period,
+   * and each further member makes each of their steps cost more.
+   */
+  get yields(): boolean {
+    return this.#yields;
   }
 
   /** Undefined until a planned leave is decided. */
@@ -62,6 +75,7 @@ export class Leaves {
 
   /** Must be called with each tick. */
   watch(map: ClusterMap | undefined, now: Instant): void {
+    this.#yields = map !== undefined && this.#mustYield(map, now);
     if (this.#departure) this.#departure.watch(map, now);
     else if (map && this.#replaces(map, now)) this.#attendance.callSilent(Infinity, now);
   }
@@ -88,6 +102,16 @@ export class Leaves {
     );
     const names = new Set([...vacating, ...going].map(({ id }) => id));
     return names.size > 0 ? `the vote and replicas of ${[...names].join(', ')} to move` : undefined;
+  }
+
+  #mustYield(map: ClusterMap, now: Instant): boolean {
+    if (this.#absentNodes !== 'forget' || msBetween((this.#firstMapAt ??= now), now) > yieldMsMax) return false;
+    return (
+      !map.roster.some(({ id }) => id === this.#ports.id) &&
+      stillVacating(map).length > 0 &&
+      [...holdersIn(map)].every((id) => this.#attendance.isPresent(id)) &&
+      this.#attendance.staying(map).length > map.policies.followersWanted + 1
+    );
   }
 
   /** A failure alone never shrinks a majority, so there must be a node for each that is replaced. */
