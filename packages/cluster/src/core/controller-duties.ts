@@ -2,10 +2,17 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { contentOf, type ClusterMap, type MapContent, type Voter } from '@engram/placement/core';
 import { withoutDecommissioned } from './admin-commands.js';
 import type { ClusterCoreOptions } from './cluster-options.js';
-import { controllerOf, failedPrimaries, nextMoves, nextVoters, type TargetStanding } from './controller.js';
+import {
+  controllerOf,
+  failedPrimaries,
+  handOverControllerOf,
+  nextMoves,
+  nextVoters,
+  type TargetStanding,
+} from './controller.js';
 import type { Failovers } from './failovers.js';
 import type { FailureSigns } from './failure-signs.js';
-import { stillVacating } from './leaving/leave-marks.js';
+import { hasHandOver, stillVacating } from './leaving/leave-marks.js';
 import type { TableBatches } from './leaving/table-batches.js';
 import type { MapWriter } from './map-writer.js';
 import type { MoveTargets } from './move-targets.js';
@@ -49,7 +56,8 @@ export class ControllerDuties {
   }
 
   controllerOf(map: ClusterMap): NodeId | undefined {
-    return controllerOf(map, (id) => this.#isThere(id));
+    const isHandOver = hasHandOver(map) && !this.#ports.neighbours.lacksLeaveMarks;
+    return (isHandOver ? handOverControllerOf : controllerOf)(map, (id) => this.#isThere(id));
   }
 
   /** Whether this node moves what vacating nodes have. It is the controller, unless that ignores their marks. */

@@ -1,7 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { checkMap, type ClusterMap } from '@engram/placement/core';
 import { cardOf, mapOf, node, placed, rosterNode, voter } from '../../test/maps.js';
-import { withNodeRegistered, nextMoves, nextVoters, failedPrimaries, controllerOf, voterCount } from './controller.js';
+import {
+  withNodeRegistered,
+  nextMoves,
+  nextVoters,
+  failedPrimaries,
+  controllerOf,
+  handOverControllerOf,
+  voterCount,
+} from './controller.js';
 import { withMark } from './leaving/leave-marks.js';
 
 const everybody = (): boolean => true;
@@ -253,5 +261,31 @@ describe('several decommissioned nodes', () => {
     const map = leaving(mapOf(['a', 'b', 'c', 'd'], [abc]), 'abc');
     expect(nextMoves(map, everybody, 'random').content?.table[0]?.moving).toEqual({ from: 'b', to: 'd' });
     expect(nextMoves(map, without('c'), 'random').content?.table[0]?.moving).toEqual({ from: 'c', to: 'd' });
+  });
+});
+
+describe('during a hand-over', () => {
+  const handingOver = (voters, leavers, followersWanted = 2) => {
+    const map = mapOf([...'abcdefghi'], [abc], { voters: [...voters].map((name) => voter(name)) });
+    return { ...map, ...withMark(map, [...leavers], 'retiring'), policies: { ...map.policies, followersWanted } };
+  };
+
+  test.each([
+    ['cdeb', 'ce', 'd'],
+    ['cdeb', 'cde', 'e'],
+    ['deb', 'c', 'd'],
+  ])('the controller among %s, of which %s leave, is %s', (voters, leavers, controller) => {
+    expect(handOverControllerOf(handingOver(voters, leavers), everybody)).toBe(controller);
+  });
+
+  test.each([
+    ['abcde', 'ab', 2, 'bcde'],
+    ['cde', 'ab', 2, undefined],
+    ['bcde', 'a', 2, undefined],
+    ['cde', 'abc', 2, 'cdef'],
+    ['abcde', 'ab', 4, 'abcdef'],
+  ])('the voters %s, with %s leaving and %i followers, become %s', (voters, leavers, followers, next) => {
+    const ids = nextVoters(handingOver(voters, leavers, followers), everybody)?.map(({ id }) => id);
+    expect(ids?.join('')).toBe(next);
   });
 });

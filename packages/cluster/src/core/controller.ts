@@ -19,7 +19,7 @@ import type { NodeInfo } from './cluster-messages.js';
 import { isRemoved } from './admin-commands.js';
 import { caretakersOf, isKeptOutside } from './coordinator.js';
 import { addOldFields, withCurrentFields } from './deprecated-fields.js';
-import { isVacating, withVacatingDecommissioned } from './leaving/leave-marks.js';
+import { hasHandOver, isVacating, withVacatingDecommissioned } from './leaving/leave-marks.js';
 import { areThreeSafer, betterVoter, leastCrowded, mostCrowded } from './voter-spread.js';
 
 /**
@@ -33,6 +33,17 @@ export const lostAfterMs = 300_000;
 /** The live voter with the lowest id, as this node sees it, or the live node if no node votes. */
 export function controllerOf(map: ClusterMap, isAlive: (node: NodeId) => boolean): NodeId | undefined {
   return caretakersOf(map).filter(isAlive).sort()[0];
+}
+
+/**
+ * The controller during a hand-over: the oldest voter that stays, or the last to lose its vote. The lowest id is often that of
+ * a new node, which has its hands full with replicas.
+ */
+export function handOverControllerOf(map: ClusterMap, isAlive: (node: NodeId) => boolean): NodeId | undefined {
+  const leavers = new Set(map.roster.filter(isVacating).map(({ id }) => id));
+  const live = caretakersOf(map).filter(isAlive);
+  const senior = live.slice(0, live.findLastIndex((id) => leavers.has(id)) + 1);
+  return senior.find((id) => !leavers.has(id)) ?? senior.at(-1) ?? live[0];
 }
 
 /** The best number of voters for a roster of this size: an odd number, at most five. */
@@ -84,7 +95,10 @@ export function nextVoters(
     voterCount(members.filter(({ id }) => !isLost(id)).length),
     Math.min(3, voterCount(members.length)),
   );
-  const wanted = most > 3 && areThreeSafer([...staying.filter(({ id }) => !isLost(id)), ...newcomers]) ? 3 : most;
+  const best = most > 3 && areThreeSafer([...staying.filter(({ id }) => !isLost(id)), ...newcomers]) ? 3 : most;
+  // The fourth and fifth voter are replaced after a hand-over, whose steps are cheaper without them. Three tolerate as much as the replicas.
+  const isHurried = hasHandOver(map) && map.policies.followersWanted < 4 && !voters.some(({ id }) => isAway(id));
+  const wanted = isHurried ? Math.min(best, Math.max(3, staying.length)) : best;
   const leavers = voters.filter((voter) => !stays(voter) && canGo(voter));
   const leaver = leavers.find(({ id }) => !isAlive(id)) ?? leavers[0];
   // The replacement of a live voter is added before that voter is removed. Several are replaced one by one.

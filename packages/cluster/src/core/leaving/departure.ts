@@ -5,6 +5,7 @@ import type { NodeDirectory } from '../node-directory.js';
 import type { Attendance } from './attendance.js';
 import {
   hasDeparted,
+  hasHandOver,
   holdersIn,
   markOf,
   stillVacating,
@@ -185,7 +186,7 @@ export class Departure {
     if (this.#plan.permanent) return 'retiring';
     if (this.#proposed === 'handing-over') return 'handing-over';
     const hasSuccessor = this.#turnover.hasNewcomer(now) && this.#attendance.areEnoughStaying(map, self);
-    if (hasSuccessor || stillVacating(map).some((node) => !hasDeparted(node))) return 'handing-over';
+    if (hasSuccessor || hasHandOver(map)) return 'handing-over';
     if (canBeSpared) return 'away';
     return this.#hasWaited(map, now) ? 'handing-over' : 'waiting';
   }

@@ -63,3 +63,8 @@ export function stillVacating(map: ClusterMap): readonly RosterNode[] {
   const holders = holdersIn(map);
   return vacating.filter(({ id }) => holders.has(id));
 }
+
+/** Whether a node is handing over, for which it has only its grace period. Nodes do so only if all of them know these marks. */
+export function hasHandOver(map: ClusterMap): boolean {
+  return stillVacating(map).some((node) => !hasDeparted(node));
+}
