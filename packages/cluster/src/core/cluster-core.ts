@@ -436,7 +436,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return this.#isRemoved;
   }
   /** How far this node and others have got with leaving. @internal */
-  get leaves(): Pick<Leaves, 'outcome' | 'awaited'> {
+  get leaves(): Pick<Leaves, 'outcome' | 'awaited' | 'yields'> {
     return this.#leaves;
   }
   /** @deprecated Use `leaves`. @internal */
