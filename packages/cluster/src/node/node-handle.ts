@@ -96,6 +96,7 @@ export abstract class NodeHandle implements RunningNodeHandle {
     return this.node.removeNode(id, options);
   }
 
+  /** Ends an upgrade, after which no node can go back. Resolves to whether anything changed. */
   async finalizeUpgrade(): Promise<boolean> {
     this.checkOpen();
     return (await this.node.driver.execute({ kind: 'finalize-upgrade' })).changed;
