@@ -497,7 +497,7 @@ export class FormationCore implements Core<FormationEvent, FormationEffect> {
     if (this.#hasData)
       return 'it holds memories that it stored while it ran alone; form a cluster around them with `engram cluster init` on this node';
     if (this.#expect === undefined)
-      return 'waiting for a cluster to join; form one with `engram cluster init` on one server, once, or with `expect` on library nodes';
+      return 'waiting for a cluster to join; form one with `engram cluster init` on one node, once';
     const missing = this.#expect - this.#candidates().length - 1;
     const others = [...this.#peers.values()]
       .filter(({ clusterId, expect }) => clusterId === undefined && expect !== this.#expect)
