@@ -85,6 +85,7 @@ class PodTrial {
     try {
       await this.#found();
       await this.#play();
+      await this.#awaitOperator();
       await this.#checkEnd();
       if (this.#violations.size === 0) await this.#stopAll();
     } catch (error) {
@@ -172,6 +173,18 @@ class PodTrial {
           this.#violateIfCalm(`${call} failed: on ${machine.id} after ${tookMs} ms: ${message}`);
       });
     }
+  }
+
+  /** A scale-in can kill a majority whose disks remain. The operator starts those pods again only when a node warns of it. */
+  async #awaitOperator(): Promise<void> {
+    const isKilled = (node: string): boolean =>
+      [...this.#processes].some(([{ id, isAlive }, { endedBy }]) => id === node && endedBy && !isAlive);
+    const hasMajorities = (): boolean =>
+      [this.#map!.voters.map(({ id }) => id), ...this.#map!.table.map(replicasOf)].every(
+        (group) => 2 * group.filter(isKilled).length < group.length,
+      );
+    if (!this.#setUp.plan.keepsDisks || hasMajorities()) return;
+    await this.#cluster.run(60_000, () => hasMajorities() && this.#orchestrator.isSettled, 100);
   }
 
   async #checkEnd(): Promise<void> {
