@@ -330,8 +330,19 @@ class PodTrial {
     this.#judgeMajorities();
   }
 
+  /** The voters of a change that can no longer be given up, because all voters whose disks remain have accepted it. */
+  #decidedVoters(): ClusterMap['voters'] {
+    const { voters, version } = this.#map!;
+    const votes = voters
+      .filter(({ storageId }) => !this.#losses.has(storageId))
+      .map((voter) => [...this.#processes].find(([{ id }]) => id === voter.id)?.[1].node?.driver.core?.vote?.state);
+    const isDecided = 2 * votes.length > voters.length && votes.every((vote) => vote?.version === version + 1);
+    return isDecided ? votes[0]!.voters : voters;
+  }
+
   #judgeMajorities(): void {
-    for (const { of, excuse } of lostMajorities(this.#map!, this.#losses, this.#setUp.isPermanent)) {
+    const map = { ...this.#map!, voters: this.#decidedVoters() };
+    for (const { of, excuse } of lostMajorities(map, this.#losses, this.#setUp.isPermanent)) {
       if (this.#excused.has(of)) continue;
       const name = of === 'voters' ? of : `p${of}`;
       this.#timeline.update(`!! majority of ${name} destroyed:`, excuse ?? 'no excuse');
