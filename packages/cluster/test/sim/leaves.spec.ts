@@ -188,3 +188,12 @@ test.each([
   expect(await cluster.until(isReady, 30_000)).toBe(true);
   expect([hasYielded, stillVacating(map())]).toEqual([!isNeeded, []]);
 });
+
+test('all nodes stop soon, although one has not returned from their last stop', async () => {
+  const cluster = await formed(3);
+  await leave(cluster, cluster.nodes, 2_500);
+  const returned = cluster.nodes.slice(1);
+  for (const node of returned) node.restart();
+  await write(cluster, 'late');
+  expect(await leave(cluster, returned, 9_000, { permanent: true })).toEqual([]);
+});

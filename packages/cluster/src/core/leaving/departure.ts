@@ -137,7 +137,7 @@ export class Departure {
     const leavers = map.roster.filter((node) => node.id !== self && markOf(node) && markOf(node) !== 'replaced');
     this.#hasCompany ||= leavers.some(({ id }) => neighbours.isAlive(id));
     if (this.#isLastHeir(map)) return this.#ownMark(map) && withMark(map, [self], undefined);
-    if (this.#isEverybodyLeaving(map)) {
+    if (this.#isEverybodyLeaving(map, now)) {
       this.#proposed = 'away';
       return withMark(map, [self, ...leavers.map(({ id }) => id)], 'away');
     }
@@ -159,7 +159,7 @@ export class Departure {
     if ((mark === 'handing-over' || mark === 'retiring') && this.#isEmpty(map, now))
       return this.#plan.forgets || !this.#plan.permanent;
     // Such a node need not wait for a change of the map, or cannot make one.
-    return this.#isEverybodyLeaving(map) && (map.roster.length === 1 || !this.#attendance.haveVotersMajority(map));
+    return this.#isEverybodyLeaving(map, now) && (map.roster.length === 1 || !this.#attendance.haveVotersMajority(map));
   }
 
   /** Whether this node is still a primary although a staying node could be. The last hand-over of a stop has only seconds. */
@@ -218,13 +218,16 @@ export class Departure {
 
   /**
    * A member that the roster lacks is about to register, and one that has failed may return. A retiring node also waits for
-   * those that have left to return.
+   * those that have left to return, but only briefly for one that did not come back when this node did.
    */
-  #isEverybodyLeaving(map: ClusterMap): boolean {
+  #isEverybodyLeaving(map: ClusterMap, now: Instant): boolean {
     const { id: self, neighbours } = this.#ports;
     const holders = this.#plan.permanent && !neighbours.lacksLeaveMarks ? holdersIn(map) : undefined;
+    const isPatient = msBetween(this.#since, now) < patienceMs;
+    const isAwaited = (id: NodeId): boolean =>
+      holders?.has(id) === true && (isPatient || !this.#turnover.isGoneSinceStart(id));
     const goes = (node: RosterNode): boolean =>
-      markOf(node) ? markOf(node) === 'retiring' || !holders?.has(node.id) : neighbours.hasLeft(node.id);
+      markOf(node) ? markOf(node) === 'retiring' || !isAwaited(node.id) : neighbours.hasLeft(node.id);
     return (
       map.roster.every((node) => node.id === self || goes(node)) &&
       neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))

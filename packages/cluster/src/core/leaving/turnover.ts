@@ -1,7 +1,7 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { removedMax, type ClusterMap, type MapContent } from '@engram/placement/core';
 import type { Attendance } from './attendance.js';
-import { isVacating, markOf, withMark } from './leave-marks.js';
+import { hasDeparted, isVacating, markOf, withMark } from './leave-marks.js';
 
 /** How long a node that has joined is taken for the successor of one that goes. */
 const newcomerMs = 60_000;
@@ -27,6 +27,7 @@ export class Turnover {
   #doDisksLast: boolean;
   readonly #hasNewDisk: boolean;
   readonly #returnedAt = new Map<NodeId, Instant>();
+  #goneSinceStart = new Set<NodeId>();
 
   constructor(self: NodeId, hasNewDisk: boolean, attendance: Attendance) {
     this.#self = self;
@@ -38,6 +39,11 @@ export class Turnover {
   /** Whether this node or another one has come back with its disk. */
   get doDisksLast(): boolean {
     return this.#doDisksLast;
+  }
+
+  /** Whether a node had left before this process started, and has not returned. */
+  isGoneSinceStart(node: NodeId): boolean {
+    return this.#goneSinceStart.has(node);
   }
 
   hasNewcomer(now: Instant): boolean {
@@ -52,6 +58,8 @@ export class Turnover {
   }
 
   mapChanged(map: ClusterMap, before: ClusterMap | undefined, now: Instant): void {
+    const departed = map.roster.filter(hasDeparted).map(({ id }) => id);
+    this.#goneSinceStart = new Set(departed.filter((id) => before === undefined || this.#goneSinceStart.has(id)));
     if (before === undefined || before.roster === map.roster) return;
     const earlier = new Map(before.roster.map((node) => [node.storageId, node]));
     for (const [id, at] of this.#returnedAt) if (msBetween(at, now) >= markAgainMs) this.#returnedAt.delete(id);
