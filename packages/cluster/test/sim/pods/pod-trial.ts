@@ -179,9 +179,10 @@ class PodTrial {
   async #awaitOperator(): Promise<void> {
     const isKilled = (node: string): boolean =>
       [...this.#processes].some(([{ id, isAlive }, { endedBy }]) => id === node && endedBy && !isAlive);
+    const runs = (node: string): boolean => this.#cluster.nodes.some(({ id, isAlive }) => id === node && isAlive);
     const hasMajorities = (): boolean =>
       [this.#map!.voters.map(({ id }) => id), ...this.#map!.table.map(replicasOf)].every(
-        (group) => 2 * group.filter(isKilled).length < group.length,
+        (group) => !group.some(isKilled) || 2 * group.filter(runs).length > group.length,
       );
     if (!this.#setUp.plan.keepsDisks || hasMajorities()) return;
     await this.#cluster.run(60_000, () => hasMajorities() && this.#orchestrator.isSettled, 100);
