@@ -178,6 +178,14 @@ describe('connections that cannot be opened', () => {
     expect([pa.log, pb.log]).toEqual([['refused'], []]);
   });
 
+  test('the link refuses while the listener is paused', () => {
+    const { world, b, pa, connect } = pair({ streamRefuse: 1 });
+    b.pause(1_000);
+    connect();
+    world.runFor(100);
+    expect(pa.log).toEqual(['refused']);
+  });
+
   test('more streams than the node may hold are refused', () => {
     const world = new SimWorld({ seed: 1 });
     const [pa, pb] = [of(addPeer(world, 'a', { streamsMax: 2 })), of(addPeer(world, 'b'))];

@@ -162,7 +162,8 @@ export class SimSocket implements SimStream {
   /** A segment of this end has arrived at the target machine. */
   arrived(segment: Segment): void {
     const target = segment.target as Machine;
-    if (target.blocked) {
+    // A link refuses without the help of the process.
+    if (target.blocked && !(segment.kind === 'syn' && this.#verdict.refuse)) {
       target.bufferSegment(segment);
       return;
     }
