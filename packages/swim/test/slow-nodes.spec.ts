@@ -40,9 +40,17 @@ describe.each([1, 2, 3, 4, 5])('nodes that have stalled, seed %i', (seed) => {
     expect(accused(cluster)).toEqual([]);
   });
 
+  test('do not suspect a paused member sooner if half of the connections to it are refused', () => {
+    const cluster = slowCluster(seed);
+    cluster.world.network.disturb('*', 'n2', { streamRefuse: 0.5 });
+    cluster.pause('n2', 1_500);
+    cluster.run({ forMs: 5_000 });
+    expect(accused(cluster)).toEqual([]);
+  });
+
   test('stop trusting the refusals of a member that has outlived one', () => {
     const cluster = slowCluster(seed);
-    cluster.world.network.disturb(['*'], ['n2'], { streamRefuse: 1 });
+    cluster.world.network.disturb('*', 'n2', { streamRefuse: 1 });
     cluster.pause('n2', 800);
     cluster.run({ forMs: 2_000 });
     stall(cluster);

@@ -11,12 +11,15 @@ import type { VersionedMembers } from './versioned-members.js';
 /** How a real and a simulated transport say that no process listens at an address. */
 const refusals: ReadonlySet<string> = new Set(['ECONNREFUSED', 'refused']);
 
+/** A path that refuses half of all connections passes for a killed process in one check of 256. */
+const refusalsNeeded = 8;
+
 interface Check {
   readonly member: Member;
   readonly seq: number;
   /** When a stream is opened; undefined once it is. */
   connectAt: Instant | undefined;
-  isRefused: boolean;
+  refused: number;
 }
 
 /**
@@ -24,7 +27,7 @@ interface Check {
  * cannot trust silence. It can trust a refused connection, because the kernel accepts connections for a slow or paused
  * process. So it checks one member per unstretched period, and concludes nothing without a refusal:
  *
- *     ping .. no ack -> stream -> refused -> ping-req .. no ack -> suspect
+ *     ping .. no ack -> stream -> refused -> more streams, ping-req .. all refused, no ack -> suspect
  *
  * A firewall refuses connections too. Once a process has answered after a refusal, its refusals count no more.
  */
@@ -78,7 +81,7 @@ export class RefusalCheck {
     const check = this.#check;
     if (check?.connectAt !== undefined) return void this.#connect(check, now);
     this.#begin(now);
-    if (!check?.isRefused) return undefined;
+    if (!check || check.refused < refusalsNeeded) return undefined;
     const member = this.#roster.get(check.member.id)?.member;
     // It may have restarted or refuted meanwhile.
     if (!member || !isReachable(member) || !isSameIdentity(member, check.member)) return undefined;
@@ -98,11 +101,12 @@ export class RefusalCheck {
 
   streamFailed(seq: number, reason: string, now: Instant): void {
     if (this.#check?.seq !== seq || !refusals.has(reason)) return;
+    if (++this.#check.refused > 1) return;
     const { id: target, generation } = this.#check.member;
     const refuser = this.#refusers.get(target);
     if (refuser?.generation === generation && refuser.hasAnswered) return;
     this.#refusers.set(target, { generation, hasAnswered: false });
-    this.#check.isRefused = true;
+    for (let opened = 1; opened < refusalsNeeded; opened++) this.#connect(this.#check, now);
     const relays = this.#roster.table.reachable.pick(
       this.#context.options.indirectProbes,
       this.#random,
@@ -112,7 +116,6 @@ export class RefusalCheck {
       this.#writer.send(this.#roster.known(relay).member.address, [
         encodeMessage({ kind: 'ping-req', seq, relay, target }),
       ]);
-    this.#awaitAnswer(now);
   }
 
   #begin(now: Instant): void {
@@ -124,7 +127,7 @@ export class RefusalCheck {
     if (id === undefined) return;
     const { member } = this.#roster.known(id);
     const seq = this.#random.uint32();
-    this.#check = { member, seq, connectAt: plusMs(now, options.timeoutMs), isRefused: false };
+    this.#check = { member, seq, connectAt: plusMs(now, options.timeoutMs), refused: 0 };
     this.#writer.send(member.address, [this.#writer.ping(seq, id)]);
   }
 
@@ -140,10 +143,6 @@ export class RefusalCheck {
     const { member, seq } = check;
     check.connectAt = undefined;
     this.#streams.open({ purpose: 'probe', to: member.address, seq }, [this.#writer.ping(seq, member.id)], now);
-    this.#awaitAnswer(now);
-  }
-
-  #awaitAnswer(now: Instant): void {
     const { periodMs, timeoutMs } = this.#context.options;
     this.#periodEndAt = plusMs(now, periodMs - timeoutMs);
   }
