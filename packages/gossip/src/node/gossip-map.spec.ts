@@ -118,6 +118,21 @@ test('a key expires with an event, and a wrong ttlMs or collectDeletes is refuse
   expect([await new Promise((resolve) => map!.on('expired', resolve)), map!.size]).toEqual([{ keys: ['key'] }, 0]);
 });
 
+test('a key does not expire between a read and the write that follows it, which would then last forever', async () => {
+  const [map] = await lineOf<number>(1, Math.max as never);
+  const now = vi.spyOn(Date, 'now').mockReturnValue(1_000);
+  onTestFinished(() => now.mockRestore());
+  map!.set('key', 7, { ttlMs: 10 });
+  const count = map!.get('key')!;
+  now.mockReturnValue(1_010);
+  expect([map!.set('key', count + 1), map!.has('key')]).toEqual([8, false]);
+
+  map!.set('key', 7, { ttlMs: 10 });
+  await Promise.resolve(map!.has('key'));
+  now.mockReturnValue(1_020);
+  expect([map!.set('key', 1), map!.has('key')]).toEqual([1, true]);
+});
+
 test('a write after a delete counts, although a peer has given the earlier value a deadline', async () => {
   type Counts = Record<string, number>;
   const merge = (a: Counts, b: Counts): Counts =>

@@ -75,6 +75,9 @@ export class GossipMap<Value> implements LiveMap<Value> {
   #expiryTimer: { readonly atMs: number; readonly cancel: () => void } | undefined;
   /** Set while the user's functions may run, during which nothing expires. */
   #operation: WriteOptions | undefined;
+  /** The key that the last call found, until its caller yields. */
+  #justRead: string | undefined;
+  #endOfRead: Promise<undefined> | undefined;
   /** The number of this process's writes, and how many of them are known to be saved. */
   #writes = 0;
   #savedWrites = 0;
@@ -144,7 +147,11 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   get(key: string): Value | undefined {
-    return this.#current.value(key);
+    const value = this.#current.value(key);
+    if (value === undefined || this.#operation || this.#records.nextExpiry === Infinity) return value;
+    this.#justRead = key;
+    this.#endOfRead ??= Promise.resolve().then(() => (this.#justRead = this.#endOfRead = undefined));
+    return value;
   }
 
   has(key: string): boolean {
@@ -170,7 +177,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
     if (!isWellFormed(key))
       throw new OptionsError('key', 'contains half of a surrogate pair, which no peer can receive');
     const ttlMs = options === undefined ? undefined : ttlOf(options);
-    return this.#operate({ ttlMs }, () => {
+    // The caller relies on the deadline of the key that it has just seen. After that deadline, it would create one that has none.
+    if (ttlMs !== undefined || this.#justRead !== key) this.#expire();
+    this.#justRead = undefined;
+    return this.#withoutExpiry({ ttlMs }, () => {
       this.#records.set(key, change(this.#records.value(key) ?? this.#empty), ttlMs);
       this.#written();
       return this.#records.value(key) as Value;
@@ -256,6 +266,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
   /** Runs what may change the records, at one instant. */
   #operate<Result>(operation: WriteOptions, run: () => Result): Result {
     this.#expire();
+    return this.#withoutExpiry(operation, run);
+  }
+
+  #withoutExpiry<Result>(operation: WriteOptions, run: () => Result): Result {
     const outer = this.#operation;
     this.#operation = operation;
     try {
@@ -268,6 +282,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   #expire(): void {
     if (this.#operation) return;
+    this.#justRead = undefined;
     this.#operation = {};
     const keys = this.#records.advance(this.#host.wallClockMs());
     this.#operation = undefined;
