@@ -55,7 +55,7 @@ function withMemories(scenario: Scenario, summary: string): ClusterScenario {
 }
 
 const stormMs = 10_000;
-const stormKinds = [
+export const stormKinds = [
   'power-cut',
   'kill',
   'stop',

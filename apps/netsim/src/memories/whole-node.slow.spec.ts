@@ -1,5 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
+import { randomFaults } from '@engram/cluster/internal/simulation';
+import { Random } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
 import { clusterPage } from '../clusters/page/page.js';
 import { clusterCommandOf, clusterPlanOf, type ClusterChoices } from '../clusters/plan.js';
@@ -9,7 +11,7 @@ import { storyOf } from '../clusters/story.js';
 import { allHabits } from '../model/habits.js';
 import { operations } from '../model/journal.js';
 import { memoryFlaws } from './flaws.js';
-import { memoriesLinearizable, memoriesStorm, memoryScenarios } from './scenarios.js';
+import { faultsFromMs, memoriesLinearizable, memoriesStorm, memoryScenarios, stormKinds } from './scenarios.js';
 
 const storm = (seed: number, choices?: Partial<ClusterChoices>) =>
   clusterPlanOf(memoriesStorm, { seed: String(seed), ...choices });
@@ -29,8 +31,21 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
 
   test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => expectToPass(await reportOf(seed)));
 
-  test('with every operation and every fault at once', async () =>
-    expectToPass((await runCluster(storm(1, { nodes: 3, habits: allHabits }))).report));
+  // An older disk has its own scenario: beside the lost one, it would leave no sound majority.
+  test('with every operation and every fault at once', async () => {
+    const plan = storm(1, { nodes: 3, habits: allHabits });
+    // A seed draws only a few kinds.
+    const kinds = [...stormKinds, 'full-disk' as const];
+    const added = kinds.flatMap((kind, at) => {
+      if (plan.schedule.some(({ of }) => of === kind)) return [];
+      const fromMs = faultsFromMs + 700 * at;
+      const times = { fromMs, untilMs: fromMs + 1_500, everyMs: 1_000, lastsMsMax: 1_500 };
+      return randomFaults(Random.fromSeed(kind), { nodes: plan.names, kinds: [kind], ...times });
+    });
+    const schedule = [...plan.schedule, ...added].sort((a, b) => a.atMs - b.atMs);
+    expect(schedule.map(({ of }) => of)).toEqual(expect.arrayContaining(kinds));
+    expectToPass((await runCluster({ ...plan, schedule })).report);
+  });
 
   // Takeovers and lost disks weaken what is promised, and long faults keep operations from succeeding.
   test('with every operation at once, under short faults', async () => {
