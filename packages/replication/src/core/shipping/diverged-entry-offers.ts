@@ -1,6 +1,7 @@
 import { plusMs, type Instant } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
 import type { Lsn } from '../lsn.js';
+import type { Position } from './epoch-history.js';
 import type { PrimaryRole } from './primary-role.js';
 import type { LoggedEntry } from './messages.js';
 import type { PartitionReplica } from './partition-replica.js';
@@ -10,6 +11,9 @@ import { persist, toWire, type ReplicationContext } from './context.js';
 import { isHolder } from './partition-assignment.js';
 import { hasHandedOver, hasTrimmedEntries, trimmedOfferId } from './provisional-primary.js';
 
+/** One read takes a batch for each partition, but no more than this many. `batchBytes` bounds all of them together. */
+const batchesPerReadMax = 64;
+
 /** A pass through the diverged entries of one partition. */
 interface OfferCursor {
   /** Of the read that serves the pass, and then of its offer. */
@@ -17,8 +21,8 @@ interface OfferCursor {
   state: 'reading' | 'offered';
   at: Lsn;
   end: boolean;
-  /** The entries that were offered last, at their original positions. */
-  offered: readonly LogEntry[];
+  /** The original positions of the entries that were offered last. */
+  offered: readonly Position[];
   epoch: number;
   /** If the offer is not answered by then, the pass starts again. */
   until: Instant;
@@ -71,12 +75,15 @@ export class DivergedEntryOffers {
 
   logRead(id: number, entries: readonly LoggedEntry[], next: Lsn, end: boolean, now: Instant): void {
     if (id !== this.#readId) return;
+    const { batchEntries } = this.#shared.options;
+    const byPartition = new Map<number, LoggedEntry[]>([...this.#walks.keys()].map((partition) => [partition, []]));
+    for (const logged of entries) byPartition.get(logged.entry.partition)?.push(logged);
     for (const [partition, walk] of [...this.#walks]) {
       if (walk.id !== id || (next <= walk.at && !end)) continue;
-      const own = entries.filter(({ lsn, entry }) => entry.partition === partition && lsn >= walk.at);
-      walk.at = next;
-      walk.end = end;
-      this.#offer(this.#shared.replicas.get(partition)!, walk, own, now);
+      const own = byPartition.get(partition)!.filter(({ lsn }) => lsn >= walk.at);
+      walk.at = own[batchEntries]?.lsn ?? next;
+      walk.end = end && own.length <= batchEntries;
+      this.#offer(this.#shared.replicas.get(partition)!, walk, own.slice(0, batchEntries), now);
     }
     this.#readId = undefined;
     this.#readNext();
@@ -92,7 +99,7 @@ export class DivergedEntryOffers {
       return this.#goOn(copy, walk, now);
     }
     walk.state = 'offered';
-    walk.offered = found;
+    walk.offered = found.map(({ epoch, seq }) => ({ epoch, seq }));
     walk.epoch = copy.entry!.epoch;
     walk.until = plusMs(now, this.#shared.options.heartbeatMs * 4);
     this.#peers.send(this.#peers.get(copy.entry!.primary), {
@@ -104,10 +111,14 @@ export class DivergedEntryOffers {
     });
   }
 
+  /** Ends the hindmost passes only, because the others may begin after the damage. */
   logReadFailed(id: number): void {
     if (id !== this.#readId) return;
     this.#readId = undefined;
-    for (const [partition, walk] of this.#walks) if (walk.id === id) this.#walks.delete(partition);
+    const served = [...this.#walks].filter(([, walk]) => walk.id === id);
+    const from = hindmostOf(served);
+    for (const [partition, { at }] of served) if (at === from) this.#walks.delete(partition);
+    this.#readNext();
   }
 
   /** A quorum has the offered entries. */
@@ -197,9 +208,9 @@ export class DivergedEntryOffers {
     this.#shared.effects.push({
       kind: 'read-log',
       id,
-      from: waiting.reduce((least, [, { at }]) => Math.min(least, at), Infinity) as Lsn,
+      from: hindmostOf(waiting),
       partitions: waiting.map(([partition]) => partition),
-      entriesMax: options.batchEntries,
+      entriesMax: options.batchEntries * Math.min(waiting.length, batchesPerReadMax),
       bytesMax: options.batchBytes,
     });
   }
@@ -217,4 +228,8 @@ export class DivergedEntryOffers {
     }
     return found;
   }
+}
+
+function hindmostOf(walks: readonly (readonly [partition: number, walk: OfferCursor])[]): Lsn {
+  return walks.reduce((least, [, { at }]) => Math.min(least, at), Infinity) as Lsn;
 }

@@ -268,8 +268,13 @@ export class PrimaryRole {
   reappend(copy: PartitionReplica, entries: readonly LogEntry[], from: NodeId, offer?: number): void {
     const missing = entries.filter(({ epoch, seq }) => !copy.hasEntry({ epoch, seq }));
     if (missing.length === 0) return this.#takenUp(copy, from, offer);
+    const key = `${copy.partition} ${from}`;
+    const running = this.#reviews.get(key);
+    // An offer is repeated until it is answered. A slow review that began again each time would never end.
+    const first = running?.epoch === copy.reign!.epoch ? running.entries[0] : undefined;
+    if (first?.epoch === missing[0]!.epoch && first.seq === missing[0]!.seq) return;
     const id = this.#shared.nextId();
-    this.#reviews.set(`${copy.partition} ${from}`, {
+    this.#reviews.set(key, {
       id,
       copy,
       epoch: copy.reign!.epoch,
