@@ -12,6 +12,7 @@ import {
 import type { Keyring } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import { followersMax, labelLengthMax, partitionOf } from '@engram/placement';
+import { cachedPartitions } from './storage/cached-partitions.js';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
 import { checkKeys, isKeyring, type ClusterKeyring } from './membership/cluster-keyring.js';
@@ -226,7 +227,7 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     log,
     policies: { partitions, replicas, ack },
     /** The partition of a key. */
-    partitionOf: partitionsOfKeys(partitions),
+    partitionOf: cachedPartitions((key) => partitionOf(key as SpaceId, partitions)),
   };
 }
 
@@ -239,16 +240,3 @@ function checkAddress(option: string, value: unknown): void {
   if (typeof value !== 'string' || !/^.+:\d{1,5}$/.test(value))
     throw new OptionsError(option, `must be an address such as 127.0.0.1:7946, not ${describeValue(value)}`);
 }
-
-/** Snapshots ask for the partition of every key again and again, and the hash costs more than the lookup. */
-function partitionsOfKeys(partitions: number): (key: string) => number {
-  const known = new Map<string, number>();
-  return (key) => {
-    const partition = known.get(key) ?? partitionOf(key as SpaceId, partitions);
-    if (known.size >= keysMax) known.clear();
-    known.set(key, partition);
-    return partition;
-  };
-}
-
-const keysMax = 100_000;

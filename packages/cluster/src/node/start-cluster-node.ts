@@ -39,6 +39,7 @@ import { ReplicatingNode } from './replicating-node.js';
 import { engramError } from './replicas/replication-performer.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
+import { SlowSnapshots } from './storage/slow-snapshots.js';
 import { waitForDirectory } from './storage/wait-for-directory.js';
 import { RequestStreams } from './transport/request-streams.js';
 
@@ -122,6 +123,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       nodeId: options.id,
       dataDirectory: directory.path,
       partitionOf: options.partitionOf,
+      slowSnapshots: new SlowSnapshots(host.clock, options.log),
       files: host.files,
       observe: (hlc) => void clock.observe(hlc, host.wallClockMs()),
     });

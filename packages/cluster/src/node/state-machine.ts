@@ -15,8 +15,8 @@ export interface StateMachine {
   /** Throws for a payload that `apply` could not apply, so that it never enters the log. @default none is refused */
   check?(payload: Uint8Array): void;
   /**
-   * Returns the state of all keys in the range, in parts that `merge` accepts. Called for each changed partition every few
-   * seconds. With more than some thousand keys, keep the state by partition.
+   * Returns the state of all keys in the range, in parts that `merge` accepts. Called for each changed partition as the log
+   * grows, and for a new replica. With more than some thousand keys, keep the state by partition.
    */
   snapshot(range: KeyRange): Iterable<Uint8Array>;
   /** Adds a part of a snapshot of the range to the state. Removes nothing. */

@@ -8,6 +8,7 @@ import { readPayload, type AppliedEntry } from '@engram/replication/core';
 import { copyOf } from '../calls/payloads.js';
 import type { ReplicatedState, StateSnapshot, StateStorage } from '../replicas/replicated-state.js';
 import type { Entry, KeyRange, StateMachine } from '../state-machine.js';
+import type { SlowSnapshots } from './slow-snapshots.js';
 import { join32, partOf, ReceivedChunks, snapshotOf, split32 } from './snapshot-parts.js';
 
 /**
@@ -225,6 +226,11 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   #partsOf(partition: number): readonly Uint8Array[] {
+    const snapshot = (): readonly Uint8Array[] => this.#snapshot(partition);
+    return this.#options.slowSnapshots?.time(partition, snapshot) ?? snapshot();
+  }
+
+  #snapshot(partition: number): readonly Uint8Array[] {
     const parts: unknown = this.#scope.runInAsyncScope(() => this.#state.snapshot(this.#rangeOf(partition)));
     if (typeof (parts as Iterable<Uint8Array> | undefined)?.[Symbol.iterator] !== 'function')
       throw new TypeError('snapshot must return an iterable of byte arrays');
@@ -232,14 +238,18 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   #rangeOf(partition: number): KeyRange {
-    return { partition, holds: (key) => this.#options.partitionOf(key) === partition };
+    let scanned = 0;
+    return { partition, holds: (key) => this.#options.partitionOf(key, ++scanned) === partition };
   }
 }
 
 export interface CheckpointedStateOptions {
   readonly nodeId: NodeId;
   readonly dataDirectory: string;
-  partitionOf(key: string): number;
+  /** @param scanned How many keys this call of the state machine has asked for. */
+  partitionOf(key: string, scanned: number): number;
+  /** @default snapshots are not timed */
+  readonly slowSnapshots?: SlowSnapshots;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */
   observe(hlc: Hlc): void;
   /** @default the machine's */
