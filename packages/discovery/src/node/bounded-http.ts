@@ -1,7 +1,8 @@
-import { request as requestPlain, type Agent, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
-import { request as requestSecure, type RequestOptions } from 'node:https';
+import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { RequestOptions } from 'node:https';
 import { EngramError, describeText } from '@engram/kernel';
 import { LineSplitter, type Line } from '@engram/kernel/node';
+import { http, https } from './http-modules.js';
 
 /** Enough for the sentence in which a server gives its reason. */
 const excerptCharactersMax = 120;
@@ -158,7 +159,7 @@ function send(call: HttpCall): Promise<IncomingMessage> {
       signal: call.signal,
       timeout: call.silenceMsMax,
     };
-    const request = (call.url.protocol === 'https:' ? requestSecure : requestPlain)(call.url, options);
+    const request = (call.url.protocol === 'https:' ? https() : http()).request(call.url, options);
     let answer: IncomingMessage | undefined;
     request.on('timeout', () => {
       const silence = failed(

@@ -1,5 +1,5 @@
-import { Agent as PlainAgent } from 'node:http';
-import { Agent as SecureAgent } from 'node:https';
+import type { Agent as PlainAgent } from 'node:http';
+import type { Agent as SecureAgent } from 'node:https';
 import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
 import { apiAddress, childUrl } from './api-address.js';
 import {
@@ -12,6 +12,7 @@ import {
   type HttpCall,
   type TlsOptions,
 } from './bounded-http.js';
+import { http, https } from './http-modules.js';
 import { refusalOf, tokenIn } from './etcd-answer.js';
 import { checkTls } from './source-options.js';
 
@@ -66,7 +67,9 @@ export class EtcdClient {
       apiAddress('endpoints', endpoint, { scheme: tls === undefined ? 'http' : 'https', port: 2_379 }),
     );
     const kept = { keepAlive: true, maxFreeSockets: 4 };
-    this.#agents = keepsConnections ? { plain: new PlainAgent(kept), secure: new SecureAgent(kept) } : undefined;
+    this.#agents = keepsConnections
+      ? { plain: new (http().Agent)(kept), secure: new (https().Agent)(kept) }
+      : undefined;
   }
 
   /** Closes the connections that were kept. */
