@@ -6,9 +6,23 @@ import { codeOf } from './udp-transport.js';
 /** Returns the IP addresses of a name, in the system's order. Rejects if there are none. */
 export type Lookup = (name: string) => Promise<readonly string[]>;
 
+/**
+ * Lets callers share a lookup that still runs. The system resolves names in a few threads that the whole process shares, so retries
+ * after a timeout would queue up there for as long as DNS hangs.
+ */
+export function sharedLookup(lookup: Lookup): Lookup {
+  const running = new Map<string, Promise<readonly string[]>>();
+  return (name) => {
+    const answer = running.get(name) ?? lookup(name).finally(() => running.delete(name));
+    running.set(name, answer);
+    return answer;
+  };
+}
+
 /** Resolves names as the machine does: the hosts file, then DNS. */
-export const machineLookup: Lookup = async (name) =>
-  (await systemLookup(name, { all: true, verbatim: true })).map(({ address }) => address);
+export const machineLookup: Lookup = sharedLookup(async (name) =>
+  (await systemLookup(name, { all: true, verbatim: true })).map(({ address }) => address),
+);
 
 /**
  * Runs `lookup` with a timeout, because the system's own timeout is often half a minute. A lookup cannot be
