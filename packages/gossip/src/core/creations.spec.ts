@@ -185,3 +185,14 @@ test.each([true, false])(
     for (const map of [fast, slow]) expect([map.advance(99_000), map.value('key')]).toEqual([[], 2]);
   },
 );
+
+test('deleted keys are forgotten before their deadline, and the others expire in order', () => {
+  const map = replica('a');
+  for (let at = 0; at < 3_000; at++) {
+    const isKept = at % 700 === 0;
+    map.set(`${at}`, 1, isKept ? 9_000 - at : at);
+    if (!isKept) map.delete(`${at}`);
+  }
+  expect(map.nextExpiry).toBeGreaterThan(2_000);
+  expect(map.advance(9_000)).toEqual(['2800', '2100', '1400', '700', '0']);
+});

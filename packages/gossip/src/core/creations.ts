@@ -41,7 +41,7 @@ export class Creations<Value> {
   readonly #bySerial = new Map<string, Creation<Value>>();
   readonly #byKey = new Map<string, readonly Creation<Value>[]>();
   readonly #collected = new Map<string, Ranges>();
-  readonly #deadlines = new DeadlineHeap<Creation<Value>>();
+  readonly #deadlines = new DeadlineHeap<Creation<Value>>(({ cell }) => Boolean(cell));
   /** Expiring creations are counted apart, because they would leave gaps in the ranges. */
   readonly #counts = { lasting: 0, expiring: 0 };
   #arrivals = 0;

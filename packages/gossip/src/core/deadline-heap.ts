@@ -1,6 +1,15 @@
+const sweepAtMin = 1_024;
+
 /** Items by their deadline, in a binary heap. */
 export class DeadlineHeap<Item> {
-  readonly #heap: { readonly at: number; readonly item: Item }[] = [];
+  readonly #isNeeded: (item: Item) => boolean;
+  #heap: { readonly at: number; readonly item: Item }[] = [];
+  #sweepAt = sweepAtMin;
+
+  /** @param isNeeded The other items are dropped whenever the heap has doubled, so they do not pile up until their deadlines. */
+  constructor(isNeeded: (item: Item) => boolean) {
+    this.#isNeeded = isNeeded;
+  }
 
   /** The earliest deadline, or Infinity. */
   get next(): number {
@@ -8,6 +17,7 @@ export class DeadlineHeap<Item> {
   }
 
   add(at: number, item: Item): void {
+    if (this.#heap.length >= this.#sweepAt) this.#sweep();
     const heap = this.#heap;
     let index = heap.length;
     for (; index > 0 && heap[(index - 1) >> 1]!.at > at; index = (index - 1) >> 1)
@@ -27,5 +37,12 @@ export class DeadlineHeap<Item> {
     }
     if (heap.length > 0) heap[index] = last;
     return item;
+  }
+
+  #sweep(): void {
+    const needed = this.#heap.filter(({ item }) => this.#isNeeded(item));
+    // A sorted array is a heap.
+    if (needed.length < this.#heap.length) this.#heap = needed.sort((a, b) => a.at - b.at);
+    this.#sweepAt = Math.max(sweepAtMin, 2 * needed.length);
   }
 }

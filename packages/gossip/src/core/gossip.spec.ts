@@ -1,5 +1,5 @@
 import { canonicalJson } from '@engram/kernel';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { GossipWorld, type Note } from '../../test/gossip-world.js';
 import { fingerprintOf, FingerprintTree } from './fingerprint-tree.js';
 import { encodeMessage, encodePart } from './gossip-messages.js';
@@ -86,4 +86,14 @@ describe('what a peer sends is not believed', () => {
     expect(heard(Uint8Array.of(1, 2, 3)).reports).toEqual(['n2: it is not a message of this protocol']);
     expect(heard(Uint8Array.of(0x91, 9)).reports).toEqual(['n2: it has version 9, and this process has 1']);
   });
+});
+
+test('a process that fills a newcomer reads few records that it does not send', () => {
+  const world = new GossipWorld({ seed: 1, nodes: 2, gossip: { messageBytesMax: 500 } });
+  const [full] = world.processes;
+  for (let i = 0; i < 3_000; i++) full.write(`note ${i}`, note('text'));
+  const reads = vi.spyOn(full.notes, 'get');
+  seconds(world, 120, () => world.areEqual);
+  expect(world.areEqual).toBe(true);
+  expect(reads.mock.calls.length).toBeLessThan(3 * 3_000);
 });

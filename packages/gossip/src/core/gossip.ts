@@ -93,6 +93,8 @@ const fruitlessMax = 5;
 const messagesMax = 16;
 /** Bytes that frame a part in a message. */
 const partBytesBeside = 5;
+/** No record takes less of a message. */
+const recordBytesMin = 8;
 /** How soon an exchange that brought records goes on. */
 const continuesMs = 20;
 /** After so many answers in a row that changed nothing, two processes merge a key differently. */
@@ -117,6 +119,8 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
   /** Keys whose merge does not end, by tree and key. */
   readonly #disputes = new Map<string, Dispute>();
   #effects: GossipEffect[] = [];
+  /** About how many bytes of records answer the message at hand. */
+  #answerBytes = 0;
 
   /** @param trees The names of the sets. Both ends compare those that they have in common. */
   constructor(trees: readonly string[], records: GossipRecords<Value>, random: Random, options: GossipOptions = {}) {
@@ -251,7 +255,10 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     }
     const answers: Part[] = [];
     const before = [...this.#trees.values()].map(({ sum }) => sum);
+    this.#answerBytes = 0;
     for (const part of decoded.parts) {
+      // The next exchange finds these differences again.
+      if (part.kind === 'fingerprints' && this.#isAnswerFull) continue;
       const tree = this.#trees.get(part.tree);
       if (tree) answers.push(...this.#answer(from, part, tree, now));
     }
@@ -313,7 +320,11 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
   ): readonly Part[] {
     const theirs = new Set(fingerprints.slice(0, fingerprintsMax));
     const missing: string[] = [];
-    for (const [key, fingerprint] of tree.under(node)) if (!theirs.delete(fingerprint)) missing.push(key);
+    const keysMax = (messagesMax * this.#options.messageBytesMax) / recordBytesMin;
+    for (const [key, fingerprint] of tree.under(node)) {
+      if (!theirs.delete(fingerprint)) missing.push(key);
+      if (theirs.size === 0 && missing.length > keysMax) break;
+    }
     if (missing.length === 0 && theirs.size === 0) {
       this.#fruitless(from, tree, now);
       return [];
@@ -374,6 +385,11 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     return times < disputesMax;
   }
 
+  /** Whether further records would not fit into the messages of this event. */
+  get #isAnswerFull(): boolean {
+    return this.#answerBytes > messagesMax * this.#options.messageBytesMax;
+  }
+
   /** Records in parts of about the size of a message. */
   #parcelled(
     to: string,
@@ -383,15 +399,13 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
   ): readonly Part[] {
     const { messageBytesMax } = this.#options;
     const records: [string, string][] = [];
-    let bytes = 0;
     for (const key of keys) {
-      // Further records would not fit into the messages of this event.
-      if (bytes > messagesMax * messageBytesMax) break;
+      if (this.#isAnswerFull) break;
       if (this.hooks?.withholds(to, tree, key)) continue;
       const json = this.#jsonOf(tree, key);
       if (json === undefined) continue;
       records.push([key, json]);
-      bytes += Math.min(messageBytesMax, key.length + json.length + partBytesBeside);
+      this.#answerBytes += Math.min(messageBytesMax, key.length + json.length + partBytesBeside);
     }
     if (wanted.length > 0)
       return [{ kind: 'records', tree, records: records.slice(0, 1), wanted }, ...each(tree, records.slice(1))];

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { after, describeValue, EngramError, nowMs, OptionsError } from '@engram/kernel';
 import { isDiskFull, type AppendedFile, type HostParts, type MapDisk } from '@engram/kernel/internal/node';
 import type { MapRecords } from '../core/map-records.js';
 import { creationsTree, nameOf, type Change, type RecordId } from '../core/map-trees.js';
@@ -17,6 +17,9 @@ const growthBytesMin = 1024 * 1024;
 const deltasLengthMax = 16 * 1024 * 1024;
 /** Characters that one turn encodes. */
 const chunkLength = 64 * 1024;
+/** Each write after a failure is of the whole map. So after a failed one, the next waits this many times as long as it took. */
+const pauseFactor = 9;
+const pauseMsMax = 5_000;
 
 /** Keeps the records of a map in one file. Changes that arrive during a write share the next one, and its `fsync`. */
 export class MapFile {
@@ -42,6 +45,7 @@ export class MapFile {
   #last: Promise<void> = Promise.resolve();
   #isWriteQueued = false;
   #isClosed = false;
+  #pausedUntilMs = -Infinity;
 
   private constructor(
     path: string,
@@ -163,7 +167,10 @@ export class MapFile {
   }
 
   async #write(): Promise<void> {
-    await this.#host.nextTurn();
+    const { clock } = this.#host;
+    const pauseMs = this.#isClosed ? 0 : this.#pausedUntilMs - nowMs(clock);
+    await (pauseMs > 0 ? new Promise<void>((resolve) => after(clock, pauseMs, resolve)) : this.#host.nextTurn());
+    const startMs = nowMs(clock);
     const [file, changed] = [this.#file, this.#unsaved];
     this.#unsaved = new Map();
     this.#deltasLength = 0;
@@ -181,6 +188,8 @@ export class MapFile {
     } catch (error) {
       await this.#file?.close().catch(() => undefined);
       this.#file = undefined;
+      const endMs = nowMs(clock);
+      if (file === undefined) this.#pausedUntilMs = endMs + Math.min(pauseFactor * (endMs - startMs), pauseMsMax);
       throw failure('unavailable', `Cannot write ${this.#path}`, error);
     }
   }

@@ -1,0 +1,35 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ManualClock } from '@engram/kernel';
+import { partsOf } from '@engram/kernel/internal/node';
+import { expect, onTestFinished, test } from 'vitest';
+import { watchSyncs } from '../../test/watch-syncs.js';
+import { MapRecords } from '../core/map-records.js';
+import { MapFile } from './map-file.js';
+import { codecOf } from './value-codec.js';
+
+test('on a disk that keeps failing, changes do not rewrite the map without a pause', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'gossip-'));
+  const [clock, records] = [new ManualClock(), new MapRecords(codecOf<unknown>((_, newer) => newer))];
+  const file = await MapFile.open(directory, 'map', records, { ...partsOf(undefined), clock }, false);
+  onTestFinished(() => file.close().then(() => rmSync(directory, { recursive: true })));
+  let failures = 2;
+  const syncs = await watchSyncs(() => {
+    if (failures-- <= 0) return;
+    clock.advance(100);
+    throw new Error('the disk has failed');
+  });
+  const save = (key: string): Promise<void> => {
+    records.set(key, 1);
+    file.changed(records.takeChanges());
+    return file.saved();
+  };
+  for (const key of ['first', 'second']) await expect(save(key)).rejects.toThrow('the disk has failed');
+  const saved = save('third');
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  expect(syncs).toEqual([]);
+  clock.advance(900);
+  await saved;
+  expect(readFileSync(join(directory, 'map.map'), 'utf8')).toMatch(/first.*second.*third/s);
+});
