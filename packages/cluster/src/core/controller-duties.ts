@@ -17,12 +17,13 @@ import type { TableBatches } from './leaving/table-batches.js';
 import type { MapWriter } from './map-writer.js';
 import type { MoveTargets } from './move-targets.js';
 import type { NodeDirectory } from './node-directory.js';
+import { hasEnoughReplicas } from './recovery/next-step.js';
 import type { RoomDirectory } from './room-directory.js';
 import { withoutLocations } from './voter-spread.js';
 
 /** How often the controller compares the table with the planned one. */
 const planEveryMs = 1_000;
-/** The same while a node hands over its replicas, for which it may have little time. */
+/** The same while a node hands over its replicas, for which it may have little time, or while a recovery has left too few. */
 const hurriedPlanEveryMs = 150;
 /** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
 const missingCalmMs = 1_000;
@@ -144,10 +145,11 @@ export class ControllerDuties {
       isHurried ||
       map.roster.some(({ state }) => state === 'decommissioning') ||
       neighbours.isStable(stabilizationMs, now);
+    const isExposed = map.removed !== undefined && !hasEnoughReplicas(map, isThere);
     if (
       (!mayBalance && !neighbours.isStable(missingCalmMs, now)) ||
       (this.#plannedAt !== undefined &&
-        msBetween(this.#plannedAt, now) < (isHurried ? hurriedPlanEveryMs : planEveryMs))
+        msBetween(this.#plannedAt, now) < (isHurried || isExposed ? hurriedPlanEveryMs : planEveryMs))
     )
       return;
     this.#plannedAt = now;

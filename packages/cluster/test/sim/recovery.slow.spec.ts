@@ -28,6 +28,7 @@ test('one of three nodes goes on with its data and its values, and the waiting n
     values: 'behind',
   });
   expect(report.partitions).toEqual({ ...planned.partitions, gone: [] });
+  expect(mapOf(a).table.every((placement) => replicasOf(placement).length === 3)).toBe(true);
   await world.settle(waiting);
   await world.expectWorking();
   expect(await world.settle(a.within((node) => node.value<number>('rate').change((rate) => rate! + 1)))).toBe(8);

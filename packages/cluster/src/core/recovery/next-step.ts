@@ -12,6 +12,7 @@ import {
 import { readableFormats } from '../cluster-formats.js';
 import type { BootstrapPolicies } from '../cluster-messages.js';
 import { firstMap } from '../first-map.js';
+import { markOf } from '../leaving/leave-marks.js';
 import { leastLoaded, missedEpochsMax, recoveredState, versionAfter } from '../recovery-plan.js';
 import { decodeQueue, queuePrefix, QueueValues } from '../turns/turn-queue.js';
 import {
@@ -77,6 +78,16 @@ export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFact
 /** Whether a map follows from this attempt, or from a simultaneous one. Only a recovery raises epochs so far. */
 export function hasTakenEffect({ epochs }: Attempt, map: MapContent | undefined): boolean {
   return epochs.every((epoch, at) => (map?.table[at]?.epoch ?? 0) > epoch - missedEpochsMax / 2);
+}
+
+/** Whether each partition has the three replicas that survive a crash, as far as the live nodes and the policy allow. */
+export function hasEnoughReplicas(
+  { table, roster, policies, movesPaused }: MapContent,
+  isAlive: (node: NodeId) => boolean,
+): boolean {
+  const staying = roster.filter((node) => isAlive(node.id) && !markOf(node));
+  const needed = Math.min(3, policies.followersWanted + 1, staying.length);
+  return Boolean(movesPaused) || table.every(({ followers }) => followers.length + 1 >= needed);
 }
 
 export function newestChosen(surveys: readonly Survey[]): MapState | undefined {

@@ -1,8 +1,9 @@
-/** The call `recover`: surveys the live members and takes the next step, until their cluster takes writes. */
+/** The call `recover`: surveys the live members and takes the next step, until their cluster takes writes and has its replicas. */
 import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type SpaceId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { ballotZero, checkMap, type MapContent } from '@engram/placement/core';
 import {
+  hasEnoughReplicas,
   hasTakenEffect,
   nextRecoveryStep,
   newestChosen,
@@ -35,6 +36,8 @@ class RecoverCall {
   readonly #confirmedLost = new Set<string>();
   #done: Attempt | undefined;
   #attempt: Attempt | undefined;
+  /** The report of a recovery that only waits for new replicas. They go on filling after the timeout. */
+  #refilling: RecoveryReport | undefined;
   #waitsFor: string | undefined;
   #isOver = false;
 
@@ -52,6 +55,7 @@ class RecoverCall {
       return await this.#member.parts.node.calls.settle(this.#repeat(), terms);
     } catch (error) {
       if ((error as Error).message !== late) throw error;
+      if (this.#refilling) return this.#refilling;
       const [silent = 'a seed'] = this.#awaited;
       throw this.#unfinished('deadline_exceeded', `${late}: ${this.#waitsFor ?? `${silent} does not answer`}.`);
     } finally {
@@ -81,6 +85,7 @@ class RecoverCall {
     const done = (this.#done ??= [this.#attempt, ...surveys.map(({ attempt }) => attempt)].find(
       (attempt) => attempt && hasTakenEffect(attempt, map) && !hasTakenEffect(attempt, this.#mapBefore),
     ));
+    this.#refilling = undefined;
     switch (step.kind) {
       case 'wait':
         return step.reason;
@@ -90,7 +95,10 @@ class RecoverCall {
         for (const { leads } of surveys) for (const partition of leads) this.#writable.add(partition);
         if (!this.#isDryRun && this.#writable.size < step.losses.partitions.length)
           return 'some partitions take no writes yet';
-        return this.#report((done ?? step).losses, done !== undefined);
+        if (this.#isDryRun || !done || hasEnoughReplicas(map!, (id) => step.losses.survivors.includes(id)))
+          return this.#report((done ?? step).losses, done !== undefined);
+        this.#refilling = this.#report(done.losses, true);
+        return 'replicas are being filled';
       default:
         if (step.losses.lostNodes.some((id) => !this.#confirmedLost.has(id)))
           return this.#callLost(step.losses, surveys);

@@ -8,10 +8,11 @@ import type { PodMachine } from './pod-clients.js';
 /** The pods must have stayed the same for this long. */
 const quietMs = 11_000;
 
-/** Calls `recover` on a survivor. If no pod has met the cluster, founds a new one and resolves to undefined. */
+/** Calls `recover` on a survivor, and again if a crash interrupts it. If no pod has met the cluster, founds a new one and resolves to undefined. */
 export async function recoverPods(
   cluster: Cluster<Ledger>,
   orchestrator: Orchestrator<PodMachine>,
+  onInterrupted: () => void,
 ): Promise<RecoveryReport | undefined> {
   const isBusy = (): boolean => orchestrator.pods.some(({ phase }) => phase !== 'running');
   for (let attempt = 0; attempt < 50; attempt++) {
@@ -22,11 +23,19 @@ export async function recoverPods(
     const survivor = cluster.world.random('operator').pick(survivors);
     // A rollout that went on at once would stop the node that has to report.
     orchestrator.isPaused = true;
-    const recovered = cluster.settle(
-      survivor.within((node) => node.recover()),
-      61_000,
-    );
-    return recovered.finally(() => (orchestrator.isPaused = false));
+    const { node } = survivor;
+    let isOver = false;
+    const recovered = survivor.within(() => node!.recover()).finally(() => (isOver = true));
+    recovered.catch(() => undefined);
+    await cluster.run(61_000, () => isOver || survivor.node !== node);
+    orchestrator.isPaused = false;
+    if (!isOver && survivor.node === node) throw new Error(`the recovery on ${survivor.id} takes over a minute`);
+    try {
+      if (isOver) return await recovered;
+    } catch (error) {
+      if (!(error as Error).message.endsWith('failed during the recovery.')) throw error;
+    }
+    onInterrupted();
   }
   throw new Error('the pods do not come to rest');
 }

@@ -1,5 +1,6 @@
 /** An orchestrator replaces and scales library nodes, while clients append and lock through the ready ones. */
 import { replicasOf, type ClusterMap } from '@engram/placement';
+import type { RecoveryReport } from '../../../src/index.js';
 import { Ledger } from '../../../src/testing/ledger.js';
 import { Orchestrator } from '../../../src/testing/orchestrator/orchestrator.js';
 import { changeInWords, defaultGraceMs, type PodChange } from '../../../src/testing/orchestrator/plan.js';
@@ -63,6 +64,8 @@ class PodTrial {
   #before: Pick<Loss, 'serving' | 'isAfterDeploy'> = { serving: [], isAfterDeploy: false };
   #excuse: string | undefined;
   #neededRecovery = false;
+  /** The partitions that the last recovery has named in its log. */
+  #loggedAsLost: readonly number[] = [];
   #isDeploy = false;
   /** The replicas that must stay where they are, while pods restart alone. */
   #fixedReplicas: string | undefined;
@@ -144,7 +147,11 @@ class PodTrial {
   /** Entries may be lost only where the recovery says so, or with the whole cluster. */
   async #recover(): Promise<void> {
     const { clusterId } = this.#map!;
-    const report = await recoverPods(this.#cluster, this.#orchestrator);
+    const report = await recoverPods(this.#cluster, this.#orchestrator, () => {
+      this.#count('interrupted recoveries');
+      this.#neededRecovery = true;
+      for (const partition of this.#loggedAsLost) this.#clients.giveUp(partition);
+    });
     this.#readMaps();
     const isNew = !report || this.#map!.clusterId !== clusterId;
     this.#timeline.add(isNew ? '== new cluster' : `== recovered ${JSON.stringify(report)}`);
@@ -270,6 +277,10 @@ class PodTrial {
     this.#processes.set(machine, {});
     machine.onWarning = (message, details) => {
       this.#timeline.update(`  ${machine.id} warns:`, message);
+      if (message.startsWith('recovering the cluster')) {
+        const { behind, gone } = (details as RecoveryReport).partitions;
+        this.#loggedAsLost = [...behind, ...gone];
+      }
       if (/podManagementPolicy|start or reconnect/.test(message + JSON.stringify(details))) this.#startOthers();
     };
   }
