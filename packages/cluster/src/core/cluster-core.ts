@@ -237,6 +237,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isSettled: (deposed, now) => this.#lease.haveExpired(deposed, now),
       notice: (level, what, details) => this.#outbox.report(level, what, details),
     });
+    const canStore = (node: NodeId): boolean => !this.#signs.declines(node) && this.#room.lackOf(node) === undefined;
     this.#reconciler = new ReplicaReconciler(this.#id, {
       leads: (partition) => !this.#room.cannotWrite(this.#id) && this.#isCurrentPrimary(partition, this.#now),
       isAlive: (node) => this.#room.canWrite(node) && this.#neighbours.isCountedOn(node),
@@ -255,7 +256,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isActive: (node) => this.#neighbours.isActive(node) && !this.#signs.declines(node),
       isDecommissioning: (node) => this.#neighbours.isLeavingForGood(node),
       mayReturn: (node) => this.#neighbours.mayReturn(node, this.#options.lostMs, this.#now),
-      hasReplacementNode: (placement) => this.#neighbours.hasHeirBeside(replicasOf(placement)),
+      hasReplacementNode: (placement) => this.#neighbours.hasHeirBeside(replicasOf(placement), canStore),
       haveLeasesExpired: (deposed) => this.#lease.haveExpired(deposed, this.#now),
       confirm: (request, partition, level) =>
         this.#replicate({ kind: 'confirm', request, partition, level }, this.#now),
@@ -280,7 +281,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       id: this.#id,
       neighbours: this.#neighbours,
       hasLost: (node) => this.#replication?.hasLost(node) === true,
-      canStore: (node) => !this.#signs.declines(node) && this.#room.lackOf(node) === undefined,
+      canStore,
+      isChangingMap: () => this.#writer.isChanging,
       holdsLease: (now) => this.#lease.isHeld(now),
       hasTimedOut: (node) => this.#replication?.hasTimedOut(node) === true,
       hasDiskTrouble: (map) => this.#room.cannotWrite(this.#id) || this.#hasLostVote || !this.#room.mayChange(map),

@@ -281,7 +281,7 @@ describe('during a hand-over', () => {
   test.each([
     ['abcde', 'ab', 2, 'bcde'],
     ['cde', 'ab', 2, undefined],
-    ['bcde', 'a', 2, undefined],
+    ['bcde', 'a', 2, 'bcdef'],
     ['cde', 'abc', 2, 'cdef'],
     ['abcde', 'ab', 4, 'abcdef'],
   ])('the voters %s, with %s leaving and %i followers, become %s', (voters, leavers, followers, next) => {

@@ -41,9 +41,10 @@ export function controllerOf(map: ClusterMap, isAlive: (node: NodeId) => boolean
  */
 export function handOverControllerOf(map: ClusterMap, isAlive: (node: NodeId) => boolean): NodeId | undefined {
   const leavers = new Set(map.roster.filter(isVacating).map(({ id }) => id));
-  const live = caretakersOf(map).filter(isAlive);
-  const senior = live.slice(0, live.findLastIndex((id) => leavers.has(id)) + 1);
-  return senior.find((id) => !leavers.has(id)) ?? senior.at(-1) ?? live[0];
+  const all = caretakersOf(map);
+  // The order of preference depends on the map alone, so the first live node in it names itself.
+  const senior = all.slice(0, all.findLastIndex((id) => leavers.has(id)) + 1).filter(isAlive);
+  return senior.find((id) => !leavers.has(id)) ?? senior.at(-1) ?? all.find(isAlive);
 }
 
 /** The best number of voters for a roster of this size: an odd number, at most five. */
@@ -98,7 +99,7 @@ export function nextVoters(
   const best = most > 3 && areThreeSafer([...staying.filter(({ id }) => !isLost(id)), ...newcomers]) ? 3 : most;
   // The fourth and fifth voter are replaced after a hand-over, whose steps are cheaper without them. Three tolerate as much as the replicas.
   const isHurried = hasHandOver(map) && map.policies.followersWanted < 4 && !voters.some(({ id }) => isAway(id));
-  const wanted = isHurried ? Math.min(best, Math.max(3, staying.length)) : best;
+  const wanted = isHurried && staying.length < 4 ? Math.min(best, 3) : best;
   const leavers = voters.filter((voter) => !stays(voter) && canGo(voter));
   const leaver = leavers.find(({ id }) => !isAlive(id)) ?? leavers[0];
   // The replacement of a live voter is added before that voter is removed. Several are replaced one by one.

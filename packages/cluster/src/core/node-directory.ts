@@ -226,10 +226,14 @@ export class NodeDirectory {
     return this.#roster.get(id)?.state === 'decommissioning';
   }
 
-  /** Whether a node outside `ids` takes replicas, now or after it is undrained. */
-  hasHeirBeside(ids: readonly NodeId[]): boolean {
+  /** Whether a node outside `ids` takes replicas, now or after it is undrained. A node that is handing over cannot wait for that. */
+  hasHeirBeside(ids: readonly NodeId[], canStore: (node: NodeId) => boolean = () => true): boolean {
+    const isUrgent = ids.some((id) => this.isVacating(id) && this.isCountedOn(id));
     return [...this.#roster.values()].some(
-      ({ id, state }) => state !== 'decommissioning' && !this.isVacating(id) && !ids.includes(id),
+      ({ id, state }) =>
+        (isUrgent ? state === 'active' && canStore(id) : state !== 'decommissioning') &&
+        !this.isVacating(id) &&
+        !ids.includes(id),
     );
   }
 

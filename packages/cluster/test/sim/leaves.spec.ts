@@ -197,3 +197,31 @@ test('all nodes stop soon, although one has not returned from their last stop', 
   await write(cluster, 'late');
   expect(await leave(cluster, returned, 9_000, { permanent: true })).toEqual([]);
 });
+
+test('all nodes stop soon after one has crashed and got a successor', async () => {
+  const cluster = await formed(6);
+  cluster.node('n6').kill('power');
+  await cluster.run(2_500);
+  const newcomer = cluster.join();
+  expect(await cluster.until(() => cluster.agreed.roster.some(({ id }) => id === newcomer.id), 2_000)).toBe(true);
+  const running = cluster.nodes.filter(({ isAlive }) => isAlive);
+  expect(await leave(cluster, running, 10_000, { permanent: true })).toEqual([]);
+});
+
+test('a node that retires in the first moment after a restart hands over', async () => {
+  const cluster = await formed(3);
+  const node = cluster.node('n1');
+  await leave(cluster, [node], 1_000);
+  node.restart();
+  await cluster.sim.run(1_000, () => node.node?.driver.map() !== undefined, 1);
+  expect(await leave(cluster, [node], 10_000, { permanent: true })).toEqual([]);
+  expect(groupsOf(cluster).join()).not.toContain('n1');
+});
+
+test('retiring nodes do not wait for a node that is drained', async () => {
+  const cluster = await formed(4);
+  await cluster.sim.settle(cluster.node('n3').within(({ driver }) => driver.execute({ kind: 'drain', node: 'n4' })));
+  expect(await leave(cluster, cluster.nodes.slice(0, 2), 12_000, { permanent: true })).toEqual([]);
+  await write(cluster, 'late');
+  expect(hasEarly(cluster)).toBe(true);
+});

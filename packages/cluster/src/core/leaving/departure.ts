@@ -38,6 +38,8 @@ export interface DeparturePorts {
   hasDiskTrouble(map: ClusterMap): boolean;
   /** Whether the last change of the voters is complete. Until then, the previous ones are needed too. */
   areVotersSettled(): boolean;
+  /** Whether a change of the map that this node has proposed may still be chosen. */
+  isChangingMap(): boolean;
   /** Whether this node has writes that it has yet to pass to their primaries. */
   hasUnsent(now: Instant): boolean;
 }
@@ -76,6 +78,8 @@ export class Departure {
   #unblockedAt: Instant;
   /** The last mark that this process has proposed. One in the map may be from an earlier process. */
   #proposed: LeaveMark | undefined;
+  /** Whether the `away` of an earlier process is gone, so that another one frees this process. */
+  #wasPresent = false;
   /** Whether another live node has been leaving at the same time, which is how an orchestrator stops them. */
   #hasCompany = false;
   #drainsUntil: Instant | undefined;
@@ -153,9 +157,12 @@ export class Departure {
   #isFree(map: ClusterMap | undefined, now: Instant): boolean {
     const { neighbours } = this.#ports;
     if (!map) return neighbours.others.length === 0;
-    if (!neighbours.isInRoster) return true;
+    // Its registration may be under way.
+    if (!neighbours.isInRoster) return this.#proposed !== undefined || !this.#ports.isChangingMap();
+    this.#wasPresent ||= this.#ownMark(map) !== 'away';
     const mark = this.#proposed && this.#ownMark(map);
-    if (mark === 'away' || (mark === 'replaced' && this.#proposed === 'away')) return true;
+    if (this.#proposed === 'away' ? mark === 'away' || mark === 'replaced' : mark === 'away' && this.#wasPresent)
+      return true;
     if ((mark === 'handing-over' || mark === 'retiring') && this.#isEmpty(map, now))
       return this.#plan.forgets || !this.#plan.permanent;
     // Such a node need not wait for a change of the map, or cannot make one.
@@ -193,7 +200,9 @@ export class Departure {
 
   #hasWaited(map: ClusterMap, now: Instant): boolean {
     const wouldShrink = !this.#attendance.areEnoughStaying(map, this.#ports.id);
-    const isPatient = map.roster.some(hasDeparted) && (this.#turnover.doDisksLast || (wouldShrink && this.#hasCompany));
+    const isPatient = map.roster.some(hasDeparted)
+      ? this.#turnover.doDisksLast || (wouldShrink && this.#hasCompany)
+      : this.#turnover.doDisksLast && this.#attendance.absent(map, now).length > 0;
     return msBetween(this.#since, now) >= (isPatient ? patienceMs : graceMs);
   }
 
@@ -217,17 +226,24 @@ export class Departure {
   }
 
   /**
-   * A member that the roster lacks is about to register, and one that has failed may return. A retiring node also waits for
-   * those that have left to return, but only briefly for one that did not come back when this node did.
+   * A member that the roster lacks is about to register, and one that has failed may return, unless it has a successor. A
+   * retiring node also waits for those that have left to return, but only briefly for one that did not come back when this node did.
    */
   #isEverybodyLeaving(map: ClusterMap, now: Instant): boolean {
     const { id: self, neighbours } = this.#ports;
-    const holders = this.#plan.permanent && !neighbours.lacksLeaveMarks ? holdersIn(map) : undefined;
+    const holders = neighbours.lacksLeaveMarks ? undefined : holdersIn(map);
     const isPatient = msBetween(this.#since, now) < patienceMs;
-    const isAwaited = (id: NodeId): boolean =>
-      holders?.has(id) === true && (isPatient || !this.#turnover.isGoneSinceStart(id));
+    const isAwaited = (node: RosterNode): boolean =>
+      holders?.has(node.id) === true &&
+      (this.#plan.permanent
+        ? isPatient || !this.#turnover.isGoneSinceStart(node.id) || neighbours.isAlive(node.id)
+        : isPatient && markOf(node) === 'replaced' && !neighbours.hasLeft(node.id));
+    const isSucceeded = (id: NodeId): boolean =>
+      !isPatient && this.#attendance.rollCall.hasSuccessor(id) && !this.#attendance.isPresent(id);
     const goes = (node: RosterNode): boolean =>
-      markOf(node) ? markOf(node) === 'retiring' || !isAwaited(node.id) : neighbours.hasLeft(node.id);
+      markOf(node) === 'retiring' ||
+      ((markOf(node) !== undefined || neighbours.hasLeft(node.id)) && !isAwaited(node)) ||
+      (markOf(node) !== 'away' && isSucceeded(node.id));
     return (
       map.roster.every((node) => node.id === self || goes(node)) &&
       neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))

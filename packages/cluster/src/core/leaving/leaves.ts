@@ -65,7 +65,7 @@ export class Leaves {
 
   mapChanged(map: ClusterMap, before: ClusterMap | undefined, now: Instant): void {
     this.#turnover.mapChanged(map, before, now);
-    this.#attendance.rollCall.mapChanged(map);
+    this.#attendance.rollCall.mapChanged(map, now);
   }
 
   /** Must be called for each control message. Returns whether a planned leave has waited for it. */

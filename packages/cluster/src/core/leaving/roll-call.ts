@@ -2,6 +2,8 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement/core';
 
 const askAgainMs = 500;
+/** A running node renews its lease with each voter more often than this. */
+const renewsWithinMs = 2_000;
 
 /** Asks nodes for a sign of life. Membership needs seconds to notice a crash, and an orchestrator does not wait for that. */
 export class RollCall {
@@ -9,19 +11,32 @@ export class RollCall {
   readonly #ask: (node: NodeId) => void;
   /** For each node of the roster, when its last message arrived. */
   #heardAt = new Map<NodeId, Instant | undefined>();
+  #heardBeforeRestart = new Map<NodeId, Instant | undefined>();
   #askedAt: Instant | undefined;
+  readonly #succeeded = new Set<NodeId>();
 
   constructor(self: NodeId, ask: (node: NodeId) => void) {
     this.#self = self;
     this.#ask = ask;
   }
 
-  mapChanged({ roster }: ClusterMap): void {
+  mapChanged({ roster, voters }: ClusterMap, now: Instant): void {
+    const hasNewcomer = roster.some(({ id }) => !this.#heardAt.has(id));
     this.#heardAt = new Map(roster.map(({ id }) => [id, this.#heardAt.get(id)]));
+    for (const node of this.#succeeded) if (!this.#heardAt.has(node)) this.#succeeded.delete(node);
+    if (!hasNewcomer || !voters.some(({ id }) => id === this.#self)) return;
+    for (const [node, at] of this.#heardAt)
+      if (msBetween(at ?? this.#heardBeforeRestart.get(node) ?? now, now) > renewsWithinMs) this.#succeeded.add(node);
+  }
+
+  /** Whether a node has been silent since before another one joined. Only a voter can tell. */
+  hasSuccessor(node: NodeId): boolean {
+    return this.#succeeded.has(node);
   }
 
   /** Forgets all answers. */
   restart(): void {
+    this.#heardBeforeRestart = new Map(this.#heardAt);
     for (const node of this.#heardAt.keys()) this.#heardAt.set(node, undefined);
     this.#askedAt = undefined;
   }
@@ -31,6 +46,7 @@ export class RollCall {
     if (!this.#heardAt.has(node)) return false;
     const isFirst = this.#heardAt.get(node) === undefined;
     this.#heardAt.set(node, now);
+    this.#succeeded.delete(node);
     return isFirst;
   }
 
