@@ -14,6 +14,8 @@ export const queryEpoch = 1;
 const askAgainMs = 1_000;
 /** How long the remaining followers are awaited, unless they are known to have failed. After an outage, they start at about the same time. */
 const graceMs = { connected: 1_000, absent: 500 };
+/** More epochs than a partition is likely to go through while one of its replicas is away. */
+const epochsSkipped = 100;
 const lossOfEntries = 'the disk of this node has lost entries that it had synced, as an older copy would';
 
 interface RestartCheckPorts {
@@ -69,16 +71,22 @@ export class RestartCheck {
   /** The replicas that this node had as a follower when it learned of its loss. */
   readonly #stale = new Set<number>();
 
+  /** The partitions that this primary took up with a bare majority, each with its latest epoch. */
+  readonly #presumed = new Map<number, number>();
+  /** Those for which a returning voter has brought back a lost map, each with the epoch that the next one must exceed. */
+  readonly #superseded = new Map<number, number>();
+
   constructor(ports: RestartCheckPorts) {
     this.#ports = ports;
   }
 
   holds(partition: number): boolean {
-    return this.#checks.has(partition);
+    return this.#checks.has(partition) || this.#superseded.has(partition);
   }
 
   /** @param isInRoster whether the map names the disk of this node */
   mapChanged({ table }: ClusterMap, isInRoster: boolean): void {
+    this.#lookForLostMap(table);
     const isStarting = this.#leasedAt === undefined;
     if (!isStarting && this.#checks.size === 0) return;
     this.#askAt = undefined;
@@ -135,18 +143,46 @@ export class RestartCheck {
       if (verdict === 'lead') {
         this.#checks.delete(partition);
         this.#confirmed.set(partition, placement.epoch);
+        if (placement.epoch > check.usedEpoch + epochsSkipped) this.#presumed.set(partition, placement.epoch);
         continue;
       }
       const epoch = Math.max(placement.epoch, this.#own(partition).promised) + 1;
       table ??= [...map.table];
-      if (verdict === 'renew') table[partition] = { ...placement, epoch };
+      if (verdict === 'renew') table[partition] = { ...placement, epoch: epoch + this.#skip(placement, check) };
       else {
         const primary = verdict.successor;
         [check.usedEpoch, check.hasNamedSuccessor] = [placement.epoch, true];
         table[partition] = { ...placement, epoch, primary, followers: followersBehind(primary, placement) };
       }
     }
+    for (const [partition, used] of this.#superseded)
+      (table ??= [...map.table])[partition] = { ...map.table[partition]!, epoch: used + 1 };
     return table && { ...contentOf(map), table };
+  }
+
+  /** An epoch that goes back or skips may be one in which an earlier process has written, so this one does not take it up. */
+  #lookForLostMap(table: ClusterMap['table']): void {
+    for (const [partition, known] of this.#presumed) {
+      const { primary, epoch } = table[partition]!;
+      const used = this.#superseded.get(partition);
+      this.#presumed.set(partition, epoch);
+      if (primary !== this.#ports.id) {
+        this.#presumed.delete(partition);
+        this.#superseded.delete(partition);
+      } else if (used !== undefined) {
+        if (epoch > used) this.#superseded.delete(partition);
+      } else if (epoch < known || epoch > known + epochsSkipped / 2)
+        this.#superseded.set(partition, Math.max(epoch, known));
+    }
+  }
+
+  /**
+   * A lost vote may have opened the next epochs already, with a replica that is absent now. If that was in a start like this one,
+   * it had another witness, so each witness skips another number of them.
+   */
+  #skip({ followers }: PartitionPlacement, { positions }: Check): number {
+    if (2 * positions.size > followers.length) return 0;
+    return epochsSkipped * (1 + followers.findIndex((node) => positions.has(node)));
   }
 
   #ask({ table }: ClusterMap, now: Instant): void {

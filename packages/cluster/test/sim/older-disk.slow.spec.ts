@@ -4,8 +4,8 @@ import { runAccountTrial } from './account-trial.js';
 import { TestCluster } from './test-cluster.js';
 
 /** The disk of the primary is copied after some writes. On slow disks, it ships early by then. */
-async function copied(syncMs = 0.4, nodes = 3) {
-  const cluster = await TestCluster.formed({ seed: 1, nodes, partitions: 1, syncMs });
+async function copied(syncMs = 0.4, nodes = 3, seed = 1) {
+  const cluster = await TestCluster.formed({ seed, nodes, partitions: 1, syncMs });
   const write = async (name) => expect(await cluster.write(0, name)).toMatchObject({ kind: 'acknowledged' });
   for (let count = 0; count < 20; count++) await write(`before ${count}`);
   await cluster.run(100);
@@ -67,6 +67,42 @@ test('entries that only an absent replica still has return with it', async () =>
   await write('later');
   c.restart();
   expect(await allGet('paid', 'later')).toBe(true);
+});
+
+test.for([1, 2])('an epoch that only an absent replica knows is not opened again (%i lost)', async (starts) => {
+  const { a, b, c, write, restore, outage, served, allGet } = await copied(0.4, 3, starts);
+  for (let count = 0; count < starts; count++) {
+    outage(a, c);
+    await served();
+    await write(`paid ${count}`);
+  }
+  restore();
+  outage(a, b);
+  await served();
+  await write('later');
+  c.restart();
+  expect(await allGet('paid 0', `paid ${starts - 1}`, 'later')).toBe(true);
+  await served();
+  await write('last');
+  expect(await allGet('last')).toBe(true);
+});
+
+test('a primary goes on when a returning voter brings back a map with an earlier epoch', async () => {
+  const { cluster, a, b, c, write, restore, outage, served, allGet } = await copied();
+  b.kill();
+  await write('paid');
+  for (let count = 0; count < 4; count++) {
+    void a.within((node) => node.lock('name', async () => undefined));
+    await cluster.run(200);
+  }
+  restore();
+  outage(a, b);
+  await served();
+  await write('later');
+  c.restart();
+  await cluster.run(5_000);
+  await write('last');
+  expect(await allGet('paid', 'later', 'last')).toBe(true);
 });
 
 test('a primary that has lost an entry during its sync raises no alarm, and needs only a majority', async () => {

@@ -288,3 +288,32 @@ test('a primary that crashes while it fetches its lost entries goes on after its
   await a.wait(1_000);
   expect(await a.append('three')).toBeGreaterThan(2);
 });
+
+test.for([1, 600])(
+  'a replica with another entry at a position is named, and gets no more (%i behind)',
+  async (count) => {
+    const { a, b, c } = await founded();
+    const copies = [await a.copy('closed'), await b.copy('closed')];
+    const again = [await a.copy('closed'), await b.copy('closed')];
+    /** From equal copies, both starts open the same epoch. */
+    const restore = async ([ofA, ofB]) => {
+      for (const each of [a, b, c]) each.kill();
+      await b.start(ofB);
+      await a.start(ofA);
+    };
+    await restore(copies);
+    await c.start();
+    const position = await a.append('two', 'all');
+    await restore(again);
+    expect(await a.append('other')).toBe(position);
+    await a.call((log) => Promise.all(Array.from({ length: count }, () => log.append('more'))));
+    a.kill();
+    await a.start();
+    await c.start();
+    await a.wait(3_000);
+    expect([a.status().problem, c.status().last]).toEqual([expect.stringContaining('c has other entries'), position]);
+    c.kill();
+    await c.start(new SimulatedFileSystem());
+    expect([await c.read(2), a.status().problem]).toEqual([['one', 'other'], undefined]);
+  },
+);

@@ -14,7 +14,9 @@ export function reportReplication(
     case 'corrupt-entry':
       return log.warn(
         { peer: effect.peer, partition: effect.partition, epoch: effect.epoch, seq: effect.seq },
-        'received a corrupt entry; it was rejected and is requested again',
+        effect.differs
+          ? 'a follower has other entries than this primary at the same positions, because a node ran on an older copy of its disk: a server merges them; with a library node, save what only the follower has, and start it with an empty disk'
+          : 'received a corrupt entry; it was rejected and is requested again',
       );
     case 'log-unreadable':
       return log.warn(

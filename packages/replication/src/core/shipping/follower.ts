@@ -431,7 +431,7 @@ export class Follower {
   #resume(copy: PartitionReplica): SnapshotResume | undefined {
     const { install } = copy;
     return install === undefined || install.cursor === ''
-      ? undefined
+      ? copy.stamps.describe(copy.position)
       : { at: install.at, cursor: install.cursor, chunks: install.chunks, checksum: install.checksum };
   }
 

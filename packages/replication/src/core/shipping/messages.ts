@@ -297,6 +297,8 @@ export type ReplicationEffect =
       readonly partition: number;
       readonly epoch: number;
       readonly seq: number;
+      /** Nothing was damaged in transit: the peer has stored another entry at this position than this primary. */
+      readonly differs?: true;
     }
   /** The log cannot be read at entries that replicas on a peer lack. Those replicas get snapshots instead. */
   | { readonly kind: 'log-unreadable'; readonly peer: NodeId; readonly partitions: number; readonly reason: string }

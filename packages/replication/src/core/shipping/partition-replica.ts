@@ -1,6 +1,7 @@
 import { assert, type Instant } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
 import { lsn, type Lsn } from '../lsn.js';
+import { EntryStamps } from './entry-stamps.js';
 import { EpochHistory, type Position } from './epoch-history.js';
 import { SparseLogIndex } from './sparse-log-index.js';
 import type { ReplicaRecord } from './messages.js';
@@ -71,6 +72,7 @@ export class PartitionReplica {
   /** The log position of the partition's last entry that is part of the epoch history or of the record. */
   lastLsn: Lsn = lsn(0);
   readonly logIndex = new SparseLogIndex();
+  readonly stamps = new EntryStamps();
   readonly diverged = new DivergedEntries();
   readonly reappended = new ReappendedEntries();
   provisional: ReplicaRecord['provisional'];
@@ -196,6 +198,7 @@ export class PartitionReplica {
     });
     this.durable = entry.seq;
     this.lastLsn = at;
+    this.stamps.add(entry.seq, entry.hlc);
     this.logIndex.add(entry.seq, at);
     const payload = readPayload(entry.payload);
     switch (payload.kind) {
@@ -220,7 +223,10 @@ export class PartitionReplica {
     // A snapshot leaves a gap in the log. Index entries before the gap are useless, so they are removed.
     if (entry.seq > this.#replayed + 1) this.logIndex.clear();
     this.#replayed = Math.max(this.#replayed, entry.seq);
-    if (known) return this.logIndex.add(entry.seq, at);
+    if (known) {
+      this.stamps.add(entry.seq, entry.hlc);
+      return this.logIndex.add(entry.seq, at);
+    }
     this.enqueue(entry);
     this.entryDurable(entry, at);
     this.promisedEpoch = Math.max(this.promisedEpoch, entry.epoch);
@@ -239,6 +245,7 @@ export class PartitionReplica {
     });
     this.lineage.replace([], 0);
     this.reappended.replace([]);
+    this.stamps.clear();
     this.logIndex.clear();
     this.durable = this.committed = this.confirmed = this.primarySeq = 0;
     this.following = this.install = this.awaitsEntriesAt = this.spareSince = undefined;
@@ -252,6 +259,7 @@ export class PartitionReplica {
     });
     this.lineage.replace(lineage, at.seq);
     this.reappended.replace(reappended);
+    this.stamps.clear();
     this.durable = at.seq;
     this.primarySeq = Math.max(this.primarySeq, at.seq);
     this.awaitsEntriesAt = isCommitted && this.primarySeq > at.seq ? at.seq : undefined;

@@ -1,6 +1,7 @@
 import { assert, EngramError, hlcZero, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
 import { AckTracker, type PendingAck } from './ack-tracker.js';
+import { beginComparison } from './entry-comparison.js';
 import { EpochHistory } from './epoch-history.js';
 import type { ReachedDurability, ReplicationEvent, ReviewedEntry, WriteRefusal } from './messages.js';
 import type { PartitionReplica } from './partition-replica.js';
@@ -164,7 +165,7 @@ export class PrimaryRole {
       const cursor = copy?.reign?.epoch === item.epoch ? copy.reign.cursors.get(peer.node) : undefined;
       if (copy === undefined || cursor === undefined) continue;
       if (item.seq > Math.max(copy.durable, copy.shippedEarly)) this.#endEpochAfterLoss(copy, item.epoch, peer.node);
-      if (item.seq > copy.durable) continue;
+      if (item.seq > copy.durable || !beginComparison(this.#shared, copy, cursor, item)) continue;
       cursor.countsTowardQuorum = peer.storage === cursor.storage;
       this.#shipper.attached(peer, copy, cursor, item.seq, item.resume);
       this.#checkReady(peer, copy, cursor);

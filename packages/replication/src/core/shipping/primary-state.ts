@@ -31,6 +31,10 @@ export interface ReplicaCursor {
   readyReported: boolean;
   /** What the replica has told a provisional primary about its diverged entries. */
   diverged?: 'none' | 'trimmed';
+  /** The last entry that the replica had when it attached, until the primary has compared it with its own. */
+  uncompared?: { readonly seq: number; readonly fingerprint: number } | undefined;
+  /** Where that comparison has found another entry. */
+  differsAt?: number | undefined;
   /** Since when the replica lacks entries that the primary has. */
   behindSince: Instant | undefined;
   /** The positions that were last sent to the replica. */

@@ -2,6 +2,7 @@ import { assert, plusMs, sometimes, type Instant, type NodeId } from '@engram/ke
 import type { LogEntry } from '../entry.js';
 import { lsn } from '../lsn.js';
 import { encodeMessage } from './codec.js';
+import { endComparison } from './entry-comparison.js';
 import { EpochHistory, type Position } from './epoch-history.js';
 import { weightOf } from './log-writer.js';
 import type { LoggedEntry } from './messages.js';
@@ -284,13 +285,11 @@ export class Shipper {
       const copy = this.#shared.replicas.get(entry.partition);
       const cursor = copy?.reign?.cursors.get(peer.node);
       // The log also holds diverged entries and entries that the replica already has.
-      const wanted =
-        copy !== undefined &&
-        cursor?.mode === 'log' &&
-        entry.seq === cursor.sent + 1 &&
-        entry.seq <= copy.durable &&
-        copy.lineage.epochAt(entry.seq) === entry.epoch;
-      if (wanted && !this.#add(peer, batch, copy, cursor, entry)) return;
+      if (copy === undefined || cursor?.mode !== 'log' || entry.seq > copy.durable || !copy.lineage.has(entry))
+        continue;
+      if (entry.seq === cursor.uncompared?.seq && !endComparison(this.#shared, copy, cursor, entry.hlc))
+        this.halt(peer, cursor);
+      else if (entry.seq === cursor.sent + 1 && !this.#add(peer, batch, copy, cursor, entry)) return;
     }
   }
 
@@ -369,11 +368,12 @@ export class Shipper {
 
   #passStart(peer: Peer): CatchUpCursor['at'] {
     let at = Infinity;
-    for (const partition of peer.logging)
-      at = Math.min(
-        at,
-        this.#shared.replicas.get(partition)!.logIndex.floor(this.#cursor(peer, partition)!.sent + 1) ?? 0,
-      );
+    for (const partition of peer.logging) {
+      const { logIndex } = this.#shared.replicas.get(partition)!;
+      const { sent, uncompared } = this.#cursor(peer, partition)!;
+      const toCompare = uncompared?.seq === sent ? logIndex.floor(sent) : undefined;
+      at = Math.min(at, toCompare ?? logIndex.floor(sent + 1) ?? 0);
+    }
     return lsn(at);
   }
 

@@ -107,7 +107,10 @@ export interface PositionItem {
   readonly partition: number;
   readonly epoch: number;
   readonly seq: number;
-  /** An interrupted snapshot that can continue. */
+  /**
+   * An interrupted snapshot that can continue. With an empty cursor, `checksum` is instead the fingerprint of the entry at `seq`.
+   * Releases before 0.4.0 ignore that, since they resume only a snapshot beyond `seq`.
+   */
   readonly resume: SnapshotResume | undefined;
 }
 

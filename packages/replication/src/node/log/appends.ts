@@ -1,4 +1,4 @@
-import { EngramError, hlcZero } from '@engram/kernel';
+import { EngramError, hlcFromBigInt, hlcZero, type Clock, type Hlc, type Random } from '@engram/kernel';
 import type { AckLevel, ReplicationEffect } from '../../core/index.js';
 import { entryOverheadBytes } from '../../core/shipping/log-writer.js';
 import type { AppendEvent } from '../../core/shipping/messages.js';
@@ -16,6 +16,15 @@ export class Appends {
   #gathered: AppendEvent[] = [];
   #gatheredBytes = 0;
   #lastRequest = 0;
+  readonly #clock: Clock;
+  readonly #stampOffset: number;
+  /** It orders nothing, and only tells entries apart that an older copy of a primary gives the same position. */
+  #stamp: Hlc = hlcZero;
+
+  constructor(clock: Clock, random: Random) {
+    this.#clock = clock;
+    this.#stampOffset = random.below(2 ** 31);
+  }
 
   get size(): number {
     return this.#waiting.size;
@@ -27,9 +36,10 @@ export class Appends {
 
   add(payload: Uint8Array, level: AckLevel): Promise<number> {
     if (this.#gatheredBytes >= gatheredBytesMax) return Promise.reject(overloaded());
+    if (!this.hasGathered) this.#stamp = hlcFromBigInt(BigInt(this.#stampOffset + Math.floor(this.#clock.now())));
     const request = ++this.#lastRequest;
     this.#gatheredBytes += payload.length + entryOverheadBytes;
-    this.#gathered.push({ kind: 'append', request, partition: 0, level, entries: [{ hlc: hlcZero, payload }] });
+    this.#gathered.push({ kind: 'append', request, partition: 0, level, entries: [{ hlc: this.#stamp, payload }] });
     return new Promise((resolve, reject) => this.#waiting.set(request, { resolve, reject }));
   }
 

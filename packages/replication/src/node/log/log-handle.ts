@@ -3,6 +3,7 @@ import { checkSignal } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { CloseStack } from '@engram/kernel/node';
 import { ackLevels, readPayload, type AckLevel } from '../../core/index.js';
+import type { PrimaryState } from '../../core/shipping/primary-state.js';
 import { notPrimary } from './appends.js';
 import type { CommittedEntry, DurableLog, DurableLogStatus } from './durable-log.js';
 import { closedError, withOwnHint } from './errors.js';
@@ -158,7 +159,7 @@ export class LogHandle implements DurableLog {
       first: this.#first,
       committed: positionOf(committed),
       last: positionOf(replica.durable),
-      problem: problem ?? wal.status().reason ?? disputeOf(replica.disputed) ?? loss,
+      problem: problem ?? wal.status().reason ?? disputeOf(replica.disputed) ?? differenceIn(replica.reign) ?? loss,
       peers,
     };
   }
@@ -256,6 +257,12 @@ export class LogHandle implements DurableLog {
 function disputeOf(seq: number | undefined): string | undefined {
   if (seq === undefined) return undefined;
   return `the primary lacks the entries that were committed here from position ${positionOf(seq)} on, because a replica ran on an older copy of its directory; save them with follow(), then start this replica with an empty directory`;
+}
+
+function differenceIn(reign: PrimaryState | undefined): string | undefined {
+  const cursor = [...(reign?.cursors.values() ?? [])].find(({ differsAt }) => differsAt !== undefined);
+  if (cursor === undefined) return undefined;
+  return `${cursor.node} has other entries up to position ${positionOf(cursor.differsAt!)} and gets no more, because a replica ran on an older copy of its directory; save them with follow(), then start it with an empty directory, or promote it to keep its entries instead`;
 }
 
 /** A copy after a zero byte, so that no entry looks like one of the protocol. */

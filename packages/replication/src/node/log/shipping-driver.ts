@@ -19,7 +19,7 @@ const saveAgainMs = 500;
 
 /** Runs the shipping core for one partition that has no store and no coordinator. */
 export class ShippingDriver {
-  readonly appends = new Appends();
+  readonly appends: Appends;
   readonly changes: Changes;
   /** Undefined until the replica has joined its log. */
   core: ReplicationCore | undefined;
@@ -45,6 +45,7 @@ export class ShippingDriver {
     this.#settings = settings;
     this.#storage = storage;
     this.#links = links;
+    this.appends = new Appends(settings.clock, settings.random.fork('stamps'));
     this.changes = new Changes(settings.clock);
   }
 
